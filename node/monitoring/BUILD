@@ -41,6 +41,8 @@ bundled_library(
         "metrics.h",
         "monitor.cc",
         "observer.cc",
+        "probes.cc",
+        "probes.h",
         "service_manager.cc",
     ],
     hdrs = [

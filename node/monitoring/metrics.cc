@@ -32,11 +32,7 @@ std::string_view RoleOf(const raft::Raft& raft) {
 
 void ExposeRaftState(const server::Server& server, Exposition* out) {
   const raft::Raft& raft = server.raft();
-  std::string cluster;
-  if (raft.cluster()) AppendHex(raft.cluster().value(), 8, &cluster);
-  out->Metric("tidemark_info", "The names of this node and its cluster, and its release.")
-      .Add(1,
-           {{"node", server.node_id()}, {"cluster_id", cluster}, {"version", protocol::kVersion}});
+  ExposeInfo(server.node_id(), raft.cluster(), out);
   out->Metric("tidemark_role", "1 for the role of this node. A learner has no vote.");
   for (const std::string_view role : {"leader", "follower", "candidate", "learner"}) {
     out->Add(role == RoleOf(raft), {{"role", role}});
@@ -76,6 +72,22 @@ void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
   }
 }
 
+void ExposeProcess(Exposition* out) {
+  timespec used = {};
+  if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {
+    out->Metric("process_cpu_seconds_total", "The processor time of all threads.")
+        .Add(Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000});
+  }
+  // The second number is that of the resident pages.
+  const absl::StatusOr<std::string> sizes = ReadWholeFile("/proc/self/statm");
+  if (!sizes.ok() || sizes->find(' ') == std::string::npos) return;
+  const uint64_t pages = std::strtoull(sizes->c_str() + sizes->find(' '), nullptr, 10);
+  out->Metric("process_resident_memory_bytes", "The memory in use.")
+      .Add(pages * static_cast<uint64_t>(getpagesize()));
+}
+
+}  // namespace
+
 void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
   out->Metric("tidemark_session_reads_total",
               "Served ryw_reads and scans, by how they were served.");
@@ -99,30 +111,34 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
       .Add(reads.stale_reads_prevented);
 }
 
-void ExposeProcess(Exposition* out) {
-  timespec used = {};
-  if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {
-    out->Metric("process_cpu_seconds_total", "The processor time of all threads.")
-        .Add(Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000});
-  }
-  // The second number is that of the resident pages.
-  const absl::StatusOr<std::string> sizes = ReadWholeFile("/proc/self/statm");
-  if (!sizes.ok() || sizes->find(' ') == std::string::npos) return;
-  const uint64_t pages = std::strtoull(sizes->c_str() + sizes->find(' '), nullptr, 10);
-  out->Metric("process_resident_memory_bytes", "The memory in use.")
-      .Add(pages * static_cast<uint64_t>(getpagesize()));
+void ExposeUptime(Duration uptime, Exposition* out) {
+  out->Metric("tidemark_uptime_seconds", "The time since the start.").Add(uptime);
 }
 
-}  // namespace
+void ExposeSecurity(const net::Security& security, Exposition* out) {
+  out->Metric("tidemark_reload_failed", "1 while a file of certificates or tokens is unusable.")
+      .Add(security.reload_failed());
+}
+
+void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out) {
+  std::string cluster;
+  if (id) AppendHex(id.value(), 8, &cluster);
+  out->Metric("tidemark_info", "The names of this node and its cluster, and its release.")
+      .Add(1, {{"node", name}, {"cluster_id", cluster}, {"version", protocol::kVersion}});
+}
+
+void ExposeKeys(const kv::Keyspace& state, Exposition* out) {
+  out->Metric("tidemark_keys", "The keys in the state.").Add(state.data().size());
+  out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
+  out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
+}
 
 void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeRaftState(server, out);
   ExposePeers(server.raft(), now, out);
   ExposeReads(server.read_counters(), out);
   const kv::StateMachine& state = server.machine();
-  out->Metric("tidemark_keys", "The keys in the state.").Add(state.size());
-  out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
-  out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
+  ExposeKeys(state, out);
   out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
       .Add(state.data_bytes());
   out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")

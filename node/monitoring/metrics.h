@@ -14,7 +14,12 @@ namespace tidemark::monitoring {
 
 // For the core.
 void ExposeServer(const server::Server& server, Time now, Exposition* out);
+void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out);
+void ExposeKeys(const kv::Keyspace& state, Exposition* out);
+void ExposeReads(const server::ReadCounters& reads, Exposition* out);
 
+void ExposeUptime(Duration uptime, Exposition* out);
+void ExposeSecurity(const net::Security& security, Exposition* out);
 void ExposeClients(const net::ClientPort& clients, Exposition* out);
 
 // Not for the core, because it asks the file system. `directory` may be empty.

@@ -6,11 +6,11 @@
 #include <variant>
 
 #include "common/base/concat.h"
-#include "common/json/json.h"
 #include "common/net/clock.h"
 #include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/page_files.h"
+#include "node/monitoring/probes.h"
 #include "node/net/clients/request_counts.h"
 #include "node/net/http/problem.h"
 
@@ -21,18 +21,6 @@ namespace {
 constexpr Duration kBetweenAsks = Duration::Millis(250);
 // A page asks each second. What was heard before such a pause is not shown.
 constexpr Duration kMaxPause = Duration::Millis(5'000);
-
-std::string JsonString(std::string_view text) {
-  std::string quoted;
-  json::AppendQuoted(text, &quoted);
-  return quoted;
-}
-
-void RespondWith(std::string_view status, http::Exchange* exchange) {
-  exchange->Respond(200, http::kJson,
-                    Concat(R"({"status": ")", status, R"(", "node": )",
-                           JsonString(exchange->site().node), "}\n"));
-}
 
 void FinishProbe(protocol::Reply&& reply, http::Exchange* exchange) {
   auto* const error = std::get_if<protocol::Error>(&reply.body);
@@ -77,42 +65,14 @@ Monitor::Monitor(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()
 
 void Monitor::AddRoutes(std::vector<http::Route>* routes) {
   using net::Access;
-  const auto liveness = [this](http::Exchange* one) { ServeLiveness(one); };
-  const auto metrics = [this](http::Exchange* one) { ServeMetrics(one); };
-  constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
-  // A node that accepts no further client is not ready for one.
-  constexpr http::RouteTraits kReadiness{.any_host = true};
+  const auto metrics = [this] { return MetricsOfCore(Exposition::Form::kFull); };
+  AddProbeRoutes({parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics}, routes);
   routes->insert(
       routes->end(),
-      {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
-       {"GET", "/readyz", Access::kNone, {}, ServeReadiness, kReadiness},
-       // haproxy probes with OPTIONS unless it is given a method, and at / unless it is given a
-       // path.
-       {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
-       {"OPTIONS", "/readyz", Access::kNone, {}, ServeReadiness, kReadiness},
-       {"OPTIONS", "/", Access::kNone, {}, ServeReadiness, kReadiness},
-       {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
-       {"GET", "/live.json", Access::kRead, {}, [this](http::Exchange* one) { ServeCluster(one); }},
+      {{"GET", "/live.json", Access::kRead, {}, [this](http::Exchange* one) { ServeCluster(one); }},
        FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
        FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),
        FileRoute("/live.js", "text/javascript; charset=utf-8", kLiveJs)});
-}
-
-// The answer shows that the core makes steps.
-void Monitor::ServeLiveness(http::Exchange* exchange) const {
-  parts_.core->Put([resume = exchange->Suspend()] {
-    resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });
-  });
-}
-
-void Monitor::ServeMetrics(http::Exchange* exchange) const {
-  parts_.core->Put([this, resume = exchange->Suspend()] {
-    resume([this, core = MetricsOfCore(Exposition::Form::kFull)](http::Exchange* resumed) {
-      Exposition machine(Exposition::Form::kFull);
-      ExposeMachine(parts_.directory, *parts_.security, &machine);
-      resumed->Respond(200, "text/plain; version=0.0.4; charset=utf-8", core + machine.Take());
-    });
-  });
 }
 
 // It answers with what it has, so a distant or silent member delays nothing.
@@ -131,12 +91,11 @@ void Monitor::ServeCluster(http::Exchange* exchange) {
 std::string Monitor::MetricsOfCore(Exposition::Form form) const {
   const Time now = net::Now();
   Exposition out(form);
-  out.Metric("tidemark_uptime_seconds", "The time since the start.").Add(now - started_at_);
+  ExposeUptime(now - started_at_, &out);
   ExposeServer(parts_.node->server(), now, &out);
   parts_.observer->Expose(now, &out);
   ExposeClients(*parts_.clients, &out);
-  out.Metric("tidemark_reload_failed", "1 while a file of certificates or tokens is unusable.")
-      .Add(parts_.security->reload_failed());
+  ExposeSecurity(*parts_.security, &out);
   return out.Take();
 }
 

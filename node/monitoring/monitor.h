@@ -49,8 +49,6 @@ class Monitor {
     Time asked_at = Time::Never();  // first, since they came
   };
 
-  void ServeLiveness(http::Exchange* exchange) const;
-  void ServeMetrics(http::Exchange* exchange) const;
   void ServeCluster(http::Exchange* exchange);
 
   std::string MetricsOfCore(Exposition::Form form) const;

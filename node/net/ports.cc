@@ -85,7 +85,7 @@ void WarnOfPeersElsewhere(const NetworkOptions& options, const Endpoint& own, Ev
   }
 }
 
-void WarnOfOpenPorts(const NetworkOptions& options, const Ports& ports, const Warn& warn) {
+void WarnOfOpenPorts(const ClientSide& options, const Ports& ports, const Warn& warn) {
   const SecurityOptions& security = options.security;
   for (const std::string& clients : {PublicAddress(ports.clients), PublicAddress(ports.http)}) {
     if (clients.empty() || !security.tokens.empty() || !security.clients.ca.empty()) continue;
@@ -103,16 +103,20 @@ void WarnOfOpenPorts(const NetworkOptions& options, const Ports& ports, const Wa
 
 }  // namespace
 
-absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& security,
-                                EventLoop* loop, Signals* signals, const Warn& warn) {
+absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
+                                const Security& security, EventLoop* loop, Signals* signals,
+                                const Warn& warn) {
   std::future<Found> for_clients = StartLookUp(loop, options.client_listen);
-  std::future<Found> for_peers = StartLookUp(loop, options.peer_listen);
+  std::future<Found> for_peers;
+  if (node != nullptr) for_peers = StartLookUp(loop, node->peer_listen);
   const auto clients = AwaitAndListen(options.client_listen, std::move(for_clients), signals);
   if (!clients.ok()) return clients.status();
-  const auto peers = AwaitAndListen(options.peer_listen, std::move(for_peers), signals);
+  const absl::StatusOr<Sockets> peers =
+      node == nullptr ? absl::StatusOr<Sockets>(Sockets())
+                      : AwaitAndListen(node->peer_listen, std::move(for_peers), signals);
   if (!peers.ok()) return peers.status();
   const Endpoint& client = clients->front().endpoint;
-  const Endpoint& peer = peers->front().endpoint;
+  const Endpoint peer = peers->empty() ? Endpoint() : peers->front().endpoint;
   const absl::Status exposure = security.CheckExposure(client, peer);
   if (!exposure.ok()) return host::EndsWith(host::kExitUsage, exposure);
   Ports ports{*clients, *peers};
@@ -130,9 +134,10 @@ absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& s
   }
   WarnOfOpenPorts(options, ports, warn);
   WarnOfLoopbackName("--client-listen", options.client_listen, ports.clients, warn);
-  const bool reported = WarnOfLoopbackName("--peer-listen", options.peer_listen, ports.peers, warn);
+  if (node == nullptr) return ports;
+  const bool reported = WarnOfLoopbackName("--peer-listen", node->peer_listen, ports.peers, warn);
   if (!reported && PublicAddress(ports.peers).empty())
-    WarnOfPeersElsewhere(options, peer, loop, warn);
+    WarnOfPeersElsewhere(*node, peer, loop, warn);
   return ports;
 }
 

@@ -12,6 +12,7 @@
 
 namespace tidemark::net {
 
+struct ClientSide;
 struct NetworkOptions;
 class Security;
 class Signals;
@@ -25,9 +26,9 @@ struct Ports {
 
 // Returns Cancelled if the node is told to stop while a name is looked up. Other errors have an
 // exit status. `loop` runs in another thread. `warn` is called by both, also after this has
-// returned.
-absl::StatusOr<Ports> OpenPorts(const NetworkOptions& options, const Security& security,
-                                EventLoop* loop, Signals* signals,
+// returned. `node` is null for a read replica, which has no peers.
+absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions* node,
+                                const Security& security, EventLoop* loop, Signals* signals,
                                 const std::function<void(std::string)>& warn);
 
 }  // namespace tidemark::net

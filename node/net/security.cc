@@ -88,7 +88,7 @@ absl::Status Security::CheckExposure(const Endpoint& clients, const Endpoint& pe
   if (clients_ == nullptr && !clients.IsLoopback()) {
     return Unencrypted(clients, "--client-cert and --client-key");
   }
-  if (peers_ == nullptr && !peers.IsLoopback()) {
+  if (peers_ == nullptr && peers.size() != 0 && !peers.IsLoopback()) {
     return Unencrypted(peers, "--peer-cert, --peer-key and --peer-ca");
   }
   return absl::OkStatus();

@@ -38,7 +38,8 @@ class Security {
                                                         const SecurityOptions& options);
 
   // Returns an error if data would go through a network unencrypted: TLS is missing, one of these
-  // can be reached from other machines, and the options do not allow that.
+  // can be reached from other machines, and the options do not allow that. `peers` may be no
+  // address.
   absl::Status CheckExposure(const Endpoint& clients, const Endpoint& peers) const;
   // Sets what depends on the security.
   void Configure(ClientOptions* options) const;

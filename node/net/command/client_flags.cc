@@ -115,6 +115,7 @@ void DescribeClientSecurity(CLI::App* app, ClientFlags* flags) {
 
 Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
                      const std::vector<std::string>& own_hosts, ClientSide* side) {
+  side->id = name;
   side->http.node = name;
   side->http.hosts = own_hosts;
   side->io_threads = flags.io_threads;

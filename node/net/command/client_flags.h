@@ -14,7 +14,7 @@
 #include "common/process/processors.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/command/usage.h"
-#include "node/net/http/routes.h"
+#include "node/net/driver.h"
 #include "node/net/security.h"
 
 namespace tidemark::net {
@@ -36,16 +36,6 @@ struct ClientFlags {
 void DescribeClientPorts(CLI::App* app, ClientFlags* flags);
 void DescribeClientConnections(CLI::App* app, ClientFlags* flags);
 void DescribeClientSecurity(CLI::App* app, ClientFlags* flags);
-
-// What these flags become.
-struct ClientSide {
-  Address client_listen;
-  std::optional<Address> http_listen;
-  http::Site http;
-  size_t io_threads = 1;
-  ClientOptions clients;
-  SecurityOptions security;
-};
 
 // `name` is this process's name in replies. `own_hosts` are further names by which clients may call
 // it over HTTP.

@@ -183,15 +183,7 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
       hosts.push_back(address->host);
     }
   }
-  ClientSide side;
-  Problem problem = ToClientSide(flags.clients, flags.id, hosts, &side);
-  options->client_listen = side.client_listen;
-  options->http_listen = side.http_listen;
-  options->http = side.http;
-  options->io_threads = side.io_threads;
-  options->clients = side.clients;
-  options->security = side.security;
-  return problem;
+  return ToClientSide(flags.clients, flags.id, hosts, options);
 }
 
 }  // namespace
@@ -229,7 +221,6 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   if (problem.empty()) problem = CheckAdvertised("--advertise-client", flags.advertise_client);
   if (problem.empty()) problem = CheckAdvertised("--advertise-peer", flags.advertise_peer);
   if (!problem.empty()) return problem;
-  options->id = flags.id;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;

@@ -1,0 +1,53 @@
+#include "node/monitoring/probes.h"
+
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "node/monitoring/metrics.h"
+#include "node/net/http/problem.h"
+
+namespace tidemark::monitoring {
+
+std::string JsonString(std::string_view text) {
+  std::string quoted;
+  json::AppendQuoted(text, &quoted);
+  return quoted;
+}
+
+void RespondWith(std::string_view status, http::Exchange* exchange) {
+  exchange->Respond(200, http::kJson,
+                    Concat(R"({"status": ")", status, R"(", "node": )",
+                           JsonString(exchange->site().node), "}\n"));
+}
+
+void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
+  using net::Access;
+  // The answer shows that the core makes steps.
+  const auto liveness = [core = probes.core](http::Exchange* exchange) {
+    core->Put([resume = exchange->Suspend()] {
+      resume([](http::Exchange* resumed) { RespondWith("alive", resumed); });
+    });
+  };
+  const auto metrics = [probes](http::Exchange* exchange) {
+    probes.core->Put([probes, resume = exchange->Suspend()] {
+      resume([probes, core = probes.metrics_of_core()](http::Exchange* resumed) {
+        Exposition machine(Exposition::Form::kFull);
+        ExposeMachine(probes.directory, *probes.security, &machine);
+        resumed->Respond(200, "text/plain; version=0.0.4; charset=utf-8", core + machine.Take());
+      });
+    });
+  };
+  constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
+  // A node that accepts no further client is not ready for one.
+  constexpr http::RouteTraits kReadiness{.any_host = true};
+  routes->insert(routes->end(),
+                 {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
+                  {"GET", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
+                  // haproxy probes with OPTIONS unless it is given a method, and at / unless it is
+                  // given a path.
+                  {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
+                  {"OPTIONS", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
+                  {"OPTIONS", "/", Access::kNone, {}, probes.serve_readiness, kReadiness},
+                  {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}}});
+}
+
+}  // namespace tidemark::monitoring

@@ -1,0 +1,33 @@
+// The routes for health and metrics, which nodes and read replicas have alike.
+#ifndef TIDEMARK_NODE_MONITORING_PROBES_H_
+#define TIDEMARK_NODE_MONITORING_PROBES_H_
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/net/http/exchange.h"
+#include "node/net/http/routes.h"
+#include "node/net/mailbox.h"
+#include "node/net/security.h"
+
+namespace tidemark::monitoring {
+
+struct Probes {
+  net::Mailbox* core = nullptr;  // for tasks
+  const net::Security* security = nullptr;
+  std::string directory;  // empty: there is none
+  std::function<void(http::Exchange*)> serve_readiness;
+  std::function<std::string()> metrics_of_core;  // is called between two steps
+};
+
+void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
+
+// Answers a probe that has succeeded.
+void RespondWith(std::string_view status, http::Exchange* exchange);
+std::string JsonString(std::string_view text);
+
+}  // namespace tidemark::monitoring
+
+#endif  // TIDEMARK_NODE_MONITORING_PROBES_H_
