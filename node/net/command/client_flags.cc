@@ -1,5 +1,6 @@
 #include "node/net/command/client_flags.h"
 
+#include <charconv>
 #include <utility>
 
 #include "CLI/CLI.hpp"
@@ -26,6 +27,19 @@ Problem ProblemWithClientSecurity(const SecurityOptions& security) {
   if (!uses_tls && !security.clients.key_password.empty()) {
     return "--client-key-password-file needs --client-cert and --client-key";
   }
+  return "";
+}
+
+Problem ParseStaleIfError(const std::string& text, std::optional<Duration>* age) {
+  if (text == "any") *age = protocol::kAnyAge;
+  if (text.empty() || text == "any") return "";
+  uint64_t ms = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
+  if (error != std::errc() || end != text.data() + text.size() || ms > protocol::kMaxTtlMs) {
+    return Concat("--stale-if-error-ms: \"", OneLine(text, 100),
+                  "\" is neither a number of milliseconds up to ten years nor any");
+  }
+  if (ms > 0) *age = Duration::Millis(static_cast<int64_t>(ms));
   return "";
 }
 
@@ -82,6 +96,11 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
                   "bound; 0 makes these reads linearizable")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
+  app->add_option("--stale-if-error-ms", flags->stale_if_error_ms,
+                  "while there is no majority, answer these reads from data that is up to this "
+                  "old, and stay ready. A session still sees all that it has seen. Off by default, "
+                  "because it delays logouts")
+      ->type_name("MS|any");
   app->add_option("--io-threads", flags->io_threads,
                   "how many threads serve the connections; usually one for two processors that "
                   "the affinity and the CPU quota allow")
@@ -126,6 +145,9 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   if (problem.empty()) {
     problem =
         ParseListen("--client-listen", flags.client_listen, kClientPort, &side->client_listen);
+  }
+  if (problem.empty()) {
+    problem = ParseStaleIfError(flags.stale_if_error_ms, &side->http.stale_if_error);
   }
   return problem.empty() ? ParseHttp(flags, side) : problem;
 }

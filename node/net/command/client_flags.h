@@ -26,6 +26,7 @@ struct ClientFlags {
   std::string http_listen;
   std::vector<std::string> http_hosts;
   int64_t http_max_staleness_ms = 1'000;
+  std::string stale_if_error_ms;  // a number, "any", or empty
   // The core and the disk need processors too, and within one thread a request costs least.
   size_t io_threads = std::min<size_t>((UsableProcessors() + 1) / 2, 16);
   size_t max_connections = ClientOptions().max_connections;

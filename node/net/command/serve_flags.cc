@@ -223,6 +223,9 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   if (!problem.empty()) return problem;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
+  if (options->http.stale_if_error && options->http.max_staleness > Duration()) {
+    options->server.keep_fresh = options->http.max_staleness;
+  }
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap = flags.bootstrap && flags.node.join.empty();
