@@ -191,6 +191,10 @@ int Main(int argc, char** argv) {
     ReturnMemoryInBackground();
     return net::RunServe(std::vector<std::string>(argv + 2, argv + argc));
   }
+  if (argc > 1 && std::string_view(argv[1]) == "replica") {
+    ReturnMemoryInBackground();
+    return net::RunReplica(std::vector<std::string>(argv + 2, argv + argc));
+  }
   CLI::App app(
       "Tidemark: a node of a replicated key-value store, whose clients read their own writes from "
       "any node.\n"
@@ -206,6 +210,9 @@ int Main(int argc, char** argv) {
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
                                          "of stdin and stdout: see `",
                                          NameOf(Program::kNode), " serve --help`"));
+  const CLI::App* const replica = app.add_subcommand(
+      "replica", Concat("serve reads from a copy that a node or another replica feeds: see `",
+                        NameOf(Program::kNode), " replica --help`"));
   std::vector<std::string> warnings = protocol::UnknownVariables(protocol::VariablesOf::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
@@ -220,6 +227,7 @@ int Main(int argc, char** argv) {
   if (!done) done = upgrade.Run(storage::PosixFileSystem());
   if (!done) done = backups.Run(storage::PosixFileSystem());
   if (done) return FinishStdout(NodePrefix(), *done);
+  if (replica->parsed()) return FailUsage("replica must be the first argument");
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);
   const std::string wrong =

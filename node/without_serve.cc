@@ -2,6 +2,7 @@
 // stdin and stdout, so it need not wait for the compiler to get through TCP, HTTP and monitoring.
 #include <cstdio>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/host/exit_status.h"
@@ -15,5 +16,7 @@ int RunServe(std::vector<std::string> /*arguments*/) {
              stderr);
   return host::kExitUsage;
 }
+
+int RunReplica(std::vector<std::string> arguments) { return RunServe(std::move(arguments)); }
 
 }  // namespace tidemark::net

@@ -14,7 +14,7 @@ namespace tidemark::protocol {
 namespace {
 
 constexpr std::string_view kPrefix = "TIDEMARK_";
-// One for each flag of `node serve`.
+// One for each flag of `node serve`, and for those of `node replica` that the client lacks.
 constexpr char kOfNode[] =
     "ADVERTISE_CLIENT ADVERTISE_PEER BOOTSTRAP CHANGE_HISTORY_BYTES MAX_WAITING_CHANGES "
     "CLIENT_CA CLIENT_CERT CLIENT_KEY "
@@ -25,7 +25,7 @@ constexpr char kOfNode[] =
     "MAX_LINE_BYTES MAX_OPEN_BYTES MAX_VALUE_BYTES MAX_WAITING_READS ON_ROLLBACK PEER_CA "
     "PEER_CERT PEER_CERT_NAME PEER_KEY PEER_KEY_PASSWORD_FILE PEER_LISTEN PRINT_CONFIG READMIT "
     "RECORD RECORD_BYTES REQUEST_TIMEOUT_MS SEGMENT_BYTES SNAPSHOT_LOG_BYTES "
-    "SNAPSHOT_SEND_BYTES_PER_S STALE_IF_ERROR_MS TOKENS";
+    "SNAPSHOT_SEND_BYTES_PER_S STALE_IF_ERROR_MS TOKENS FROM PREFIX";
 constexpr char kOfClient[] = "CA CERT CONNECT KEY KEY_PASSWORD_FILE SESSION_FILE TOKEN_FILE";
 
 std::vector<std::string> NamesIn(const char* list) { return absl::StrSplit(list, ' '); }

@@ -399,8 +399,10 @@ void AppendOnce(const WriteId& id, std::string* out) {
 std::string RequestLine(const NodeId& node, const ClientRequest& request) {
   std::string line;
   ObjectWriter message(&line);
-  message.String("src", request.from.client);
-  message.String("dest", node);
+  if (!node.empty()) {
+    message.String("src", request.from.client);
+    message.String("dest", node);
+  }
   message.Open("body");
   message.Integer("msg_id", request.from.request);
   WriteRequestBody(request.body, &message);

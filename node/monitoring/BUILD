@@ -43,12 +43,14 @@ bundled_library(
         "observer.cc",
         "probes.cc",
         "probes.h",
+        "replica_monitor.cc",
         "service_manager.cc",
     ],
     hdrs = [
         "exposition.h",
         "monitor.h",
         "observer.h",
+        "replica_monitor.h",
         "service_manager.h",
     ],
     deps = [
@@ -65,6 +67,7 @@ bundled_library(
         "//node/net:security",
         "//node/net/http",
         "//node/raft",
+        "//node/replica",
         "//node/server",
         "//node/server:interface",
         "//protocol",

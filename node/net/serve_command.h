@@ -9,6 +9,8 @@ namespace tidemark::net {
 
 // `arguments`: those after `serve`. Returns the process's exit status.
 int RunServe(std::vector<std::string> arguments);
+// The same for `node replica` (replica/replica_command.cc).
+int RunReplica(std::vector<std::string> arguments);
 
 }  // namespace tidemark::net
 

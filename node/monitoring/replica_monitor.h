@@ -1,0 +1,28 @@
+// The health checks and metrics of a read replica.
+#ifndef TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
+#define TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
+
+#include <vector>
+
+#include "node/net/clients/client_port.h"
+#include "node/net/http/routes.h"
+#include "node/net/mailbox.h"
+#include "node/net/security.h"
+#include "node/replica/replica.h"
+
+namespace tidemark::monitoring {
+
+// All must live as long as the routes are used.
+struct ReplicaParts {
+  NodeId name;
+  const replica::Replica* replica = nullptr;
+  const net::ClientPort* clients = nullptr;
+  const net::Security* security = nullptr;
+  net::Mailbox* core = nullptr;  // for tasks
+};
+
+void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);
+
+}  // namespace tidemark::monitoring
+
+#endif  // TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_

@@ -1,0 +1,186 @@
+// `node replica`: its flags, and what becomes of them.
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/process/names.h"
+#include "common/text/one_line.h"
+#include "common/text/trimmed.h"
+#include "node/flags/node_flags.h"
+#include "node/flags/settings.h"
+#include "node/net/command/client_flags.h"
+#include "node/net/command/open_files.h"
+#include "node/net/command/usage.h"
+#include "node/net/replica/replica_driver.h"
+#include "node/net/serve_command.h"
+
+namespace tidemark::net {
+namespace {
+
+struct ReplicaFlags {
+  std::vector<std::string> from;
+  std::string prefix;
+  std::string id;
+  UpstreamOptions upstreams;
+  ClientFlags clients;
+  int64_t follower_wait_ms = replica::Options().follower_wait.ToMillis();
+  int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
+  replica::Options limits;
+  logging::Options log;
+};
+
+void DescribeUpstreamSecurity(CLI::App* app, UpstreamOptions* upstreams) {
+  const auto file = [app](const char* name, std::string* path, const char* description) {
+    app->add_option(name, *path, description)->type_name("FILE");
+  };
+  file("--token-file", &upstreams->token_file,
+       "the access token for the upstreams. With one that may only read, the replica refuses "
+       "writes");
+  file("--ca", &upstreams->tls.ca,
+       "the CA of the upstreams' certificates; with it, the replica uses TLS");
+  file("--cert", &upstreams->tls.certificate,
+       "a client certificate for the upstreams, in place of an access token");
+  file("--key", &upstreams->tls.key, "the key of --cert");
+  file("--key-password-file", &upstreams->tls.key_password,
+       "its first line is the password of --key, if that is encrypted");
+}
+
+void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
+  const auto number = [app](const char* name, auto* value, auto low, auto high,
+                            const char* description) {
+    app->add_option(name, *value, description)->check(CLI::Range(low, high))->capture_default_str();
+  };
+  constexpr size_t kHuge = size_t{1} << 40;
+  number("--follower-wait-ms", &flags->follower_wait_ms, int64_t{0}, flags::kDayMs,
+         "the longest time that a read waits for the copy before it is forwarded");
+  number("--request-timeout-ms", &flags->request_timeout_ms, int64_t{1}, flags::kDayMs,
+         "after this time, a request that no upstream has answered gets an error");
+  number("--max-open-bytes", &flags->limits.max_open_bytes, size_t{1}, kHuge,
+         "the memory for requests that wait for their answer");
+  number("--max-waiting-changes", &flags->limits.max_waiting_changes, size_t{1}, kHuge,
+         "how many requests for changes may wait");
+  number("--change-history-bytes", &flags->limits.change_history_bytes, size_t{1'024}, kHuge,
+         "the memory for the latest changes, from which watchers and further replicas resume");
+}
+
+void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
+  const auto group = [app](const char* name) { app->option_defaults()->group(name); };
+  group("A read replica");
+  app->add_option(
+         "--from", flags->from,
+         Concat("the nodes or replicas that can feed this one, in the order in which they are "
+                "tried. Name their ports for clients; the port is ",
+                kClientPort, " unless named"))
+      ->delimiter(',')
+      ->type_name("HOST:PORT,…");
+  app->add_option("--prefix", flags->prefix,
+                  "keep only the keys that begin with this text, and forward the reads of others")
+      ->type_name("TEXT");
+  app->add_option("--id", flags->id,
+                  "this replica's name in replies and logs; by default HOST-PORT")
+      ->type_name("NAME");
+  DescribeClientPorts(app, &flags->clients);
+  group("TLS and access at the upstreams");
+  DescribeUpstreamSecurity(app, &flags->upstreams);
+  group("TLS and access of this replica's clients");
+  DescribeClientSecurity(app, &flags->clients);
+  group("Network");
+  DescribeClientConnections(app, &flags->clients);
+  group("Timeouts and limits");
+  DescribeReplicaLimits(app, flags);
+  group("Logging");
+  flags::DescribeLog(app, &flags->log);
+  group("Configuration and help");
+  app->set_help_flag("-h,--help", "print this help and exit");
+}
+
+Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
+  if (flags.from.empty()) {
+    return Concat(
+        "--from is missing: name the nodes or replicas that feed this one, as in --from 127.0.0.1:",
+        kClientPort);
+  }
+  UpstreamOptions& upstreams = options->upstreams = flags.upstreams;
+  upstreams.insecure_network = flags.clients.security.insecure_network;
+  for (const std::string& text : flags.from) {
+    Address address;
+    Problem problem = ParseListen("--from", std::string(Trimmed(text)), kClientPort, &address);
+    if (!problem.empty()) return problem;
+    if (std::ranges::count(upstreams.addresses, address) > 0) continue;
+    upstreams.addresses.push_back(address);
+    options->replica.upstreams.push_back(ToString(address));
+  }
+  const TlsFiles& tls = upstreams.tls;
+  if (tls.certificate.empty() != tls.key.empty())
+    return "--cert and --key belong together: give both or none";
+  if (!tls.certificate.empty() && tls.ca.empty())
+    return "--cert needs --ca: a certificate is shown with TLS only";
+  if (upstreams.token_file.empty()) return "";
+  const absl::Status token = ReadAccessToken(upstreams.token_file).status();
+  return token.ok() ? "" : Concat("--token-file: ", std::string(token.message()));
+}
+
+// The JSON parser refuses a text that is not UTF-8.
+Problem Quoted(const char* flag, const std::string& text, std::string* quoted) {
+  json::AppendQuoted(text, quoted);
+  return json::ParseJson(*quoted).ok() ? "" : Concat(flag, " is not valid UTF-8");
+}
+
+std::string DefaultReplicaName(const ClientFlags& flags) {
+  char host[65] = {};
+  gethostname(host, sizeof host - 1);
+  const absl::StatusOr<Address> address = ParseAddress(flags.client_listen, kClientPort);
+  return Concat(host, "-", address.ok() ? address->port : kClientPort);
+}
+
+Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
+  replica::Options& replica = options->replica = flags.limits;
+  replica.name = flags.id.empty() ? DefaultReplicaName(flags.clients) : flags.id;
+  std::string unused;
+  Problem problem = Quoted("--id", replica.name, &unused);
+  if (problem.empty() &&
+      (replica.name.size() > 255 || OneLine(replica.name, 255) != replica.name)) {
+    problem = "--id must have at most 255 bytes, and no control characters";
+  }
+  if (problem.empty()) problem = ParseUpstreams(flags, options);
+  if (problem.empty() && !flags.prefix.empty())
+    problem = Quoted("--prefix", flags.prefix, &replica.prefix);
+  if (problem.empty()) problem = ToClientSide(flags.clients, replica.name, {}, options);
+  replica.max_staleness = Duration::Millis(flags.clients.http_max_staleness_ms);
+  replica.follower_wait = Duration::Millis(flags.follower_wait_ms);
+  replica.request_timeout = Duration::Millis(flags.request_timeout_ms);
+  return problem;
+}
+
+}  // namespace
+
+int RunReplica(std::vector<std::string> arguments) {
+  CLI::App app(
+      "Serves reads from a copy of the keys in memory, and forwards all other requests. It is no\n"
+      "member of the cluster, and any session token holds at it.",
+      Concat(NameOf(Program::kNode), " replica"));
+  ReplicaFlags flags;
+  DescribeReplica(&app, &flags);
+  flags::Settings settings(&app, &flags.log);
+  if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
+    return *status;
+  ReplicaOptions options;
+  if (const Problem problem = ToOptions(flags, &options); !problem.empty())
+    return FailToStart(problem);
+  std::signal(SIGPIPE, SIG_IGN);
+  Signals signals;
+  logging::Log log(STDERR_FILENO, flags.log);
+  FitConnectionsToOpenFiles(options.io_threads, options.http_listen.has_value(), &options.clients,
+                            &log);
+  return ReplicaDriver(options, &signals, &log).Run();
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,212 @@
+#include "node/net/replica/upstream_port.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/net/connection.h"
+#include "common/text/line_splitter.h"
+#include "common/text/one_line.h"
+#include "common/text/text_file.h"
+#include "common/text/trimmed.h"
+#include "protocol/reply_codec.h"
+#include "protocol/request_codec.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr Liveness kUpstreamLiveness{.idle = Duration::Millis(10'000),
+                                     .unacknowledged = Duration::Millis(10'000)};
+// A page of a feed has a whole entry, whose values are written with spaces.
+constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer;
+constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
+// A value lies this much deeper in a reply than in the request that wrote it.
+constexpr json::ParseLimits kReplyLimits{json::ParseLimits().max_depth + 8};
+// The replica numbers its own requests from 1.
+constexpr int64_t kAuthId = 0;
+
+std::string AuthLine(const std::string& token) {
+  std::string line = Concat(R"({"type": "auth", "msg_id": )", kAuthId, R"(, "token": )");
+  json::AppendQuoted(token, &line);
+  return line + "}\n";
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
+  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  if (!text.ok()) return text.status();
+  const std::vector<TextLine> lines = TextLines(*text);
+  const std::string_view token = lines.size() == 1 ? Trimmed(lines[0].text) : std::string_view();
+  if (token.empty() || !std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) {
+    return absl::InvalidArgumentError(
+        Concat(path, " must have one line, with the access token and nothing else"));
+  }
+  return std::string(token);
+}
+
+class UpstreamPort::UpstreamConnection final : public Connection {
+ public:
+  UpstreamConnection(UpstreamPort* port, const replica::Connect& connect, int fd,
+                     std::unique_ptr<Transport> transport, std::string remote_address)
+      : Connection(port->thread_->io(), fd, NewConnectingTransport(fd, std::move(transport)),
+                   std::move(remote_address)),
+        port_(port),
+        connect_(connect) {}
+
+  std::string* unsent() { return out(); }
+  void Send() {
+    if (unsent_bytes() > kMaxUnsentUpstream) return Close("it does not read the requests");
+    if (handshake_done()) Flush();
+  }
+
+ private:
+  void OnOpen() override { Flush(); }
+  bool MayRead() const override { return true; }
+  void OnEndOfInput() override { Close("it has closed the connection"); }
+  void OnLostEarly(const std::string& reason) override { Close(reason); }
+  void OnClosed(const std::string& reason) override {
+    if (!has_replied_ && !reason.empty()) ++port_->failures_[connect_.upstream];
+    port_->Lose({connect_.connection, reason, denied_});
+  }
+
+  void OnBytes(std::string_view bytes) override {
+    std::vector<replica::Input> replies;
+    std::string problem;
+    while (problem.empty()) {
+      const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
+      if (!line) break;
+      problem = Take(*line, &replies);
+    }
+    if (!replies.empty()) port_->deliver_(std::move(replies));
+    if (!problem.empty()) Close(problem);
+  }
+
+  // Returns why the connection has to end, or an empty text.
+  std::string Take(const LineSplitter::Line& line, std::vector<replica::Input>* replies) {
+    if (line.truncated) return "it has sent a line that is too long";
+    const absl::StatusOr<json::Json> message = json::ParseJson(line.text, kReplyLimits);
+    const auto stranger = [&] {
+      return Concat("it is no port for the line protocol of Tidemark, but has sent ",
+                    OneLine(line.text, 200));
+    };
+    if (!message.ok()) return stranger();
+    const json::Json* const enveloped = message->Find("body");
+    const json::Json& body = enveloped != nullptr ? *enveloped : *message;
+    const json::Json* const in_reply_to = body.Find("in_reply_to");
+    const std::optional<int64_t> request =
+        in_reply_to != nullptr ? in_reply_to->AsInt64() : std::nullopt;
+    std::optional<protocol::Reply> reply = protocol::ReadReply(body);
+    if (request > kAuthId) {
+      if (!reply) return stranger();
+      has_replied_ = true;
+      reply->to.request = *request;
+      replies->emplace_back(replica::UpstreamReply{connect_.connection, *std::move(reply)});
+      return "";
+    }
+    const auto* const error = reply ? std::get_if<protocol::Error>(&reply->body) : nullptr;
+    if (error == nullptr) return request == kAuthId ? "" : stranger();
+    // An upstream that asks for no access token serves this replica all the same.
+    if (request == kAuthId && error->text.ends_with("without --tokens")) return "";
+    denied_ = error->reason == protocol::Reason::kAccessDenied;
+    return error->text.empty() ? stranger() : error->text;
+  }
+
+  UpstreamPort* const port_;
+  const replica::Connect connect_;
+  LineSplitter lines_{kMaxReplyBytes};
+  bool has_replied_ = false;
+  bool denied_ = false;
+};
+
+UpstreamPort::UpstreamPort(UpstreamOptions options, std::unique_ptr<Tls> tls, IoThread* thread,
+                           Deliver deliver)
+    : options_(std::move(options)),
+      tls_(std::move(tls)),
+      thread_(thread),
+      deliver_(std::move(deliver)),
+      failures_(options_.addresses.size()) {}
+
+UpstreamPort::~UpstreamPort() = default;
+
+void UpstreamPort::CarryOut(replica::Output* out) {
+  if (out->connects.empty() && out->requests.empty() && out->closes.empty()) return;
+  replica::Output taken{std::move(out->connects), std::move(out->requests), std::move(out->closes)};
+  thread_->loop()->Post([this, taken = std::move(taken)] { Run(taken); });
+}
+
+void UpstreamPort::Run(const replica::Output& out) {
+  for (const replica::Connect& connect : out.connects) Open(connect);
+  std::vector<std::shared_ptr<UpstreamConnection>> used;
+  for (const auto& [id, request] : out.requests) {
+    const auto found = links_.find(id);
+    if (found == links_.end()) continue;  // the core is told that it was lost
+    Link& link = found->second;
+    ConcatTo(link.connection ? link.connection->unsent() : &link.unsent,
+             protocol::RequestLine("", request), "\n");
+    if (link.connection && std::ranges::count(used, link.connection) == 0)
+      used.push_back(link.connection);
+  }
+  for (const auto& connection : used) {
+    if (connection->open()) connection->Send();
+  }
+  for (const replica::ConnectionId id : out.closes) {
+    const auto link = links_.extract(id);
+    if (link && link.mapped().connection) link.mapped().connection->Close("");
+  }
+}
+
+void UpstreamPort::Open(const replica::Connect& connect) {
+  Link& link = links_[connect.connection];
+  if (!options_.token_file.empty()) {
+    const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
+    if (!token.ok()) return Lose({connect.connection, std::string(token.status().message())});
+    link.unsent = AuthLine(*token);
+  }
+  thread_->loop()->Resolve(options_.addresses[connect.upstream],
+                           [this, connect](const auto& found) { Connect(connect, found); });
+}
+
+void UpstreamPort::Connect(const replica::Connect& connect,
+                           const absl::StatusOr<std::vector<Endpoint>>& found) {
+  const auto link = links_.find(connect.connection);
+  if (link == links_.end()) return;
+  if (!found.ok()) return Lose({connect.connection, std::string(found.status().message())});
+  size_t& failures = failures_[connect.upstream];
+  const Endpoint& endpoint = (*found)[failures % found->size()];
+  const auto fail = [&](std::string why) {
+    ++failures;
+    Lose({connect.connection, std::move(why)});
+  };
+  if (tls_ == nullptr && !endpoint.IsLoopback() && !options_.insecure_network) {
+    return fail(
+        "it is on another machine, and everything would be sent there unencrypted: use --ca, or "
+        "allow it with --insecure-network");
+  }
+  const absl::StatusOr<int> fd = StartConnecting(endpoint);
+  if (!fd.ok()) return fail(std::string(fd.status().message()));
+  ConfigureSocket(*fd, kUpstreamLiveness);
+  const auto connection = std::make_shared<UpstreamConnection>(
+      this, connect, *fd,
+      tls_ ? tls_->Connect(*fd, options_.addresses[connect.upstream].host) : NewPlainTransport(*fd),
+      endpoint.ToString());
+  connection->unsent()->append(std::exchange(link->second.unsent, {}));
+  link->second.connection = connection;
+  connection->Start();
+}
+
+void UpstreamPort::Lose(replica::ConnectionLost lost) {
+  auto link = links_.extract(lost.connection);
+  if (!link) return;  // the core has closed it
+  // The connection may be the caller.
+  thread_->loop()->Post([connection = std::move(link.mapped().connection)] {});
+  std::vector<replica::Input> inputs;
+  inputs.emplace_back(std::move(lost));
+  deliver_(std::move(inputs));
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,67 @@
+// A read replica's connections to its upstreams, which speak the line protocol of clients. The core
+// hands over what is to be sent, and an I/O thread encodes, writes, reads and decodes.
+#ifndef TIDEMARK_NODE_NET_REPLICA_UPSTREAM_PORT_H_
+#define TIDEMARK_NODE_NET_REPLICA_UPSTREAM_PORT_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/net/address.h"
+#include "common/net/endpoint.h"
+#include "common/net/io_thread.h"
+#include "common/tls/tls.h"
+#include "node/replica/io.h"
+
+namespace tidemark::net {
+
+struct UpstreamOptions {
+  std::vector<Address> addresses;
+  std::string token_file;  // is read for each connection, so that it can be replaced; may be empty
+  TlsFiles tls;            // TLS is used if there is a CA
+  bool insecure_network = false;
+};
+
+// Returns the access token in the file at `path`. An error says what is wrong with the file.
+absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
+
+class UpstreamPort {
+ public:
+  // Gets the replies and the lost connections, in `thread`.
+  using Deliver = std::function<void(std::vector<replica::Input>)>;
+
+  // `tls` may be null. `thread` must be stopped before this object is destroyed.
+  UpstreamPort(UpstreamOptions options, std::unique_ptr<Tls> tls, IoThread* thread,
+               Deliver deliver);
+  ~UpstreamPort();
+
+  // For the core: takes the connects, requests and closes of `out`.
+  void CarryOut(replica::Output* out);
+
+ private:
+  class UpstreamConnection;
+  struct Link {
+    std::string unsent;                              // while the name is looked up
+    std::shared_ptr<UpstreamConnection> connection;  // null until then
+  };
+
+  // The rest is for the I/O thread.
+  void Run(const replica::Output& out);
+  void Open(const replica::Connect& connect);
+  void Connect(const replica::Connect& connect, const absl::StatusOr<std::vector<Endpoint>>& found);
+  void Lose(replica::ConnectionLost lost);
+
+  const UpstreamOptions options_;
+  const std::unique_ptr<Tls> tls_;
+  IoThread* const thread_;
+  const Deliver deliver_;
+  std::map<replica::ConnectionId, Link> links_;
+  std::vector<size_t> failures_;  // by upstream; they choose among the addresses of its name
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_REPLICA_UPSTREAM_PORT_H_
