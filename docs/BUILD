@@ -14,6 +14,7 @@ exports_files(
     ],
     visibility = [
         "//docs/tests:__pkg__",
+        "//node/net/dev:__pkg__",
         "//verification/mutants:__pkg__",
         "//verification/programs:__pkg__",
         "//verification/restore:__pkg__",

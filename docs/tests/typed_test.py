@@ -163,7 +163,8 @@ class Pages(unittest.TestCase):
         self.assertEqual([block[:7] for block in self.type_page("README.md")], ["n1 @0> "])
 
     def test_tutorial(self):
-        self.assertEqual(self.type_page("docs/tutorial.md"), [])
+        # //node/net/dev:dev_test runs that block.
+        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
 
     def test_other_output_does_not_match(self):
         shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]

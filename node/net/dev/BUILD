@@ -33,3 +33,17 @@ bundled_library(
         "//third_party:absl",
     ],
 )
+
+sh_test(
+    name = "dev_test",
+    size = "medium",
+    srcs = ["//node/net/http/testing:run.sh"],
+    args = ["$(location dev_test.py)"],
+    data = [
+        "dev_test.py",
+        "//client_cli",
+        "//cluster:loopback.py",
+        "//docs:tutorial.md",
+        "//node",
+    ],
+)
