@@ -211,7 +211,7 @@ refused 'a node without a certificate' 'certificate required' 'it has shown no c
 refused 'a client at the port for nodes' "$wrong_ca" "$unknown" "$client" --connect "127.0.0.1:$peer_port" --ca certs/client-ca.pem get x
 refused 'a client without TLS at the port for nodes' 'accepts other nodes with TLS only' 'it does not speak TLS' \
   "$client" --connect "127.0.0.1:$peer_port" get x
-refused 'HTTPS at the port for nodes' 'not the hello of a Tidemark node' 'not the hello of a Tidemark node' \
+refused 'HTTPS at the port for nodes' 'start the node with --http-listen' 'this is the port for nodes' \
   raw "$peer_port" 'GET / HTTP/1.1\r\n\r\n' peer-ca n2
 refused 'a node of another CA' "$unknown" "$wrong_ca" peer peer_port forged-node
 refused 'a client that is named like a node' "$unknown" "$wrong_ca" peer peer_port named-like-a-node
@@ -225,7 +225,7 @@ refused 'a web page that sends a write' 'does not speak HTTP here' 'does not spe
   raw "$port" 'POST / HTTP/1.1\r\nHost: localhost\r\n\r\n{"body": {"type": "write", "msg_id": 1, "key": "x", "value": 1}}\n'
 refused 'a web page with a method of its own' 'does not speak HTTP here' 'does not speak HTTP here' \
   raw "$port" 'x / HTTP/1.1\r\nHost: localhost\r\n\r\n{"body": {"type": "write", "msg_id": 1, "key": "x", "value": 1}}\n'
-refused 'a client at the port for nodes, without TLS' 'clients use another one' 'clients use another one' \
+refused 'a client at the port for nodes, without TLS' 'the command line and the C++ library use' 'this is the port for nodes' \
   "$client" --connect "127.0.0.1:$peer_port" get x
 refused 'a node with TLS, and one without' 'it does not speak TLS' 'the node was started without --peer-cert' peer peer_port n2
 refused 'a node at the port for clients, without TLS' 'name the one for nodes' 'name the one for nodes' peer port

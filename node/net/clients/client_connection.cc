@@ -71,10 +71,9 @@ void ClientConnection::OnBytes(std::string_view bytes) {
   if (disconnects()) return;
   TM_ASSERT(waiting_lines_.empty());
   if (!std::exchange(has_sent_, true)) {
-    const WrongProtocol wrong_protocol = DetectWrongProtocol(bytes, owner()->options().node);
-    if (!wrong_protocol.text.empty()) {
-      return Disconnect(ErrorOf(protocol::ErrorCode::kNotSupported, wrong_protocol.text),
-                        wrong_protocol.header);
+    const ClientOptions& options = owner()->options();
+    if (const auto wrong = WrongAtClientPort(bytes, options.node, options.ports)) {
+      return TurnAway(*wrong);
     }
   }
   HandleLines(bytes);
@@ -229,9 +228,7 @@ void ClientConnection::OnEndOfInput() {
 void ClientConnection::CloseIfDone() {
   const bool answered = requests_.count() == 0 && waiting_lines_.empty();
   if (!answered || !(input_ended_ || disconnects() || owner()->finishing())) return;
-  if (const auto last = std::exchange(fatal_message_, std::nullopt)) {
-    AppendFatalMessage(last->first, last->second);
-  }
+  if (const auto last = std::exchange(fatal_message_, std::nullopt)) AppendFatalMessage(*last);
   CloseWhenSent();
 }
 
@@ -252,10 +249,10 @@ void ClientConnection::CheckTimeouts(Time now) {
   owner()->UpdateBufferedBytes(this);
 }
 
-void ClientConnection::Disconnect(const protocol::Error& error, std::string_view header) {
+void ClientConnection::Disconnect(const protocol::Error& error) {
   if (!open() || disconnects()) return;
   NoteDisconnecting(error.text);
-  fatal_message_.emplace(error, header);
+  fatal_message_ = error;
   waiting_lines_.clear();
   CloseIfDone();
   ResumeReading();
@@ -263,13 +260,12 @@ void ClientConnection::Disconnect(const protocol::Error& error, std::string_view
 
 void ClientConnection::Drop(const protocol::Error& error) {
   if (!open()) return;
-  if (handshake_done() && unsent_bytes() == 0) AppendFatalMessage(error, "");
+  if (handshake_done() && unsent_bytes() == 0) AppendFatalMessage(error);
   Close(error.text);
   if (!disconnects()) owner()->CountDisconnected();
 }
 
-void ClientConnection::AppendFatalMessage(const protocol::Error& error, std::string_view header) {
-  out()->append(header);
+void ClientConnection::AppendFatalMessage(const protocol::Error& error) {
   protocol::AppendRefusal(TakeMsgId(bare_), error, out());
   out()->push_back('\n');
   Flush();

@@ -34,9 +34,9 @@ class ClientConnection final : public ServedConnection {
   size_t buffered_bytes() const override {
     return lines_.buffered_bytes() + waiting_lines_.size() + unsent_bytes();
   }
-  // Handles no more lines. Once the open requests are answered, sends `error`, after `header`, and
-  // closes the connection.
-  void Disconnect(const protocol::Error& error, std::string_view header = "");
+  // Handles no more lines. Once the open requests are answered, sends `error` and closes the
+  // connection.
+  void Disconnect(const protocol::Error& error);
 
  private:
   void OnOpen() override;
@@ -59,7 +59,7 @@ class ClientConnection final : public ServedConnection {
   // nothing must not get a thousand answers prepared.
   size_t MaxRequests() const;
   void CloseIfDone();
-  void AppendFatalMessage(const protocol::Error& error, std::string_view header);
+  void AppendFatalMessage(const protocol::Error& error);
   // Handles the next lines after the thread has served others, unless they have to wait.
   void ContinueLater();
 
@@ -75,9 +75,8 @@ class ClientConnection final : public ServedConnection {
   Access access_ = Access::kNone;
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
   int failed_authentications_ = 0;
-  bool waits_after_failure_ = false;  // until the next CheckTimeouts
-  std::optional<std::pair<protocol::Error, std::string>>
-      fatal_message_;  // to be sent, with the header
+  bool waits_after_failure_ = false;              // until the next CheckTimeouts
+  std::optional<protocol::Error> fatal_message_;  // to be sent
 };
 
 Protocol LineProtocol();

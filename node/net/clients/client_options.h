@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "common/base/time.h"
+#include "node/net/clients/own_ports.h"
 #include "node/net/clients/tokens.h"
 #include "node/raft/types.h"
 #include "protocol/limits.h"
@@ -19,6 +20,7 @@ inline constexpr size_t kSpareConnections = 32;
 
 struct ClientOptions {
   NodeId node;  // this node's name
+  OwnPorts ports;
   // How clients authenticate. If there are neither tokens nor certificates, every client may do
   // everything.
   const Tokens* tokens = nullptr;  // may be null

@@ -2,8 +2,11 @@
 #ifndef TIDEMARK_NODE_NET_CLIENTS_REFUSAL_H_
 #define TIDEMARK_NODE_NET_CLIENTS_REFUSAL_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include "node/net/clients/own_ports.h"
 
 namespace tidemark::net {
 
@@ -11,17 +14,22 @@ namespace tidemark::net {
 // whatever program has connected, and a TLS client reports that the other side does not speak TLS.
 std::string RefusalLine(std::string text);
 
-// Somebody who has connected to the port for clients and is none.
+// Somebody who has connected to one port, and speaks the protocol of another.
 struct WrongProtocol {
-  std::string text;         // what is wrong; empty if the connection may be that of a client
-  std::string_view header;  // must be sent before the error message
+  std::string text;      // what is wrong, and which port is the right one
+  std::string response;  // `text` in the caller's protocol, so that its program shows it
 };
-// `bytes` are the first ones of a connection, without those of TLS. `node` is this node's name.
+
+// One function for each port. `bytes` are the first ones of a connection, without those of TLS.
+// Returns nullopt if they are for the port's own parser to judge.
 //
 // HTTP must end the connection, and not only its lines that are no JSON. Otherwise: somebody on
 // this machine opens a malicious web page. It lets the browser send a POST request to a node on the
 // loopback interface, and the lines of its body are writes.
-WrongProtocol DetectWrongProtocol(std::string_view bytes, std::string_view node);
+std::optional<WrongProtocol> WrongAtClientPort(std::string_view bytes, std::string_view node,
+                                               const OwnPorts& ports);
+std::optional<WrongProtocol> WrongAtHttpPort(std::string_view bytes, const OwnPorts& ports);
+std::optional<WrongProtocol> WrongAtPeerPort(std::string_view bytes, const OwnPorts& ports);
 
 }  // namespace tidemark::net
 

@@ -6,6 +6,7 @@
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
+#include "node/net/clients/refusal.h"
 
 namespace tidemark::net {
 
@@ -85,6 +86,13 @@ void ServedConnection::LogDisconnected(const std::string& reason) {
   owner_->Log(logging::Level::kWarning,
               Concat("disconnected the client at ", remote_address(), ": ", reason),
               was_lost() ? "lost" : "disconnected");
+}
+
+void ServedConnection::TurnAway(const WrongProtocol& wrong) {
+  NoteDisconnecting(wrong.text);
+  out()->append(wrong.response);
+  Flush();
+  if (open()) Close("");
 }
 
 // A socket that lingers would take the place of a client's.

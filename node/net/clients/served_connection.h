@@ -16,6 +16,7 @@
 namespace tidemark::net {
 
 class ClientConnections;
+struct WrongProtocol;
 
 struct NewConnection {
   ClientConnections* owner = nullptr;  // must outlive the open connection
@@ -73,6 +74,8 @@ class ServedConnection : public Connection {
   void LogRefused(const std::string& problem);
   // Counts and logs that the node ends the connection, although that may take some time yet.
   void NoteDisconnecting(const std::string& reason);
+  // Sends the response, and ends the connection. REQUIRES: it has had no request.
+  void TurnAway(const WrongProtocol& wrong);
   bool disconnects() const { return disconnects_; }
   // Whether the client may be in the middle of a write, before whose end it reads nothing.
   virtual bool StillWrites() const { return false; }

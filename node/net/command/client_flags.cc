@@ -149,7 +149,10 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   if (problem.empty()) {
     problem = ParseStaleIfError(flags.stale_if_error_ms, &side->http.stale_if_error);
   }
-  return problem.empty() ? ParseHttp(flags, side) : problem;
+  if (problem.empty()) problem = ParseHttp(flags, side);
+  side->clients.ports.clients = side->client_listen.port;
+  if (side->http_listen) side->clients.ports.http = side->http_listen->port;
+  return problem;
 }
 
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address) {

@@ -221,6 +221,8 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   if (problem.empty()) problem = CheckAdvertised("--advertise-client", flags.advertise_client);
   if (problem.empty()) problem = CheckAdvertised("--advertise-peer", flags.advertise_peer);
   if (!problem.empty()) return problem;
+  options->clients.ports.peers = options->peer_listen.port;
+  options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
   if (options->http.stale_if_error && options->http.max_staleness > Duration()) {

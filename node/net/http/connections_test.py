@@ -10,7 +10,7 @@ import subprocess
 import time
 import unittest
 
-from loopback import NODE, TIMEOUT, Stack, wait_for
+from loopback import NODE, TIMEOUT, Node, Stack, wait_for
 from nodes import Cluster, Events
 
 HOST = b" HTTP/1.1\r\nHost: localhost\r\n"
@@ -261,6 +261,30 @@ class Limits(WithCluster):
         again = self.events("", session)
         self.assertEqual((again.next()["data"]["status"], again.next()), (503, None))
         self.assertEqual(self.node.ask("OPTIONS", "/").status, 503)
+
+    def test_a_client_at_the_wrong_port_is_told_the_right_one_in_its_own_protocol(self):
+        stack = self.enterContext(Stack())
+        node, without_http = Node(stack, "n1"), Node(stack, "n1", http=False)
+        for one in node, without_http:
+            one.start("--cluster", f"n1={one.peer}", "--in-memory")
+        for address, status, advice in [
+                (node.client, 400, f"for HTTP, use port {node.http_port}"),
+                (node.peer, 503, f"for HTTP, use port {node.http_port}"),
+                (without_http.client, 400, "start the node with --http-listen")]:
+            connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
+            self.addCleanup(connection.close)
+            connection.request("PUT", "/v1/keys/x", "1")
+            response = connection.getresponse()
+            problem = json.load(response)
+            self.assertEqual((response.status, response.headers["Content-Type"], problem["effect"]),
+                             (status, "application/problem+json", "none"))
+            self.assertIn(advice, problem["detail"])
+        line, hello = b'{"type": "status"}\n', b"tidemark\0\0\0\0"
+        for address, sent, right in [(node.http, line, node.client), (node.peer, line, node.client),
+                                     (node.http, hello, node.peer), (node.client, hello, node.peer)]:
+            with socket.create_connection(address.split(":"), TIMEOUT) as connection, connection.makefile() as answer:
+                connection.sendall(sent)
+                self.assertRegex(json.load(answer)["body"]["text"], f"port {right.split(':')[1]}$")
 
     def test_wrong_flags(self):
         stack = self.enterContext(Stack())

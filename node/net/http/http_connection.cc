@@ -9,6 +9,7 @@
 #include "common/base/concat.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
+#include "node/net/clients/refusal.h"
 #include "node/net/http/conversation.h"
 #include "node/net/http/header_values.h"
 
@@ -133,6 +134,10 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   // Connection
   void OnOpen() override { own_access_ = AccessWithoutToken(); }
   void OnBytes(std::string_view bytes) override {
+    if (!std::exchange(has_sent_, true)) {
+      const auto wrong = net::WrongAtHttpPort(bytes, owner()->options().ports);
+      if (wrong) return TurnAway(*wrong);
+    }
     conversation_.Receive(bytes);
     Continue();
   }
@@ -198,6 +203,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   size_t undelivered_bytes_ = 0;  // at the last NoteSlowReading
   bool has_long_output_ = false;  // that may not have arrived yet
   bool has_asked_ = false;
+  bool has_sent_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
 };
 

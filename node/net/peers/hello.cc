@@ -14,8 +14,8 @@
 namespace tidemark::net {
 namespace {
 
-constexpr std::string_view kMagic = "tidemark";
-constexpr size_t kHeaderBytes = kMagic.size() + 4;  // the magic number and the length of the fields
+constexpr size_t kHeaderBytes =
+    kHelloMagic.size() + 4;  // the magic number and the length of the fields
 // Suffices for a cluster of 100 nodes with the longest names.
 constexpr size_t kMaxFieldBytes = size_t{128} << 10;
 // A refusal may quote what the other side has sent, which may be as long as a hello.
@@ -103,7 +103,6 @@ std::string ProblemWithBackup(const Hello& own, const Hello& theirs) {
 }
 
 std::string_view DescribeStranger(std::string_view bytes) {
-  if (bytes.starts_with('{')) return "this is the port for nodes: clients use another one";
   if (bytes.starts_with('\x16')) {
     return "this is a TLS connection, and the node was started without --peer-cert";
   }
@@ -201,16 +200,16 @@ void AppendHello(const Hello& hello, std::string* out) {
   AppendMembers(hello.members, &writer);
   writer.U64(hello.backup);
   TM_ASSERT(fields.size() <= kMaxFieldBytes);
-  out->append(kMagic);
+  out->append(kHelloMagic);
   ByteWriter(out).String(fields);
 }
 
 absl::StatusOr<std::optional<ParsedHello>> ParseHello(std::string_view bytes) {
-  if (!bytes.starts_with(kMagic.substr(0, bytes.size()))) {
+  if (!bytes.starts_with(kHelloMagic.substr(0, bytes.size()))) {
     return absl::InvalidArgumentError(std::string(DescribeStranger(bytes)));
   }
   if (bytes.size() < kHeaderBytes) return std::nullopt;
-  const size_t length = ByteReader(bytes.substr(kMagic.size())).U32("length");
+  const size_t length = ByteReader(bytes.substr(kHelloMagic.size())).U32("length");
   if (length > kMaxFieldBytes) {
     return absl::InvalidArgumentError(Concat("its hello claims to have ", length, " bytes"));
   }

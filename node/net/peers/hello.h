@@ -19,6 +19,9 @@
 
 namespace tidemark::net {
 
+// Every hello begins with this.
+inline constexpr std::string_view kHelloMagic = "tidemark";
+
 // The versions of frames (node/wire/peer/frame.h) that a node supports, from `oldest` to `newest`.
 struct Versions {
   uint32_t oldest = 1;

@@ -92,7 +92,6 @@ TEST(HelloTest, FieldsOfANewerReleaseAreIgnored) {
 }
 
 TEST(HelloTest, TheErrorSaysWhoConnectsInsteadOfANode) {
-  EXPECT_THAT(ErrorOfParsing("{\"body\": {}}"), HasSubstr("clients use another one"));
   EXPECT_THAT(ErrorOfParsing("\x16\x03\x01"), HasSubstr("--peer-cert"));
   EXPECT_THAT(ErrorOfParsing("GET / HTTP/1.1"), HasSubstr("not the hello of a Tidemark node"));
   EXPECT_THAT(ErrorOfParsing("tidemark\xff\xff\xff\xff"), HasSubstr("4294967295 bytes"));

@@ -58,9 +58,11 @@ void IncomingConnection::ReadHello(std::string_view* bytes) {
   const absl::StatusOr<std::optional<ParsedHello>> parsed = ParseHello(*bytes);
   if (!parsed.ok()) {
     const std::string problem(parsed.status().message());
-    out()->append(RefusalLine(problem));
+    const WrongProtocol wrong = WrongAtPeerPort(*bytes, context_->options.ports)
+                                    .value_or(WrongProtocol{problem, RefusalLine(problem)});
+    out()->append(wrong.response);
     Flush();
-    return Close(problem);
+    return Close(wrong.text);
   }
   if (!*parsed) return;
   Hello theirs = (**parsed).hello;

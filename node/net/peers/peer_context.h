@@ -18,6 +18,7 @@
 #include "common/base/time.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/client_port.h"
+#include "node/net/clients/own_ports.h"
 #include "node/net/mailbox.h"
 #include "node/net/peers/hello.h"
 #include "node/net/peers/links/link_types.h"
@@ -38,6 +39,7 @@ struct PeerOptions {
   uint64_t snapshot_bytes_per_s = uint64_t{32} << 20;
   // How many connections others may have made. A cluster of 100 nodes needs 297.
   size_t max_incoming = 512;
+  OwnPorts ports;
 };
 
 // How messages become bytes. Tests play a newer release with another codec.
