@@ -184,6 +184,19 @@ int FailUsage(const std::string& wrong) {
   return host::kExitUsage;
 }
 
+// Users leave out `serve`, and CLI11 would only say that their flags were not expected.
+std::string MisplacedFlagOfServe(const CLI::App& app) {
+  for (const std::string& argument : app.remaining()) {
+    const std::string flag = argument.substr(0, argument.find('='));
+    for (const char* known : {"--dev", "--nodes", "--id", "--cluster", "--bootstrap", "--config",
+                              "--client-listen", "--peer-listen", "--http-listen"}) {
+      if (flag != known) continue;
+      return Concat(flag, " is a flag of serve: begin with `", NameOf(Program::kNode), " serve`");
+    }
+  }
+  return "";
+}
+
 int Main(int argc, char** argv) {
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) return FailUsage(wrong);
   // It has flags of its own.
@@ -198,7 +211,9 @@ int Main(int argc, char** argv) {
   CLI::App app(
       "Tidemark: a node of a replicated key-value store, whose clients read their own writes from "
       "any node.\n"
-      "It speaks Maelstrom's protocol on stdin and stdout, with one JSON message on each line.",
+      "`serve` runs it on a network, and `serve --dev` does so without any other flag. Without a "
+      "command,\nit speaks Maelstrom's protocol on stdin and stdout, with one JSON message on each "
+      "line.",
       NameOf(Program::kNode));
   Flags flags;
   Describe(&app, &flags);
@@ -219,6 +234,8 @@ int Main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;  // --help, --version
+    const std::string misplaced = asked ? "" : MisplacedFlagOfServe(app);
+    if (!misplaced.empty()) return FailUsage(misplaced);
     app.exit(error);
     return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }

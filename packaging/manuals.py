@@ -16,7 +16,7 @@ SUMMARIES = {
     "tidemark-node": "node of the Tidemark key-value store",
     "tidemark-harness": "replay transcripts and check histories of key-value stores",
 }
-COLUMN = 30  # at which CLI11 begins a description
+COLUMN = 30  # at which a description begins (common/process/help_text.cc)
 
 
 @dataclasses.dataclass
@@ -58,28 +58,13 @@ def entries_in(block: list[str]) -> list[tuple[str, str]]:
         elif raw[COLUMN - 1:COLUMN] != b" " or following.startswith("   ") and b"  " not in raw[2:COLUMN]:
             entries.append((line.strip(), ""))
         else:
-            entries.append((raw[:COLUMN].decode().strip(), raw[COLUMN:].decode()))
+            entries.append((raw[:COLUMN].decode().strip(), raw[COLUMN:].decode().strip()))
     return entries
 
 
 def option_of(left: str, text: str, group: str) -> Option:
-    """`left` is as in `--readmit TEXT:{auto,ask}=auto (Env:NAME)`."""
+    """`left` is as in `--readmit auto|ask`."""
     names, _, kind = left.partition(" ")
-    facts = []
-    if variable := re.search(r"\(Env:(\w+)\)", kind):
-        facts.append(f"variable {variable[1]}")
-    kind = re.sub(r" ?(\(Env:\w+\)|REQUIRED|\.\.\.|\bx \d+|(Needs|Excludes): .*)", "", kind).strip()
-    if default := re.search(r" ?\[+([^] ]+)\]+$|(?<!NAME)=(\S+)$", kind):  # CLI11 2.4 has the first form
-        kind = kind[:default.start()] if default[2] is None else kind[:default.start(2) - 1]
-        kind = kind.removesuffix("=")
-        facts.insert(0, f"default {(default[1] or default[2]).strip('[]')}")
-    if bounds := re.search(r":\w+ in \[(\S+) - (\S+)\]", kind):
-        facts.insert(0, f"from {bounds[1]} to {bounds[2]}")
-        kind = kind.replace(bounds[0], "")
-    kind = kind.replace(":NONNEGATIVE", "")
-    if choices := re.search(r"\{(.*)\}", kind):
-        kind = choices[1].replace(",", "|")
-    text += f" ({'; '.join(facts)})" if facts else ""
     words = kind.split("|") if re.fullmatch(r"[a-z-]+(\|[a-z-]+)+", kind) else []
     if not names.startswith("-"):
         return Option([], names, words, text, group)

@@ -20,12 +20,23 @@ cc_library(
         "program.h",
     ],
     deps = [
+        ":help_text",
         ":standard_streams",
         ":typed_values",
         "//common/base",
         "//common/text",
         "//third_party:absl",
         "//third_party:cli11",
+    ],
+)
+
+cc_library(
+    name = "help_text",
+    srcs = ["help_text.cc"],
+    hdrs = ["help_text.h"],
+    deps = [
+        "//common/base",
+        "//third_party:absl",
     ],
 )
 

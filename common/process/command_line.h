@@ -5,10 +5,12 @@
 
 #include <cstdlib>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
+#include "common/process/help_text.h"
 #include "common/process/program.h"
 #include "common/process/typed_values.h"
 #include "common/text/one_line.h"
@@ -53,11 +55,34 @@ inline void CheckPaths(const CLI::App& app, const WarningHandler& warn) {
   for (const CLI::App* command : app.get_subcommands()) CheckPaths(*command, warn);
 }
 
+// CLI11's own help shows its checks as "INT:INT in [1 - 9]=3", and wraps no line.
+class HelpFormatter final : public CLI::Formatter {
+ public:
+  std::string make_option(const CLI::Option* option, bool is_positional) const override {
+    const std::string type = option->get_items_expected_max() == 0 ? "" : option->get_type_name();
+    return HelpEntry({.names = make_option_name(option, is_positional),
+                      .type = is_positional && type == "TEXT" ? "" : type,
+                      .description = option->get_description(),
+                      .default_value = option->get_default_str(),
+                      .variable = option->get_envname(),
+                      .is_required = option->get_required() && !is_positional});
+  }
+  std::string make_subcommand(const CLI::App* command) const override {
+    return HelpEntry(command->get_display_name(true), command->get_description());
+  }
+};
+
+inline void FormatHelp(CLI::App* app) {
+  app->formatter(std::make_shared<HelpFormatter>());
+  for (CLI::App* command : app->get_subcommands({})) FormatHelp(command);
+}
+
 // To be called when `app` has all its options and commands. Its parse then reads integers with
 // MakeDecimal, checks the flags whose type is FILE, DIR or PATH with WarningAbout, and has errors
-// that are safe to print.
+// that are safe to print. Its help is laid out by HelpFormatter.
 inline void GuardValues(CLI::App* app, const WarningHandler& warn = WarnOnStderr) {
   ReadNumbersAsDecimal(app);
+  FormatHelp(app);
   app->parse_complete_callback([app, warn] { CheckPaths(*app, warn); });
   app->failure_message([](const CLI::App* failed, const CLI::Error& error) {
     return CLI::FailureMessage::simple(failed, CLI::Error(error.get_name(), OneLine(error.what())));

@@ -163,6 +163,27 @@ class Variables(InAFolder):
             self.assertEqual(run(*command, "--log-level=error", TIDEMARK_X="1")[2], "")
 
 
+class Help(InAFolder):
+    def test_no_program_shows_the_notation_of_its_library(self):
+        for command in [NODE], [NODE, "serve"], [NODE, "upgrade"], [CLIENT], [HARNESS, "run"], [HARNESS, "simulate"]:
+            self.assertNotRegex(run(*command, "--help")[1], r"INT\b|FLOAT|TEXT:|Env:| in \[\d|NONNEGATIVE| x 2")
+
+    def test_serve_has_groups_with_the_essential_flags_first(self):
+        text = run(NODE, "serve", "--help")[1]
+        groups = [re.findall(r"^  (--[a-z-]+)", group, re.MULTILINE) for group in re.split(r"\n\n+", text)[1:]]
+        self.assertEqual(groups[0], ["--dev", "--nodes"])
+        self.assertEqual(groups[1][:4], ["--id", "--cluster", "--data-dir", "--bootstrap"])
+        self.assertLessEqual(max(map(len, groups)), 12)
+        self.assertLessEqual(max(map(len, text.splitlines())), 100)
+        for entry in (r"--election-timeout-ms MIN MAX how [^(]*\(from 1 to 86400000; default 150 300\)",
+                      r"--readmit auto\|ask what [^(]*\(default auto\)", r"--max-connections N how"):
+            self.assertRegex(" ".join(text.split()), entry)
+
+    def test_a_flag_of_serve_without_serve_names_the_command(self):
+        for flags in ["--dev"], ["--id", "n1", "--data-dir=db"], ["--dev", "serve"]:
+            self.assert_refused(run(NODE, *flags), f"{flags[0]} is a flag of serve: begin with `node serve`")
+
+
 class Terminal(InAFolder):
     def test_no_name_or_value_reaches_the_terminal_as_it_is(self):
         odd = "\x1b[2J"

@@ -189,10 +189,15 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 }  // namespace
 
 void DescribeServe(CLI::App* app, ServeFlags* flags) {
+  const auto group = [app](const char* name) { app->option_defaults()->group(name); };
+  group("For development");
   DescribeDev(app, flags);
+  group("A node of a real cluster");
   DescribeEssentials(app, flags);
+  group("TLS and access");
   DescribeClientSecurity(app, &flags->clients);
   DescribePeerSecurity(app, &flags->clients.security);
+  group("Network");
   DescribeAdvertised(app, flags);
   DescribeClientConnections(app, &flags->clients);
   app->add_option("--snapshot-send-bytes-per-s", flags->snapshot_send_bytes_per_s,
@@ -200,15 +205,24 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
                   "means as fast as possible")
       ->type_name("BYTES")
       ->capture_default_str();
+  group("Storage and recovery");
   app->add_flag("--in-memory", flags->in_memory,
                 "keep all data in memory: it is lost when the process ends, and after the next "
                 "start the node counts in no majority until it has caught up");
   flags::DescribeStorage(app, &flags->node);
+  group("Members");
   flags::DescribeMembers(app, &flags->node);
+  group("Timeouts");
   flags::DescribeTimes(app, &flags->node);
+  group("Limits");
   flags::DescribeLimits(app, &flags->node);
+  group("Logging and recording");
   flags::DescribeLog(app, &flags->node.log);
   flags::DescribeRecording(app, &flags->node);
+  // Groups appear in the order of their first flags, so --help is added anew. Settings adds the
+  // rest.
+  group("Configuration and help");
+  app->set_help_flag("-h,--help", "print this help and exit");
 }
 
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {

@@ -1,0 +1,81 @@
+#include "common/process/help_text.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+
+namespace tidemark {
+namespace {
+
+constexpr size_t kTextColumn = 30;  // packaging/manuals.py reads the text from there
+constexpr size_t kLineWidth = 100;
+constexpr std::string_view kNoMax = "1000000000";  // that of AtLeast (counts.h)
+
+size_t Width(std::string_view utf8) {
+  return static_cast<size_t>(
+      std::ranges::count_if(utf8, [](char c) { return (c & 0xC0) != 0x80; }));
+}
+
+// Removes the check ":…OPENING…CLOSING" from `*type`, and returns what it encloses.
+std::string TakeCheck(std::string_view opening, char closing, std::string* type) {
+  const size_t open = type->find(opening);
+  const size_t colon = type->rfind(':', open);
+  const size_t close = type->find(closing, open);
+  if (close == std::string::npos || colon == std::string::npos) return "";
+  std::string inside = type->substr(open + opening.size(), close - open - opening.size());
+  type->erase(colon, close + 1 - colon);
+  return inside;
+}
+
+}  // namespace
+
+std::string HelpEntry(const OptionHelp& option) {
+  std::vector<std::string> facts;
+  if (option.is_required) facts.emplace_back("required");
+  std::string value = absl::StrReplaceAll(option.type, {{":NONNEGATIVE", ""}, {":POSITIVE", ""}});
+  if (const std::string range = TakeCheck(" in [", ']', &value); !range.empty()) {
+    const std::pair<std::string, std::string> bounds = absl::StrSplit(range, " - ");
+    facts.push_back(bounds.second == kNoMax ? Concat("at least ", bounds.first)
+                                            : Concat("from ", bounds.first, " to ", bounds.second));
+  }
+  if (const std::string choices = TakeCheck("{", '}', &value); !choices.empty()) {
+    value = absl::StrReplaceAll(choices, {{",", "|"}});
+  }
+  if (value == "INT" || value == "UINT") value = "N";
+  if (value == "FLOAT") value = "NUMBER";
+  std::string usual = option.default_value;
+  if (usual.starts_with('['))
+    usual = absl::StrReplaceAll(usual, {{"[", ""}, {"]", ""}, {",", " "}});
+  if (!usual.empty()) facts.push_back(Concat("default ", usual));
+  if (!option.variable.empty()) facts.push_back(Concat("variable ", option.variable));
+  std::string text = option.description;
+  if (!facts.empty()) ConcatTo(&text, " (", absl::StrJoin(facts, "; "), ")");
+  return HelpEntry(Concat(option.names, value.empty() ? "" : " ", value), text);
+}
+
+std::string HelpEntry(std::string_view left, std::string_view text) {
+  std::string lines = Concat("  ", left);
+  size_t column = Width(lines);
+  // Two spaces show where the left column ends.
+  if (lines.size() + 2 > kTextColumn) column = kLineWidth;
+  const std::vector<std::string> words =
+      absl::StrSplit(std::string(text), absl::ByAnyChar(" \n"), absl::SkipEmpty());
+  for (const std::string& word : words) {
+    if (column > kTextColumn && column + 1 + Width(word) > kLineWidth) {
+      lines += '\n';
+      column = 0;
+    }
+    const size_t spaces = column < kTextColumn ? kTextColumn - column : 1;
+    lines.append(spaces, ' ').append(word);
+    column += spaces + Width(word);
+  }
+  return lines + "\n";
+}
+
+}  // namespace tidemark
