@@ -181,9 +181,10 @@ void AddMergeCommand(CLI::App* app, int* exit_status) {
                    "Which of several recorded tests [all; the last for a transcript]")
       ->check(AtLeast(1));
   merge
-      ->add_option("--node", arguments->player.node,
+      ->add_option("--node,--bin", arguments->player.node,
                    "With --golden: the node's program, or a command [the one that was built with "
                    "the harness]")
+      ->type_name("PROGRAM")
       ->envname("HARNESS_NODE");
   merge
       ->add_option("--clock", arguments->player.clock,

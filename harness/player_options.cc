@@ -1,39 +1,23 @@
 #include "harness/player_options.h"
 
 #include <cstdlib>
-#include <filesystem>
-#include <system_error>
-#include <vector>
+#include <utility>
 
-#include "absl/strings/str_split.h"
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
 #include "common/process/counts.h"
 #include "common/text/shell_word.h"
+#include "harness/run/program.h"
 
 namespace tidemark {
-namespace {
-
-bool HasArguments(const std::string& node) {
-  std::error_code error;
-  const size_t word = node.find_first_not_of(' ');
-  return word != node.npos && node.find(' ', word) != node.npos &&
-         !std::filesystem::exists(node, error);
-}
-
-// Returns the program and its arguments, if `node` is no program itself: "java -jar kv.jar".
-std::vector<std::string> WordsOf(const std::string& node) {
-  if (!HasArguments(node)) return {node};
-  return absl::StrSplit(node, ' ', absl::SkipEmpty());
-}
-
-}  // namespace
 
 void AddPlayerOptions(CLI::App* command, PlayerOptions* options) {
   command
-      ->add_option("--node", options->node,
-                   "The node's program, or a command: \"java -jar kv.jar\" [the one that was built "
+      ->add_option("--node,--bin", options->node,
+                   "The node: a program, a script or a command, such as \"java -jar kv.jar\" [the "
+                   "one that was built "
                    "with the harness]")
+      ->type_name("PROGRAM")
       ->envname("HARNESS_NODE");
   command
       ->add_option("--match", options->match,
@@ -52,10 +36,13 @@ void AddPlayerOptions(CLI::App* command, PlayerOptions* options) {
 
 absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options) {
   transcript::PlayOptions play;
-  play.command = WordsOf(options.node);
-  absl::StatusOr<std::string> program = FindNodeProgram(play.command[0]);
-  if (!program.ok()) return program.status();
-  play.command[0] = *std::move(program);
+  if (options.node.empty()) {
+    absl::StatusOr<std::string> own = FindNodeProgram("");
+    if (!own.ok()) return own.status();
+    play.command = {*std::move(own)};
+  } else {
+    play.command = run::NodeCommand({options.node});
+  }
   play.match =
       options.match == "bytes" ? transcript::MatchMode::kBytes : transcript::MatchMode::kJson;
   play.real_clock = options.clock == "real";

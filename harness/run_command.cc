@@ -67,12 +67,16 @@ int RunNodes(const RunArguments& arguments) {
   run::Options options = arguments.options;
   if (!arguments.bin.empty()) options.command.insert(options.command.begin(), arguments.bin);
   if (options.command.empty() || options.command[0].starts_with('-')) {
-    const std::optional<std::string> own = FindOwnProgram("node");
-    if (!own) {
+    // Not CLI11's envname: a program after -- must override the variable.
+    const char* const variable = std::getenv("HARNESS_NODE");
+    const bool is_set = variable != nullptr && *variable != 0;
+    const std::optional<std::string> program =
+        is_set ? std::optional<std::string>(variable) : FindOwnProgram("node");
+    if (!program) {
       transcript::ReportError("run", "name the node's program with --bin");
       return static_cast<int>(run::Status::kWrongUsage);
     }
-    options.command.insert(options.command.begin(), *own);
+    options.command.insert(options.command.begin(), *program);
   }
   if (!options.like_maelstrom) options.command = run::NodeCommand(options.command);
   for (const std::string& name : arguments.workloads) {
@@ -94,8 +98,9 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   CLI::App* command = app->add_subcommand(
       "run", "Test whether any node lets clients read their own writes, with real faults");
   command
-      ->add_option("--bin", arguments->bin,
-                   "The node: a program or a script in any language [Tidemark's own]")
+      ->add_option("--bin,--node", arguments->bin,
+                   "The node: a program, a script or a command, such as \"java -jar kv.jar\" "
+                   "[the variable HARNESS_NODE, or else Tidemark's own]")
       ->type_name("PROGRAM")
       ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
   command->add_option("argument", options.command, "The node's arguments, after --");

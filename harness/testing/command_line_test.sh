@@ -143,6 +143,15 @@ if grep 'changes are kept' <<<"$output"; then failures=$((failures + 1)); fi
 # A program in this folder needs no "./". By now the node has started often enough.
 expect 0 '^ok +flaky\.jsonl' replay --node flaky_node.sh --clock real flaky.jsonl
 expect 0 '^ok +flaky\.jsonl' replay --node 'sh  flaky_node.sh' --clock real flaky.jsonl
+# A node is named as for `run`: also with --bin, with quotes, and without an executable bit.
+install -m 644 flaky_node.sh 'plain node.sh'
+expect 0 '^ok +flaky\.jsonl' replay --bin 'plain node.sh' --clock real flaky.jsonl
+expect 0 '^ok +flaky\.jsonl' replay --node 'sh "plain node.sh"' --clock real flaky.jsonl
+expect 1 'nothing to shrink' shrink --bin "$node" "$conversation"
+# And `run` takes what `replay` takes. A program after -- overrides the variable.
+expect 3 /no/such/flag run --node /no/such/flag
+HARNESS_NODE=/no/such/variable expect 3 /no/such/variable run
+HARNESS_NODE=/no/such/variable expect 3 /no/such/argument run -- /no/such/argument
 HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
 
 # First transcripts pass.
