@@ -32,6 +32,7 @@ bundled_library(
         ":service",
         "//common/base",
         "//common/json",
+        "//common/text:file_name",
         "//third_party:absl",
     ],
 )

@@ -10,6 +10,7 @@
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "common/json/json.h"
+#include "common/text/file_name.h"
 
 namespace tidemark::cluster {
 namespace {
@@ -175,11 +176,10 @@ absl::Status World::Restart(const std::string& name, Data data) {
   node.process.reset();
   if (data == Data::kWipe && !options_.data_dir.empty()) {
     std::error_code error;
-    std::filesystem::remove_all(Concat(options_.data_dir, "/", name), error);
-    if (error) {
-      return absl::InternalError(
-          Concat("cannot remove ", options_.data_dir, "/", name, ": ", error.message()));
-    }
+    const std::string directory = Concat(options_.data_dir, "/", FileNameFor(name));
+    std::filesystem::remove_all(directory, error);
+    if (error)
+      return absl::InternalError(Concat("cannot remove ", directory, ": ", error.message()));
   }
   return Start(name, std::vector<std::string>(node.args));
 }

@@ -56,6 +56,17 @@ cc_library(
 )
 
 cc_library(
+    name = "file_name",
+    srcs = ["file_name.cc"],
+    hdrs = ["file_name.h"],
+    deps = [
+        "//common/base",
+        "//third_party:absl",
+        "//third_party:xxhash",
+    ],
+)
+
+cc_library(
     name = "whole_file",
     srcs = ["whole_file.cc"],
     hdrs = ["whole_file.h"],

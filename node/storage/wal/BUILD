@@ -54,6 +54,7 @@ bundled_library(
     deps = [
         ":format",
         "//common/base",
+        "//common/text:file_name",
         "//node/raft:types",
         "//node/server:interface",
         "//node/storage/files",

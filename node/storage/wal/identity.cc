@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "common/base/concat.h"
+#include "common/text/file_name.h"
 #include "node/storage/files/bytes.h"
 #include "node/storage/wal/format.h"
 #include "node/storage/wal/segment.h"
@@ -69,26 +69,7 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
 
 }  // namespace
 
-std::string DirectoryName(const NodeId& node_id) {
-  static constexpr char kHex[] = "0123456789ABCDEF";
-  std::string name;
-  for (const char c : node_id) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (absl::ascii_isalnum(byte) || c == '_' || c == '-') {
-      name += c;
-    } else {
-      name += {'%', kHex[byte >> 4], kHex[byte & 15]};
-    }
-  }
-  // Names of files have 255 bytes at most, and those of some begin with this one.
-  constexpr size_t kMax = 200;
-  if (name.size() <= kMax) return name;
-  constexpr int kHashDigits = 16;
-  name.resize(kMax - 1 - kHashDigits);
-  name += '~';
-  AppendHex(Checksum(node_id), kHashDigits, &name);
-  return name;
-}
+std::string DirectoryName(const NodeId& node_id) { return FileNameFor(node_id); }
 
 std::string IdentityPath(const std::string& node_dir) { return node_dir + "/identity"; }
 
