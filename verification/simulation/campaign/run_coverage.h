@@ -59,7 +59,7 @@ const char* NameOf(StepOutcome outcome);
 size_t NumberOf(server::RywDecision row);
 size_t NumberOf(protocol::ErrorCode code);
 size_t NumberOf(protocol::Reason reason);
-constexpr size_t kTold = 9 + 7 + 30;
+constexpr size_t kTold = 9 + 7 + 32;
 std::string ReportedAt(size_t number);
 
 // --- All of it ----------------------------------------------------------------------------------
