@@ -68,7 +68,7 @@ TEST(ProtocolPages, NameAndShowEveryReply) {
 // The reasons of a read that succeeds are in protocol.md.
 TEST(ProtocolPages, NameEveryReasonAndATranscriptHasIt) {
   const Words reasons = wire::Reasons();
-  ASSERT_EQ(reasons.back(), "data_full");
+  ASSERT_EQ(reasons.back(), "overflow");
   EXPECT_EQ(ReadPage("errors.md").Unlisted(ReadPage("protocol.md").Unlisted(reasons)), Words());
   EXPECT_EQ(AllExamples().Unshown("reason", reasons), Words{"access_denied"}) << "only over TCP";
 }

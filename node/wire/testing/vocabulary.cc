@@ -84,6 +84,7 @@ std::vector<std::string> Replies() {
   for (const Kind kind : {Kind::kRemove, Kind::kReplace, Kind::kPromote, Kind::kDemote}) {
     add(protocol::ChangeMemberOk{kind, {}});
   }
+  add(protocol::ScanOk{.is_batch = true});
   return types;
 }
 
