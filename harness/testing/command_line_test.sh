@@ -149,9 +149,9 @@ expect 0 '^ok +flaky\.jsonl' replay --bin 'plain node.sh' --clock real flaky.jso
 expect 0 '^ok +flaky\.jsonl' replay --node 'sh "plain node.sh"' --clock real flaky.jsonl
 expect 1 'nothing to shrink' shrink --bin "$node" "$conversation"
 # And `run` takes what `replay` takes. A program after -- overrides the variable.
-expect 3 /no/such/flag run --node /no/such/flag
-HARNESS_NODE=/no/such/variable expect 3 /no/such/variable run
-HARNESS_NODE=/no/such/variable expect 3 /no/such/argument run -- /no/such/argument
+expect 2 /no/such/flag run --node /no/such/flag
+HARNESS_NODE=/no/such/variable expect 2 /no/such/variable run
+HARNESS_NODE=/no/such/variable expect 2 /no/such/argument run -- /no/such/argument
 HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
 
 # First transcripts pass.

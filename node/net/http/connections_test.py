@@ -117,7 +117,7 @@ class Framing(WithCluster):
                 (400, PUT + CHUNKED + b"1;" + b"x" * 70_000),
                 (400, PUT + b"Host: localhost\r\n\r\n"),
                 (400, b"GET /v1/status HTTP/1.1\n\n"),
-                (400, b'{"type": "status", "msg_id": 1}\n'),
+                (400, b"write never 1\n"),
                 (400, b"\x16\x03\x01\x02\x00"),
                 (413, PUT + b"Content-Length: 1048577\r\n\r\n"),
                 (413, PUT + CHUNKED + b"80000\r\n" + b" " * 0x80000 + b"\r\n80001\r\n"),
