@@ -32,6 +32,7 @@ filegroup(
     srcs = [":pages"] + glob(["images/*"]),
     visibility = [
         "//bench/cluster:__pkg__",
+        "//bench/compare:__pkg__",
         "//node/monitoring:__pkg__",
         "//node/net/http:__pkg__",
         "//packaging:__pkg__",

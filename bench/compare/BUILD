@@ -43,3 +43,13 @@ sh_test(
     ] + PROGRAMS,
     tags = ["long"],
 )
+
+sh_test(
+    name = "charts_test",
+    size = "small",
+    srcs = ["charts_test.py"],
+    data = [
+        ":modules",
+        "//docs:manual",
+    ],
+)

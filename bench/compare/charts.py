@@ -1,69 +1,123 @@
-"""Charts as SVG. They have no background, and colours that stand out from white and from black."""
+"""Charts as SVG. They have no background, and colours that stand out from white and from black.
+
+Each title states a finding, which is computed from the figures. The figures are rounded as in the tables.
+"""
 import html
-import math
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from measure import short
 
 INK = "#768390"
-COLOURS = ["#2f81f7", "#1f9e77", "#d9730d", "#b061d6"]
-WIDTH = 720
+TIDEMARK = "#2f81f7"
+# A contender has the colour of the first of these words that its name contains.
+COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Tidemark": TIDEMARK, "token": TIDEMARK}
+TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
+WIDTH, LEFT, LONGEST_BAR, ROW = 720, 200, 370, 21
+
+Series = Mapping[str, Sequence[float]]
 
 
-def text(x: float, y: float, words: str, anchor: str = "start", more: str = "") -> str:
-    return f'<text x="{x:.1f}" y="{y:.1f}" text-anchor="{anchor}"{more}>{html.escape(words)}</text>'
+class Bar(NamedTuple):
+    name: str
+    value: float
+    colour: str
+    flaw: str = ""  # why it cannot win
 
 
-def box(x: float, y: float, width: float, height: float, colour: str) -> str:
-    return f'<rect x="{x:.1f}" y="{y:.1f}" width="{width:.1f}" height="{height:.1f}" fill="{colour}"/>'
+def colour_of(contender: str) -> str:
+    return next((colour for word, colour in COLOURS.items() if word in contender), INK)
 
 
-def line(x1: float, y1: float, x2: float, y2: float, opacity: float) -> str:
-    return f'<path d="M{x1:.1f} {y1:.1f}L{x2:.1f} {y2:.1f}" stroke="{INK}" stroke-opacity="{opacity}"/>'
+def rounded(value: float) -> float:
+    return float(f"{value:.3g}")
 
 
-def picture(title: str, subtitle: str, height: float, parts: list[str]) -> str:
+def text(x: float, y: float, words: str, more: str = "") -> str:
+    return f'<text x="{x:.1f}" y="{y:.1f}"{more}>{html.escape(words)}</text>'
+
+
+def box(x: float, y: float, width: float, height: float, colour: str, opacity: float) -> str:
+    return (f'<rect x="{x:.1f}" y="{y:.1f}" width="{width:.1f}" height="{height:.1f}" fill="{colour}" '
+            f'fill-opacity="{opacity}"/>')
+
+
+def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: str = "",
+         lower_wins: bool = False) -> str:
+    """All bars have one scale, which begins at 0. The winner of a group is highlighted, since its bar may be tiny."""
+    scale = LONGEST_BAR / (max(rounded(bar.value) for group in groups.values() for bar in group) or 1)
+    parts = [text(8, 22, title, ' font-size="16" font-weight="bold"'), text(8, 41, subtitle)]
+    y = 46
+    for heading, group in groups.items():
+        y += 8
+        if heading:
+            parts.append(text(8, y + 14, heading, ' font-weight="bold"'))
+            y += ROW
+        best = (min if lower_wins else max)(rounded(bar.value) for bar in group if not bar.flaw)
+        for bar in group:
+            wins = rounded(bar.value) == best and not bar.flaw
+            length = max(3, scale * rounded(bar.value))
+            style = f' fill="{bar.colour}" font-weight="bold"' if wins else ""
+            note = "fastest" if wins else bar.flaw
+            if wins:
+                parts.append(box(4, y, WIDTH - 8, ROW, bar.colour, 0.14))
+            parts += [text(LEFT - 8, y + 15, bar.name, ' text-anchor="end"' + style),
+                      box(LEFT, y + 3, length, ROW - 6, bar.colour, 1),
+                      text(LEFT + length + 6, y + 15, short(bar.value) + unit + f" ({note})" * bool(note), style)]
+            y += ROW
     return "\n".join([
-        (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}" '
+        (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + 8}" viewBox="0 0 {WIDTH} {y + 8}" '
          f'role="img" font-family="sans-serif" font-size="13" fill="{INK}">'),
-        f"<title>{html.escape(title)}</title>", text(8, 22, title, more=' font-size="17" font-weight="bold"'),
-        text(8, 42, subtitle), *parts, "</svg>\n"])
+        f"<title>{html.escape(title)}</title>", *parts, "</svg>\n"])
 
 
-def columns(title: str, subtitle: str, groups: Sequence[str], series: Mapping[str, Sequence[float]]) -> str:
-    """Each series has a value for each group. The axis begins at 0, and each column is labelled."""
-    left, top, bottom = 64, 118, 338
-    highest = max(max(values) for values in series.values()) or 1
-    power = 10 ** math.floor(math.log10(highest / 5))
-    step = next(power * factor for factor in (1, 2, 5, 10) if 5 * power * factor >= highest)
-    steps = math.ceil(highest / step)
-    parts: list[str] = []
-    for i in range(steps + 1):
-        y = bottom - (bottom - top) * i / steps
-        parts += [line(left, y, WIDTH - 8, y, 0.25 if i else 1), text(left - 6, y + 4, short(i * step), "end")]
-    room = (WIDTH - 8 - left) / len(groups)
-    width = min(64, 0.88 * room / len(series))
-    for i, (name, values) in enumerate(series.items()):
-        key_x, key_y = left + 330 * (i % 2), 70 + 20 * (i // 2)
-        parts += [box(key_x, key_y - 11, 12, 12, COLOURS[i]), text(key_x + 18, key_y, name)]
-        for j, value in enumerate(values):
-            x = left + room * (j + 0.5) + width * (i - len(series) / 2)
-            height = max(1.5, (bottom - top) * value / (steps * step))
-            parts += [box(x + 2, bottom - height, width - 4, height, COLOURS[i]),
-                      text(x + width / 2, bottom - height - 5, short(value), "middle",
-                           f' font-size="12" font-weight="bold" fill="{COLOURS[i]}"')]
-    parts += [text(left + room * (j + 0.5), bottom + 20, group, "middle") for j, group in enumerate(groups)]
-    return picture(title, subtitle, bottom + 32, parts)
+def own_write(round_trip_ms: int, ours: float, etcd: float) -> str:
+    """The small chart of README."""
+    return bars(f"Read your own write in {short(ours)} ms, where etcd takes {short(etcd)} ms",
+                f"The median time of a correct read, at a follower with a round trip of {round_trip_ms} ms to the leader.",
+                {"": [Bar(TOKEN, ours, colour_of(TOKEN)), Bar(ETCD, etcd, colour_of(ETCD))]}, " ms", lower_wins=True)
 
 
-def ratios(title: str, subtitle: str, values: Mapping[str, float]) -> str:
-    """A bar for each ratio, and a line at 1."""
-    left, top, row = 400, 58, 28
-    unit = (WIDTH - left - 50) / max(1, *values.values())
-    bottom = top + row * len(values)
-    parts = [line(left + unit, top, left + unit, bottom, 0.6), text(left + unit, bottom + 15, "1", "middle")]
-    for i, (name, value) in enumerate(values.items()):
-        y = top + row * i
-        parts += [text(left - 8, y + 18, name, "end"), box(left, y + 5, unit * value, row - 10, COLOURS[0]),
-                  text(left + unit * max(1, value) + 6, y + 18, f"{value:.2f}", more=' font-weight="bold"')]
-    return picture(title, subtitle, bottom + 24, parts)
+def distance(round_trips_ms: Sequence[int], series: Series) -> str:
+    groups = {f"{round_trip} ms from the leader": [
+        Bar(name, values[i], colour_of(name), "may miss the write" * (name == SERIALIZABLE))
+        for name, values in series.items()] for i, round_trip in enumerate(round_trips_ms)}
+    return bars(f"Up to {max(round_trips_ms)} ms from the leader, a token read takes {short(max(series[TOKEN]))} ms or less",
+                "The median time of a read at a follower, right after one's own write. Shorter is better.", groups,
+                " ms", lower_wins=True)
+
+
+def replicas(sizes: Sequence[str], series: Series) -> str:
+    load, rates = next(iter(series.items()))
+    gain = rounded(rates[-1]) / rounded(rates[0])
+    return bars(f"{sizes[-1]} serve {gain:.1f}× as many {load} as {sizes[0]} (computed)",
+                "Reads each second with one core for each replica, computed from the CPU time of the busiest node.",
+                {name: [Bar(size, rate, colour_of(name)) for size, rate in zip(sizes, values)]
+                 for name, values in series.items()})
+
+
+def sizes(rates: Mapping[str, float]) -> str:
+    smallest, *_, largest = rates
+    percent = 100 * rounded(rates[largest]) / rounded(rates[smallest])
+    return bars(f"With {largest}, the write rate is {percent:.0f} % of that with {smallest}",
+                "Durable writes each second. Three nodes on one machine, with 1,024 writes of 128 bytes under way.",
+                {"": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]})
+
+
+def ratios(rows: Sequence[tuple[str, str, float]]) -> str:
+    """Each row has a load, the other contender, and Tidemark's rate divided by that contender's."""
+    rows = [(load, other, round(ratio, 2)) for load, other, ratio in rows]
+
+    def finding(contender: str) -> str:
+        values = sorted(ratio for _, other, ratio in rows if other == contender)
+        return f"{' to '.join(dict.fromkeys(map(short, (values[0], values[-1]))))}× as fast as {contender}"
+
+    def baseline(contender: str) -> Bar:
+        """Some rows compare Tidemark with itself under other conditions."""
+        name = f"Tidemark, {contender}" if colour_of(contender) == INK else contender
+        return Bar(name, 1, colour_of(name))
+
+    others = list(dict.fromkeys(other for _, other, _ in rows))
+    return bars("Tidemark is " + ", and ".join(map(finding, others[:2])),
+                "Operations each second, as a multiple of the other contender's. Three durable nodes on one machine.",
+                {load: [Bar("Tidemark", ratio, TIDEMARK), baseline(other)] for load, other, ratio in rows}, "×")

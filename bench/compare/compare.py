@@ -104,7 +104,7 @@ def publish(name: str, saved: Json, options: argparse.Namespace) -> None:
     report = SCENARIOS[name].report(saved["results"])
     text = f"{report.text}\n\n{conditions(saved, SCENARIOS[name].has_rounds)}"
     print(f"### {name}\n\n{text}\n", flush=True)
-    for file, chart in report.charts.items():
+    for file, chart in (report.charts | report.other_charts).items():
         if options.results:
             (options.results / file).write_text(chart, encoding="utf-8")
         if options.page:

@@ -4,6 +4,7 @@ import functools
 import sys
 
 import charts
+from charts import ETCD, SERIALIZABLE, TOKEN
 from measure import Contender, fill, in_turn, load, median, short
 from report import Report, table
 from settings import TOP, Json, Settings, say
@@ -14,7 +15,6 @@ from slow_links import SlowLinks  # type: ignore[import]
 
 ROUND_TRIPS_MS = 0, 10, 50
 REPLICAS = 1, 3, 5, 7
-SERIALIZABLE = "etcd, serializable"
 
 
 def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json:
@@ -32,9 +32,9 @@ def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json
                         ms=settings.seconds * (150 + 10 * round_trip_ms), write_port=relay(store.ports[store.order[0]]))
 
         kinds: list[tuple[type[Store], dict[str, str]]] = [
-            (Tidemark, {"Tidemark, session token": "token", "Tidemark, linearizable": "linearizable"})]
+            (Tidemark, {TOKEN: "token", "Tidemark, linearizable": "linearizable"})]
         if with_etcd:
-            kinds.append((Etcd, {"etcd, linearizable": "linearizable", SERIALIZABLE: "local"}))
+            kinds.append((Etcd, {ETCD: "linearizable", SERIALIZABLE: "local"}))
         contenders: dict[str, Contender] = {}
         for kind, readings in kinds:
             store = stack.enter_context(kind(settings, relay=relay))
@@ -62,11 +62,11 @@ def report_distance(results: list[Json]) -> Report:
     text = table(["a read in ms", *groups, "% that miss the write"], [
         [name, *map(short, series[name]), ", ".join(map(stale, each))]
         for name, each in sides.items()])
-    chart = charts.columns(
-        "A read at a follower right after one's own write, in ms",
-        "Medians, by the round trip between follower and leader. Lower is better.", groups,
-        {name + " (may miss the write)" * (name == SERIALIZABLE): values for name, values in series.items()})
-    return Report(text, {"distance.svg": chart})
+    round_trips = [one["round_trip_ms"] for one in results]
+    report = Report(text, {"distance.svg": charts.distance(round_trips, series)})
+    if ETCD in series:
+        report.other_charts["own_write.svg"] = charts.own_write(round_trips[-1], series[TOKEN][-1], series[ETCD][-1])
+    return report
 
 
 def measure_replicas(settings: Settings) -> list[Json]:
@@ -98,7 +98,4 @@ def report_replicas(results: list[Json]) -> Report:
     groups = [name for name, _ in results[0]["rounds"]]
     series = {one["title"]: [median(rounds, "capacity") for _, rounds in one["rounds"]] for one in results}
     text = table(["reads each second, computed", *groups], [[name, *map(short, each)] for name, each in series.items()])
-    chart = charts.columns("Thousands of reads each second, with one core for each replica",
-                           "Computed from the measured CPU time of the busiest node. Higher is better.", groups,
-                           {name: [value / 1000 for value in each] for name, each in series.items()})
-    return Report(text, {"replicas.svg": chart})
+    return Report(text, {"replicas.svg": charts.replicas(groups, series)})

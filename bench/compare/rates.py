@@ -117,10 +117,9 @@ def report_table(results: list[Json]) -> Report:
         if all(counts):
             report.text += (f"\n\nIn all rounds of {row['title']}, the leaders completed "
                             f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
-    ratios = {f"{row['title']}, to {row['rounds'][1][0]}":
-              statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values()))
-              for row in results if len(row["rounds"]) == 2}
+    ratios = [(row["title"], row["rounds"][1][0],
+               statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
+              for row in results if len(row["rounds"]) == 2]
     if ratios:
-        report.charts["ratios.svg"] = charts.ratios("Operations each second, as ratios",
-                                                    "Three durable nodes on one machine. Longer is better.", ratios)
+        report.charts["ratios.svg"] = charts.ratios(ratios)
     return report

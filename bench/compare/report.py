@@ -12,6 +12,7 @@ from settings import Json
 class Report:
     text: str
     charts: dict[str, str] = dataclasses.field(default_factory=dict)  # SVG, by the name of its file
+    other_charts: dict[str, str] = dataclasses.field(default_factory=dict)  # those that another page shows
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[str]], texts: int = 1) -> str:

@@ -122,10 +122,7 @@ def report_sizes(results: list[Json]) -> Report:
     text = table(["", *groups, "last to previous"], [
         [title, *(short(one[field]) for one in results), f"{last[field] / before[field]:.2f}" if before[field] else "-"]
         for field, title in rows.items()])
-    chart = charts.columns("Durable writes each second, by the amount of data",
-                           "Three nodes on one machine, 1,024 writes of 128 bytes under way.", groups,
-                           {"Tidemark": [one["rate"] for one in results]})
-    return Report(text, {"sizes.svg": chart})
+    return Report(text, {"sizes.svg": charts.sizes({group: one["rate"] for group, one in zip(groups, results)})})
 
 
 def measure_deletion(settings: Settings) -> Json:

@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""The charts in docs/images show the figures of the tables in docs/performance.md.
+
+With --update, it draws the charts from those tables instead.
+"""
+import pathlib
+import re
+import sys
+import unittest
+from xml.etree import ElementTree
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, "bench/compare")
+import charts
+
+IMAGES = pathlib.Path("docs/images")
+
+
+def table(scenario):
+    page = pathlib.Path("docs/performance.md").read_text(encoding="utf-8")
+    text = re.search(f"<!-- compare {scenario} -->(.*?)<!-- end -->", page, re.DOTALL)[1]
+    return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.splitlines() if line.startswith("| ")]
+
+
+def numbers(cells):
+    return [float(re.search(r"[\d,.]+", cell)[0].replace(",", "")) for cell in cells]
+
+
+def charts_of_the_tables():
+    head, *rows = table("distance")
+    round_trips = [int(number) for number in numbers(head[1:-1])]
+    times = {name: numbers(cells) for name, *cells, _ in rows}
+    replicas, sizes = table("replicas"), table("sizes")
+    return {
+        "own_write.svg": charts.own_write(round_trips[-1], times[charts.TOKEN][-1], times[charts.ETCD][-1]),
+        "distance.svg": charts.distance(round_trips, times),
+        "replicas.svg": charts.replicas(replicas[0][1:], {name: numbers(cells) for name, *cells in replicas[1:]}),
+        "sizes.svg": charts.sizes(dict(zip(sizes[0][1:-1], numbers(sizes[1][1:-1])))),
+        "ratios.svg": charts.ratios([(load, other, *numbers([ratio])) for load, other, ratio, *_ in table("table")[1:]]),
+    }
+
+
+def texts(chart):
+    return [element.text for element in ElementTree.fromstring(chart) if element.text]
+
+
+class Charts(unittest.TestCase):
+    def test_the_images_have_the_figures_of_the_tables(self):
+        self.assertEqual({file.name: file.read_text(encoding="utf-8") for file in IMAGES.glob("*.svg")},
+                         charts_of_the_tables())
+
+    def test_a_read_that_may_be_stale_does_not_win(self):
+        shown = texts(charts.distance([50], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))
+        self.assertEqual(shown[-5::2], ["2 ms (fastest)", "1 ms (may miss the write)", "100 ms"])
+
+    def test_another_contender_can_win(self):
+        shown = texts(charts.ratios([("reads", "Redis GET", 0.5)]))
+        self.assertEqual(shown[0], "Tidemark is 0.5× as fast as Redis GET")
+        self.assertEqual(shown[-4:], ["Tidemark", "0.5×", "Redis GET", "1× (fastest)"])
+
+    def test_only_etcd_has_its_colour(self):
+        for name, chart in charts_of_the_tables().items():
+            self.assertEqual(charts.colour_of("etcd") in chart, "etcd" in chart, name)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == ["--update"]:
+        for image, svg in charts_of_the_tables().items():
+            (IMAGES / image).write_text(svg, encoding="utf-8")
+    else:
+        unittest.main()
