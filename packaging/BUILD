@@ -12,11 +12,15 @@ exports_files(
     visibility = ["//node/net/http:__pkg__"],
 )
 
-FILES = glob(["**"]) + [
+FILES = glob(
+    ["**"],
+    exclude = ["**/__pycache__/**"],
+) + [
     "//:LICENSE",
     "//:README.md",
     "//:tool_files",
     "//client_cli",
+    "//clients:files",
     "//docs:manual",
     "//harness",
     "//node",
@@ -26,7 +30,7 @@ sh_test(
     name = "package_test",
     size = "medium",
     srcs = ["package_test.py"],
-    data = FILES,
+    data = FILES + ["//docs/tests:links_test.py"],
 )
 
 sh_test(
@@ -34,4 +38,21 @@ sh_test(
     size = "medium",
     srcs = ["manual_test.py"],
     data = FILES + ["//node/monitoring:testing"],
+)
+
+# It is never cached, because it may have been skipped.
+sh_test(
+    name = "server_test",
+    size = "medium",
+    srcs = ["server_test.py"],
+    data = FILES + ["//cluster:loopback.py"],
+    tags = ["external"],
+)
+
+# It reads the source tree, which Bazel does not know as its input. So it is never cached.
+sh_test(
+    name = "version_test",
+    size = "small",
+    srcs = ["version_test.py"],
+    tags = ["external"],
 )

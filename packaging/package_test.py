@@ -9,6 +9,10 @@ import sys
 import tempfile
 import unittest
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, "docs/tests")
+from links_test import broken
+
 TOP = pathlib.Path.cwd()
 NAMES = "tidemark", "tidemark-node", "tidemark-harness"
 
@@ -138,11 +142,23 @@ class Packages(unittest.TestCase):
         installed = files_in(self.prefix / "share/doc/tidemark/docs")
         self.assertLessEqual({"install.md", "internals/design.md", "images/live.png", "images/ratios.svg"}, installed)
 
+    def test_the_installed_manual_has_no_dead_links(self):
+        self.assertEqual(broken(self.prefix / "share/doc/tidemark"), [])
+        page = (self.prefix / "share/doc/tidemark/docs/operations.md").read_text()
+        self.assertIn("[this example](../../../tidemark/tidemark.toml)", page)
+        self.assertIn("[monitoring](monitor.md)", page)
+        self.assertIn("formats (`node/storage/README.md` in the source tree)", page)
+
+    def test_the_manual_in_the_package_has_no_dead_links(self):
+        self.call("dpkg-deb", "--extract", self.package(), "extracted")
+        self.assertEqual(broken(self.dir / "extracted/usr/share/doc/tidemark"), [])
+
     def test_the_configuration_for_nginx_is_installed(self):
         self.assertIn("proxy_next_upstream off;", (self.prefix / "share/tidemark/nginx.conf").read_text())
 
     def test_the_package_names_its_libraries(self):
-        self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends"), r"libc6 \(>= 2\.\d+\), libedit2, .*libssl3")
+        self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends", "Recommends"),
+                         r"\ADepends: libc6 \(>= 2\.\d+\), libssl3\w*, passwd\nRecommends: libedit2\n")
 
     def test_lintian_finds_no_error(self):
         self.need("lintian")

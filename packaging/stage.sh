@@ -53,10 +53,7 @@ stage() {
   python3 "$root/packaging/manuals.py" "$tree/bin" "$tree/share"
   install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,alerts.yml,nginx.conf}
   install -D -m 644 "$root/packaging/tidemark.sysusers" "$tree/lib/sysusers.d/tidemark.conf"
-  install -D -m 644 -t "$tree/share/doc/tidemark" "$root"/{README.md,LICENSE}
-  install -D -m 644 -t "$tree/share/doc/tidemark/docs" "$root"/docs/*.md
-  install -D -m 644 -t "$tree/share/doc/tidemark/docs/internals" "$root"/docs/internals/*.md
-  install -D -m 644 -t "$tree/share/doc/tidemark/docs/images" "$root"/docs/images/*
+  python3 "$root/packaging/pages.py" "$tree/share"
   # The programs contain these libraries, whose licences ask that their notices go along.
   for library in /usr/share/doc/{lib{absl,boost1.*,cli11,jemalloc,tomlplusplus,xxhash,zstd},nlohmann-json3}-dev; do
     [ ! -f "$library/copyright" ] ||

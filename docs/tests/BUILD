@@ -5,6 +5,11 @@ load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "no_other_tests")
 
+exports_files(
+    ["links_test.py"],
+    visibility = ["//packaging:__pkg__"],
+)
+
 cc_library(
     name = "page",
     testonly = True,
@@ -65,6 +70,7 @@ sh_test(
         "//harness",
         "//node",
         "//node:without_serve/node",
+        "//testdata/ryw:transcripts_files",
     ],
 )
 

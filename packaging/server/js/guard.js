@@ -1,0 +1,42 @@
+"use strict";
+// Runs guard.sh, which cleans up when this process ends.
+
+const { spawn } = require("node:child_process");
+const path = require("node:path");
+
+class Guard {
+  /** How the guard has ended, or undefined while it runs. @type {string | undefined} */
+  ending;
+  #process;
+  #ended;
+
+  /**
+   * @param {string[]} args
+   * @param {import("node:stream").Writable | "ignore"} stdout
+   * @param {number | "ignore"} stderr
+   */
+  constructor(args, stdout = "ignore", stderr = "ignore") {
+    // A node would take its flags from the user's variables.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("TIDEMARK_")));
+    // Detached, the guard survives a SIGKILL for the test's process group.
+    this.#process = spawn("/bin/sh", [path.join(__dirname, "guard.sh"), ...args],
+      { stdio: ["pipe", stdout, stderr], env, detached: true });
+    this.#ended = new Promise((resolve) => {
+      this.#process.on("error", (error) => resolve(this.ending = `could not be started (${error.message})`));
+      this.#process.on("exit", (status, signal) => resolve(this.ending = `has exited with status ${status ?? signal}`));
+    });
+    this.pipe = /** @type {import("node:net").Socket} */ (this.#process.stdin);
+    this.pipe.on("error", () => {}); // the guard has ended already
+    this.pipe.unref();
+    this.#process.unref();
+  }
+
+  /** Resolves when the guard has cleaned up. */
+  async close() {
+    this.#process.ref();
+    this.pipe.end();
+    await this.#ended;
+  }
+}
+
+module.exports = { Guard };

@@ -1,0 +1,150 @@
+"""A cluster of `tidemark-node serve` on the loopback interface."""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import socket
+import tempfile
+import time
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar
+
+from ._guard import Guard
+from ._programs import NODE_PROGRAM
+
+_HOST = "127.0.0.1"
+_POLL_INTERVAL = 0.01
+_T = TypeVar("_T")
+
+
+class ClusterError(RuntimeError):
+    """A node has exited, or the cluster was not ready in time. The message includes the nodes' logs."""
+
+
+class Node:
+    """A node of a `Cluster`. `endpoint` is its HOST:PORT for HTTP, and `address` the one for the line protocol."""
+
+    def __init__(self, cluster: "Cluster", name: str) -> None:
+        self.name = name
+        self.endpoint, self.address, self._peer = (cluster._reserve_address() for _ in range(3))
+        self._cluster = cluster
+        self._log = cluster._directory / f"{name}.log"
+        self._guard: Guard | None = None
+
+    def kill(self) -> None:
+        """Ends the node with SIGKILL. It keeps its data and its ports."""
+        if self._guard:
+            self._guard.close()
+        self._guard = None
+
+    def start(self) -> None:
+        """Starts a node that was killed, and returns when it listens."""
+        if not self._guard:
+            self._spawn()
+        self._cluster._wait(f"{self.name} does not listen", lambda: self._get("/livez"))
+
+    def log(self) -> str:
+        """Returns all that the node has logged, until the cluster is closed."""
+        return self._log.read_text(encoding="utf-8", errors="replace")
+
+    def _spawn(self) -> None:
+        cluster = self._cluster
+        if cluster._remover.pipe.closed:
+            raise ClusterError("the cluster is closed")
+        members = ",".join(f"{node.name}={node._peer}" for node in cluster.nodes)
+        with self._log.open("ab") as log:
+            self._guard = Guard(
+                "run", NODE_PROGRAM, "serve", "--id", self.name, "--cluster", members, "--bootstrap",
+                "--data-dir", cluster._directory, "--http-listen", self.endpoint, "--client-listen", self.address,
+                "--peer-listen", self._peer, *cluster._flags, stdout=cluster._remover.pipe, stderr=log)
+
+    def _get(self, path: str) -> Any:
+        """Returns the JSON of a response with status 200, or else None."""
+        with (contextlib.suppress(OSError, http.client.HTTPException),
+              contextlib.closing(http.client.HTTPConnection(self.endpoint, timeout=1)) as connection):
+            connection.request("GET", path)
+            response = connection.getresponse()
+            if response.status == 200:
+                return json.load(response)
+        return None
+
+
+class Cluster:
+    """Starts the nodes n1, n2, … without keys, and returns when each of them serves reads.
+
+    `flags` are further arguments for `tidemark-node serve`. `timeout` limits each wait, in seconds. The nodes and their
+    data are removed by `close`, at the end of a `with` statement, or when this process ends in any way.
+    """
+
+    def __init__(self, nodes: int = 3, *, flags: Sequence[object] = (), timeout: float = 30) -> None:
+        if not isinstance(nodes, int) or nodes < 1:
+            raise ValueError(f"nodes must be an integer of at least 1, not {nodes!r}")
+        if isinstance(flags, str | bytes):
+            raise TypeError("flags must be a list of arguments, not a string")
+        self._flags, self._timeout = [str(flag) for flag in flags], timeout
+        self._directory = pathlib.Path(tempfile.gettempdir(), f"tidemark-{os.urandom(8).hex()}")
+        with contextlib.ExitStack() as self._cleanup:
+            self._remover = Guard("remove", self._directory)
+            self._cleanup.callback(self._remover.close)
+            self._directory.mkdir(mode=0o700)
+            self.nodes = [Node(self, f"n{i + 1}") for i in range(nodes)]
+            for node in self.nodes:
+                self._cleanup.callback(node.kill)
+                node._spawn()
+            self.wait_until_ready()
+            self._cleanup = self._cleanup.pop_all()
+        self.endpoints = [node.endpoint for node in self.nodes]
+        self.addresses = [node.address for node in self.nodes]
+
+    def __enter__(self) -> "Cluster":  # noqa: PYI034 (Python 3.10 has no Self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Kills the nodes and removes their data."""
+        self._cleanup.close()
+
+    def wait_until_ready(self) -> None:
+        """Waits until each node that was not killed serves reads."""
+        self._wait("the cluster is not ready",
+                   lambda: self._running() and all(node._get("/readyz") for node in self._running()))
+
+    def leader(self) -> Node:
+        """Waits until a node is the leader, and returns it."""
+        def find() -> Node | None:
+            return next((node for node in self._running() if (node._get("/v1/status") or {}).get("role") == "leader"),
+                        None)
+
+        return self._wait("there is no leader", find)
+
+    def log(self) -> str:
+        """Returns the logs of all nodes."""
+        return "".join(f"{node.name}:\n{node.log()}" for node in self.nodes)
+
+    def _running(self) -> list[Node]:
+        return [node for node in self.nodes if node._guard]
+
+    def _reserve_address(self) -> str:
+        """The port stays bound without listening. The node can bind it too, but the kernel gives it to nobody else."""
+        reserved = self._cleanup.enter_context(socket.socket())
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind((_HOST, 0))
+        return f"{_HOST}:{reserved.getsockname()[1]}"
+
+    def _wait(self, failure: str, condition: Callable[[], _T | None]) -> _T:
+        if self._remover.pipe.closed:
+            raise ClusterError("the cluster is closed")
+        deadline = time.monotonic() + self._timeout
+        while not (result := condition()):
+            for node in self.nodes:
+                if node._guard and (status := node._guard.process.poll()) is not None:
+                    node.kill()
+                    raise ClusterError(f"{node.name} has exited with status {status}:\n{node.log()}")
+            if time.monotonic() > deadline:
+                raise ClusterError(f"{failure} after {self._timeout:g} s:\n{self.log()}")
+            time.sleep(_POLL_INTERVAL)
+        return result

@@ -1,0 +1,25 @@
+"""The fixture `tidemark_cluster`. pytest finds this module by its entry point."""
+
+from collections.abc import Iterator
+
+import pytest  # type: ignore[import]
+
+from ._cluster import Cluster, ClusterError
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "tidemark_cluster(nodes=3, flags=(), timeout=30): options of that fixture")
+
+
+@pytest.fixture
+def tidemark_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    """A new Tidemark cluster for this test. Give its `endpoints` to a client."""
+    marker = request.node.get_closest_marker("tidemark_cluster")
+    try:
+        cluster = Cluster(*marker.args, **marker.kwargs) if marker else Cluster()
+    except ClusterError as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
+    with cluster:
+        yield cluster
+        # pytest shows this if the test has failed.
+        request.node.add_report_section("teardown", "Tidemark log", cluster.log())
