@@ -19,7 +19,7 @@ def without_times(text):
 class FirstSessionTest(unittest.TestCase):
     def setUp(self):
         readme = Path("README.md").read_text(encoding="utf-8")
-        self.session = re.search(r"^(n1 @0> .*?)^```", readme, re.MULTILINE | re.DOTALL)[1]
+        self.session = re.search(r"^```\n(n1 @0> .*?)^```", readme, re.MULTILINE | re.DOTALL)[1]
 
     def start_client(self):
         self.terminal, other_end = pty.openpty()

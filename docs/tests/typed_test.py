@@ -2,11 +2,13 @@
 """Types README and the tutorial at a terminal, and compares what comes with what they show.
 
 A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed.
-README's one other block is the first session, which //client_cli:first_session_test types.
+README has two other blocks: an exchange, which is compared with a transcript, and a session with `hold`, which
+//client_cli:first_session_test types.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
 built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
 """
+import json
 import os
 import pathlib
 import pty
@@ -148,19 +150,37 @@ class Pages(unittest.TestCase):
             self.assertTrue(matches(shown, output), f"{command}\nThe page shows {shown}, but this came:\n{output}")
             self.assertEqual(self.terminal.status, 1 if output.startswith("FAILED") else 0, command)
 
+    def type_console(self, block):
+        """A page may begin at the prompt of tools/run without showing that command again."""
+        starts_client = self.terminal.prompt == "$ " and block.startswith("n1 @0> ")
+        self.type_session(f"$ tools/run\n…\n{block}" if starts_client else block)
+        if starts_client:
+            self.terminal.type("exit")
+
     def type_page(self, name):
         """Returns the blocks that were not typed."""
         self.open_terminal()
         blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
         self.assertGreater(len(blocks), 3)
-        typists = {"sh": self.type_commands, "console": self.type_session}
+        typists = {"sh": self.type_commands, "console": self.type_console}
         for kind, block in blocks:
             if kind in typists:
                 typists[kind](block)
         return [block for kind, block in blocks if kind not in typists]
 
+    def test_the_exchange_in_readme_is_that_of_a_transcript(self):
+        def without_ids(body):
+            return {key: value for key, value in body.items() if key not in ("msg_id", "in_reply_to")}
+
+        shown = re.findall(r"^Re(?:quest|sponse): +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)
+        lines = pathlib.Path("testdata/ryw/protocol_exchanges.jsonl").read_text(encoding="utf-8").split("\n")
+        replayed = (without_ids(json.loads(line).get("body", {})) for line in lines if line)
+        self.assertEqual(len(shown), 6)
+        for body in shown:
+            self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
+
     def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["n1 @0> "])
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "n1 @0> "])
 
     def test_tutorial(self):
         # //node/net/dev:dev_test runs that block.
