@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the blocks of docs/install.md and docs/monitor.md, and the service's restore in docs/backup.md.
+"""Runs the blocks of docs/install.md and docs/monitor.md, and the service's recipes in members.md, upgrading.md and backup.md.
 
 Folders and loopback addresses are the machines. The package, its postinst, its unit's command and the programs are real.
 sudo, apt, systemctl and the user tidemark have stand-ins, and tools/package is given the programs that Bazel has built.
@@ -27,7 +27,7 @@ set -euo pipefail
 sudo() { if [ "$1 ${2-}" = '-u tidemark' ]; then shift 2; fi; "$@"; }
 getent() { true; }
 apt() {
-  [ "$1" = install ] && dpkg-deb --extract "$2" "$ROOT" && mkdir "$ROOT/run"
+  [ "$1" = install ] && dpkg-deb --extract "$2" "$ROOT" && mkdir -p "$ROOT/run"
   (source <(dpkg-deb --info "$2" postinst | sed -E "s# /(var|run)/# $ROOT/\1/#g") configure)
 }
 install() {
@@ -42,7 +42,8 @@ install() {
   done
   command install "${words[@]}"
 }
-systemctl() { [ "$*" = 'enable --now tidemark' ] && echo '<start>' && read -r; }
+systemctl() { [[ $* =~ ^(enable\ --now|restart)\ tidemark$ ]] && echo '<start>' && read -r; }
+tidemark() { [ "$*" != health ] || set -- --timeout-ms 30000 health; command tidemark "$@"; } # for a busy machine
 tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
 """
 
@@ -58,6 +59,7 @@ class Manual(unittest.TestCase):
         self.network = own_address().rpartition(".")[0]
         self.exports = ""
         self.processes = []
+        self.services = {}
 
     def at(self, machine, text):
         """Returns the text with the addresses of this test, and the paths of the machine."""
@@ -69,20 +71,29 @@ class Manual(unittest.TestCase):
         self.processes.append(process)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
+        return process
+
+    def stop_service(self, machine):
+        if process := self.services.pop(machine, None):
+            process.terminate()
+            self.assertEqual(process.wait(), 0)
 
     def start_service(self, machine):
+        self.stop_service(machine)
         root = self.dir / machine
         unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / "usr/lib/systemd/system/tidemark.service").read_text()), re.MULTILINE))
-        variables = dict(line.split("=") for line in pathlib.Path(unit["EnvironmentFile"].lstrip("-")).read_text().split())
+        file = pathlib.Path(unit["EnvironmentFile"].lstrip("-"))
+        variables = dict(line.split("=") for line in file.read_text().split()) if file.exists() else {}
         (root / "var/lib" / unit["StateDirectory"]).mkdir(parents=True, exist_ok=True)
         self.assertEqual(unit["Type"], "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("")
             systemd.settimeout(TIMEOUT)
-            self.start(*shlex.split(unit["ExecStart"]), **variables, NOTIFY_SOCKET="@" + systemd.getsockname()[1:].decode())
+            variables["NOTIFY_SOCKET"] = "@" + systemd.getsockname()[1:].decode()
+            self.services[machine] = self.start(*shlex.split(unit["ExecStart"]), **variables)
             self.assertEqual(systemd.recv(100), b"READY=1")
 
-    def type(self, machine, block):
+    def type(self, machine, block, status=0):
         root = self.dir / machine
         environment = {"PATH": f"{root}/usr/bin:{PATH}", "ROOT": root, "TOP": TOP, "TMPDIR": self.dir, "LANG": "C.UTF-8"}
         script = STAND_INS + self.at(machine, self.exports + block)
@@ -95,10 +106,38 @@ class Manual(unittest.TestCase):
                 if line == "<start>\n":
                     self.start_service(machine)
                     print(file=shell.stdin, flush=True)
-        self.assertEqual(shell.returncode, 0, block + said)
+        self.assertEqual(shell.returncode, status, block + said)
         return said
 
-    def test_install_monitor_and_restore(self):
+    def add_a_fourth_node(self, install):
+        certificates, start, add = (text for language, text in blocks("members.md") if language == "sh")
+        self.type("own", certificates)
+        self.type("n4", install)
+        example = self.dir / "n4/usr/share/tidemark/tidemark.toml"
+        example.write_text(self.at("n4", example.read_text()))
+        self.type("n4", start)
+        self.assertRegex(self.type("own", add), r"(?s)n4 +voter +ready.*\nhealthy")
+        self.assertEqual(self.type("own", "tidemark --connect 10.0.0.4 get x"), '"new"\n')
+
+    def upgrade(self):
+        (recipe,) = (text for language, text in blocks("upgrading.md") if language == "sh")
+        (self.dir / "dist/tidemark_0.0.1_all.deb").touch()  # left from an earlier release
+        self.stop_service("n4")
+        before = self.services["n1"]
+        self.assertIn("degraded", self.type("n1", recipe, status=1))
+        self.assertIsNone(before.poll())
+        self.assertTrue(os.readlink(f"/proc/{before.pid}/exe").endswith("(deleted)"))
+        self.start_service("n4")
+        wait_for(lambda: "healthy" in self.type("own", "tidemark health || true"))
+
+        for machine in "n1", "n2", "n3", "n4":
+            self.assertRegex(self.type(machine, recipe), r"(?s)<start>.*\nhealthy[^\n]*\n\Z")
+            self.assertEqual(os.readlink(f"/proc/{self.services[machine].pid}/exe"),
+                             str((self.dir / machine / "usr/bin/tidemark-node").resolve()))
+        self.assertEqual(self.type("own", "tidemark get x"), '"new"\n')
+        (self.dir / "dist/tidemark_0.0.1_all.deb").unlink()
+
+    def test_install_monitor_grow_upgrade_and_restore(self):
         build, install, credentials, configure, use = (text for _, text in blocks("install.md"))
         self.type("own", build)
         for machine in "own", "n1", "n2", "n3":
@@ -134,6 +173,9 @@ class Manual(unittest.TestCase):
             return [series["value"][1] for series in json.loads(body)["data"]["result"]] if status == 200 else []
 
         wait_for(lambda: keys() == ["1", "1", "1"])
+
+        self.add_a_fourth_node(install)
+        self.upgrade()
 
         self.type("own", "tidemark backup tidemark.backup")
         for process in self.processes:
