@@ -25,7 +25,7 @@ TOP = pathlib.Path(__file__).absolute().parents[1]
 SERVER = TOP / "packaging/server"
 TIME = max(int(os.environ.get("SOURCE_DATE_EPOCH", time.time())), 315532800)  # a zip file has no time before 1980
 PROGRAMS = "tidemark", "tidemark-node"
-GLIBC = re.compile(r"(lib(c|m|dl|rt|pthread)|ld-linux.*|ld64)\.so\.\d+")
+GLIBC = re.compile(r"(lib(c|m|dl|rt|pthread|util)|ld-linux.*|ld64)\.so\.\d+")
 NPM_CPUS = {"x86_64": "x64", "aarch64": "arm64", "ppc64le": "ppc64", "loongarch64": "loong64"}
 METADATA = {"name": "Name", "version": "Version", "description": "Summary", "requires-python": "Requires-Python"}
 

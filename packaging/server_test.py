@@ -34,8 +34,6 @@ def setUpModule():
     DIR = pathlib.Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR"))))
     subprocess.run([TOP / "tools/package", "--programs", PROGRAMS, DIR / "dist"], check=True,
                    env={"PATH": PATH, "HOME": DIR, "TMPDIR": DIR})
-    if "RUNPATH" in subprocess.check_output(["objdump", "-p", node_program()], text=True):
-        raise unittest.SkipTest("the programs need libraries from conda-forge")
 
 
 def node_program():
@@ -92,7 +90,7 @@ class Files(unittest.TestCase):
         done = subprocess.run([sys.executable, TOP / "packaging/archives.py", "servers", tree, tree],
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn("tidemark needs libssl.so.3", done.stderr)
+        self.assertRegex(done.stderr, "tidemark needs .*libssl.so.3")
         self.assertEqual(os.listdir(tree), ["bin"])
 
 
@@ -183,7 +181,7 @@ class Python(Language, unittest.TestCase):
     PREPARE = "python3 -m venv --without-pip --system-site-packages venv && hash -r"
     RUN = "python3", "-uc"
     IMPORTS = "import os, sys, tidemark; from tidemark_server import *\n"
-    WAITS = IMPORTS + "c = Cluster(); c.nodes[2].kill(); print(*c.endpoints); sys.stdin.read()"
+    WAITS = IMPORTS + "c = Cluster(); c.nodes[2].kill(); print(*c.addresses); sys.stdin.read()"
     BAD_FLAG = IMPORTS + """
 try: Cluster(flags=["--no-such-flag"], timeout=1e6)
 except ClusterError as error: print(error)"""
@@ -246,7 +244,7 @@ class JavaScript(Language, unittest.TestCase):
     PREPARE = "echo {} >package.json"
     RUN = "node", "--input-type=module", "-e"
     IMPORTS = 'import { Client } from "tidemark"; import { startCluster } from "tidemark-server";'
-    WAITS = IMPORTS + "const c = await startCluster(); await c.nodes[2].kill(); console.log(...c.endpoints); process.stdin.resume()"
+    WAITS = IMPORTS + "const c = await startCluster(); await c.nodes[2].kill(); console.log(...c.addresses); process.stdin.resume()"
     PRINT = ".catch((error) => console.log(error.message))"
     BAD_FLAG = IMPORTS + 'await startCluster({ flags: ["--no-such-flag"], timeoutMs: 1e9 })' + PRINT
     NO_QUORUM = IMPORTS + 'await startCluster({ nodes: 2, flags: ["--cluster", "n3=127.0.0.1:1"], timeoutMs: 2000 })' + PRINT
