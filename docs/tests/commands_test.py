@@ -104,7 +104,7 @@ class Commands(unittest.TestCase):
     def test_the_nodes_subcommands(self):
         for page, line in commands():
             words = shlex.split(line)
-            if words[0] == "node":
+            if words[0] == "node" and words[1:2] != ["--test"]:  # that is Node.js
                 with self.subTest(page=page, line=line):
                     self.check("node/node", words[1:])
 
