@@ -130,7 +130,8 @@ class Packages(unittest.TestCase):
         (local / "share/man").symlink_to("../../elsewhere")
         (local / "bin").chmod(0o2775)
         options = re.search(r"tar -C /usr/local (.*) dist/", (TOP / "docs/install.md").read_text())[1]
-        self.call("tar", "-C", "local", *options.split(), archive)
+        # The page uses sudo, and for root that option is the default.
+        self.call("tar", "-C", "local", "--same-permissions", *options.split(), archive)
         self.assertEqual((local / "bin").stat().st_mode & 0o7777, 0o2775)
         self.assertTrue((local / "share/man").is_symlink())
         (local / "share/man").unlink()
