@@ -151,6 +151,8 @@ void Settings::Parse(std::vector<std::string> arguments) {
       sources_[option] = "the command line";
       continue;
     }
+    // Applications have their own TIDEMARK_NODES, which must not stop a real node beside them.
+    if (name == "nodes" && !Gives(arguments, "dev")) continue;
     const char* const value = std::getenv(VariableOf(name).c_str());
     if (value == nullptr || *value == 0) continue;
     Set(name, value, option);

@@ -169,6 +169,7 @@ class Dev(unittest.TestCase):
         self.refused(2, "would be used twice", "--client-listen", address, "--http-listen", address)
         self.refused(2, "--nodes is only for --dev", "--nodes=3", dev=())
         self.refused(2, "serve --dev`, which needs no other flag", dev=())
+        self.refused(2, "--cluster is missing", "--id=n1", dev=(), TIDEMARK_NODES="http://a,http://b")
         self.assertEqual(os.listdir(self.dir), [])
 
     def test_the_tutorial_with_the_default_ports(self):
