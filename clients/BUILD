@@ -75,6 +75,7 @@ DATA = [
                 "testing/with_nodes.py",
                 "js/tests/client.test.js",
                 "js/tests/connections.test.js",
+                "js/tests/environment.test.js",
                 "js/tests/faults.test.js",
                 "js/tests/mirror.test.js",
                 "js/tests/proxies.test.js",

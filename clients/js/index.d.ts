@@ -138,7 +138,10 @@ export interface Mirror<T = any> {
 
 /** One client serves all users of a process. Values are JSON; an integer that a number cannot hold is a bigint. */
 export class Client {
-  /** Connects only when it is used. Name the nearest endpoint first. */
+  /**
+   * Connects only when it is used. Name the nearest endpoint first. Without endpoints it reads TIDEMARK_URL,
+   * TIDEMARK_TOKEN_FILE and TIDEMARK_CA, and the default is 127.0.0.1:7410.
+   */
   constructor(endpoints?: string | readonly string[], options?: ClientOptions);
   /** Is undefined if the key does not exist. */
   get<T = any>(key: string, options?: ReadOptions): Promise<T | undefined>;

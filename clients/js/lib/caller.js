@@ -30,6 +30,7 @@ const { Session, parseToken } = require("./session.js");
  * @typedef {{client: number, key: string, last: number, open: Set<number>}} Writer
  */
 
+const LOCAL_ENDPOINT = "127.0.0.1:7410";
 const PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0";
 // These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 const OUTCOMES = [14, 20, 22];
@@ -239,7 +240,11 @@ class Caller {
       problem = undefined;
       if ("error" in result) {
         isOpen ||= writes && result.sent;
-        why = `${endpoint.name}: ${result.error.message || /** @type {any} */ (result.error).code}`;
+        const { message, code } = /** @type {NodeJS.ErrnoException} */ (result.error);
+        why = `${endpoint.name}: ${message || code}`;
+        if (code === "ECONNREFUSED" && count === 1 && endpoint.name === LOCAL_ENDPOINT) {
+          why += "; to start a node there, run `tidemark-node serve --dev`";
+        }
         if (result.timedOut) {
           tryTimeoutMs *= 2 ** (1 / count);
         } else if (result.wasKept) {
@@ -298,4 +303,4 @@ class Caller {
   }
 }
 
-module.exports = { Caller };
+module.exports = { Caller, LOCAL_ENDPOINT };

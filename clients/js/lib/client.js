@@ -2,6 +2,7 @@
 // The operations. index.d.ts describes them.
 
 const { Caller } = require("./caller.js");
+const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, noOthers, targetsOf, text } = require("./reads.js");
@@ -65,10 +66,11 @@ class Client {
   #mirrors = new Map();
 
   /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
-  constructor(endpoints = "127.0.0.1:7410", options = {}) {
+  constructor(endpoints, options = {}) {
     const { accessToken, ca, tls, timeoutMs, maxConnections, maxStalenessMs, ...rest } = options;
     noOthers(rest);
-    this.#caller = new Caller(endpoints, { accessToken, ca, tls, timeoutMs, maxConnections });
+    const connection = { accessToken, ca, tls, timeoutMs, maxConnections };
+    this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
     this.#reads = new Reads(this.#caller, maxStalenessMs);
     this.#maxStalenessMs = maxStalenessMs;
   }

@@ -1,0 +1,45 @@
+"use strict";
+// What a client without endpoints takes from the environment. The files have the variables of the command line.
+
+const { readFileSync } = require("node:fs");
+const { Caller, LOCAL_ENDPOINT } = require("./caller.js");
+
+const LOCAL_LINE_PORT = /^(127\.0\.0\.1|localhost)(:7411)?$/;
+
+/** Returns the content of the file that a variable names, if it is set. @param {string} variable */
+function fileOf(variable) {
+  const path = process.env[variable];
+  if (!path) return undefined;
+  let content;
+  try {
+    content = readFileSync(path, "utf8");
+  } catch (cause) {
+    throw new Error(`${variable}: ${/** @type {Error} */ (cause).message}`, { cause });
+  }
+  // An empty CA would turn TLS off.
+  if (!content.trim()) throw new Error(`${variable}: the file ${path} is empty`);
+  return content;
+}
+
+/** An option overrides its variable. @param {import("../index.js").ClientOptions} options */
+function callerFromEnvironment(options) {
+  const { TIDEMARK_URL: urls, TIDEMARK_CONNECT: linePorts } = process.env;
+  if (!urls && linePorts) {
+    const advice = "TIDEMARK_CONNECT names ports of the line protocol, but this package uses HTTP: " +
+      "set TIDEMARK_URL to the nodes' HTTP ports, as in http://db1:7410,http://db2:7410";
+    // Otherwise the program would write to another cluster than the command line does.
+    if (!linePorts.split(",").some((one) => LOCAL_LINE_PORT.test(one.trim()))) throw new Error(advice);
+    process.emitWarning(`${advice}; using ${LOCAL_ENDPOINT}`, "TidemarkWarning");
+  }
+  const accessToken = options.accessToken ?? fileOf("TIDEMARK_TOKEN_FILE");
+  const ca = options.ca ?? /** @type {any} */ (options.tls)?.ca ?? fileOf("TIDEMARK_CA");
+  try {
+    return new Caller(urls || LOCAL_ENDPOINT, { ...options, accessToken, ca });
+  } catch (error) {
+    const used = ["TIDEMARK_URL", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"].filter((variable) => process.env[variable]);
+    if (!used.length) throw error;
+    throw new TypeError(`${/** @type {Error} */ (error).message} (the environment has ${used.join(", ")})`);
+  }
+}
+
+module.exports = { callerFromEnvironment };

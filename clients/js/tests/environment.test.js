@@ -1,0 +1,71 @@
+"use strict";
+// How a client finds its cluster, and what it says if it does not.
+
+const assert = require("node:assert/strict");
+const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { tmpdir } = require("node:os");
+const { join } = require("node:path");
+const { test } = require("node:test");
+const { Client } = require("../index.js");
+const { Endpoint } = require("../lib/endpoint.js");
+const { fixture, nodes } = require("./support.js");
+
+function setVariables(t, variables) {
+  const { env } = process;
+  process.env = variables;
+  t.after(() => (process.env = env));
+}
+
+function fileWith(t, content) {
+  const folder = mkdtempSync(join(tmpdir(), "tidemark-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, "file"), content);
+  return join(folder, "file");
+}
+
+test("without endpoints it reads the environment, and options override that", async (t) => {
+  const { client, key } = await fixture(t);
+  const [endpoint, ca, token] = nodes.guarded;
+  setVariables(t, {
+    TIDEMARK_URL: `https://${nodes.dead}, https://${endpoint}`, TIDEMARK_CONNECT: nodes.dead, TIDEMARK_CA: ca,
+    TIDEMARK_TOKEN_FILE: fileWith(t, `${token}\n`),
+  });
+  await client().put(key, 1);
+  assert.equal(await client().get(key), 1);
+  await assert.rejects(client(undefined, { accessToken: "other.00" }).get(key), { reason: "access_denied" });
+});
+
+test("with endpoints it ignores the environment", async (t) => {
+  const { client, proxy, key } = await fixture(t);
+  setVariables(t, { TIDEMARK_URL: nodes.dead, TIDEMARK_CA: nodes.guarded[1], TIDEMARK_TOKEN_FILE: fileWith(t, "a.b") });
+  await client(proxy.endpoint).get(key);
+  assert.deepEqual(proxy.headers("GET", "authorization"), [undefined]);
+});
+
+test("an error names the variable that is wrong", (t) => {
+  setVariables(t, {});
+  for (const [variables, message] of [
+    [{ TIDEMARK_CONNECT: "db1,db2" }, /TIDEMARK_CONNECT .* set TIDEMARK_URL/],
+    [{ TIDEMARK_URL: "ftp://db1" }, /TIDEMARK_URL/],
+    [{ TIDEMARK_URL: "http://db1", TIDEMARK_CA: nodes.guarded[1] }, /not https.*TIDEMARK_CA/],
+    [{ TIDEMARK_TOKEN_FILE: `${fileWith(t, "")}.missing` }, /TIDEMARK_TOKEN_FILE: ENOENT/],
+    [{ TIDEMARK_CA: fileWith(t, "") }, /TIDEMARK_CA: .* is empty/],
+  ]) {
+    process.env = variables;
+    assert.throws(() => new Client(), message);
+  }
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  process.env = { TIDEMARK_CONNECT: "db1, localhost" };
+  new Client().close();
+  assert.match(warn.mock.calls[0].arguments[0], /set TIDEMARK_URL.*using 127\.0\.0\.1:7410/);
+});
+
+test("the default is localhost, and if nothing listens there, the error says how to start a node", async (t) => {
+  setVariables(t, { TIDEMARK_URL: "", TIDEMARK_CONNECT: "" });
+  // The port is not this test's, so nothing is sent.
+  const error = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
+  t.mock.method(Endpoint.prototype, "exchange", async () => ({ error }));
+  await assert.rejects(new Client(undefined, { timeoutMs: 500 }).get("k"),
+    /^Unavailable.* 127\.0\.0\.1:7410: .*tidemark-node serve --dev/);
+  await assert.rejects(new Client("db1", { timeoutMs: 500 }).get("k"), /ECONNREFUSED$/);
+});
