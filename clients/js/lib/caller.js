@@ -31,7 +31,8 @@ const { Session, parseToken } = require("./session.js");
  */
 
 const LOCAL_ENDPOINT = "127.0.0.1:7410";
-const PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0";
+// A linearizable read of the key "", which a node judges even if the access token is restricted to a prefix.
+const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0", pathTarget: "/v1/keys/?max_staleness_ms=0" };
 // These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
@@ -115,7 +116,7 @@ class Caller {
         if (request.hasPosition && session._onLost) {
           isProbed = true;
           // It begins anew if the session is to blame.
-          await this.call({ method: "GET", target: PROBE, signal: request.signal }, session);
+          await this.call({ ...PROBE, signal: request.signal }, session);
         } else if (!(await session._recover(held, error))) {
           throw error;
         }
@@ -151,7 +152,7 @@ class Caller {
    * @param {Token | undefined} known @param {Request} request @param {number} deadline
    */
   async #probe(known, { signal, inBackground }, deadline) {
-    const probe = { method: "GET", target: PROBE, signal, inBackground };
+    const probe = { ...PROBE, signal, inBackground };
     const { token } = await this.#try(probe, known ? { "Tidemark-Session": known.text } : {}, deadline);
     if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
     return token;
