@@ -78,6 +78,7 @@ DATA = [
                 "js/tests/environment.test.js",
                 "js/tests/faults.test.js",
                 "js/tests/mirror.test.js",
+                "js/tests/operations.test.js",
                 "js/tests/proxies.test.js",
             ],
         ),

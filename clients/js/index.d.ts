@@ -39,6 +39,18 @@ export interface PutOptions extends DeleteOptions, WriteOptions {
   ifAbsent?: boolean;
 }
 
+export interface UpdateOptions extends SessionOption {
+  /** A new lifetime, or null for none. By default the key keeps what remains of its lifetime. */
+  ttlMs?: number | null;
+  /** Ends the retries. */
+  signal?: AbortSignal;
+}
+
+export interface DeletePrefixOptions extends SessionOption {
+  /** Ends the call between two pages. */
+  signal?: AbortSignal;
+}
+
 /** The entry that was read, or nothing if the key must be missing. */
 export type Expected = Pick<Entry, "key" | "version"> | undefined | null;
 
@@ -100,7 +112,11 @@ export interface Changes<T = any> extends AsyncIterableIterator<Change<T>> {
 export type Operation =
   | readonly ["r", any, any]
   | readonly ["w" | "append", any, any]
-  | readonly ["if_index", any, number];
+  | readonly ["if_index", any, number]
+  | readonly ["add", any, number | bigint]
+  | readonly ["delete", any, any?]
+  /** In a result, the number is missing if the key was. */
+  | readonly ["set_ttl" | "set_ttl_if_none", any, number?];
 
 /** What one user has written and seen. Concurrent calls may share it. */
 export class Session {
@@ -147,6 +163,8 @@ export class Client {
   get<T = any>(key: string, options?: ReadOptions): Promise<T | undefined>;
   /** The value with its version. */
   read<T = any>(key: string, options?: ReadOptions): Promise<Entry<T> | undefined>;
+  /** The values of up to 1,000 keys in one state, in the order of the keys. A missing key is undefined. */
+  getMany<T = any>(keys: readonly string[] | ReadonlySet<string>, options?: ReadOptions): Promise<(T | undefined)[]>;
   /** Writes once, however often it is sent. */
   put<T>(key: string, value: T, options?: PutOptions): Promise<Entry<T>>;
   /** Whether the key existed. */
@@ -155,6 +173,17 @@ export class Client {
   compareAndSet<T>(key: string, expected: Expected, value: T, options?: WriteOptions): Promise<Entry<T>>;
   /** Deletes only if the key is still as `expected`, and otherwise rejects with `ConditionFailed`. */
   compareAndDelete(key: string, expected: Expected, options?: SessionOption): Promise<boolean>;
+  /**
+   * Adds `by` (1 by default) atomically, and returns the new value, which is a bigint beyond 2^53-1. A missing key
+   * counts as 0. `ttlMs` applies only if the key has no lifetime.
+   */
+  increment(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
+  /** Deletes the key and returns its value, or undefined if it was missing. Only one caller gets the value. */
+  take<T = any>(key: string, options?: SessionOption): Promise<T | undefined>;
+  /** Writes and returns what `change` makes of the value. After a conflict, `change` is called again. */
+  update<T = any>(key: string, change: (value: T | undefined) => T | Promise<T>, options?: UpdateOptions): Promise<T>;
+  /** Returns the number of deleted keys. It works page by page, so it is not atomic. */
+  deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<number>;
   /** Carries out all operations or none, and returns them with the values that were read. */
   txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
   count(prefix?: string, options?: ReadOptions): Promise<number>;

@@ -2,11 +2,13 @@
 // The operations. index.d.ts describes them.
 
 const { Caller } = require("./caller.js");
+const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
+const { update } = require("./update.js");
 
 /**
  * @typedef {import("../index.js").ReadOptions} ReadOptions
@@ -87,6 +89,13 @@ class Client {
     return found ? entryOf(key, body, headers, ttl && Number(ttl)) : undefined;
   }
 
+  /** @param {Iterable<string>} keys @param {ReadOptions} [options] */
+  async getMany(keys, options = {}) {
+    if (typeof keys === "string" || !keys?.[Symbol.iterator]) throw new TypeError("keys must be an array of strings");
+    const [all, how] = [[...keys].map((key) => text(key, "a key")), howOf(options)];
+    return all.length ? this.#reads.getMany(all, how) : [];
+  }
+
   /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */
   async put(key, value, options = {}) {
     const { ttlMs, session, ...rest } = options;
@@ -119,6 +128,40 @@ class Client {
   async compareAndDelete(key, expected, { session, ...rest } = {}) {
     noOthers(rest);
     return this.delete(key, { ifVersion: versionOf(key, expected), session });
+  }
+
+  /** @param {string} key @param {number | bigint} [by] @param {import("../index.js").WriteOptions} [options] */
+  async increment(key, by = 1, { ttlMs, ...rest } = {}) {
+    // A larger number has been rounded already.
+    if (typeof by !== "bigint" && !Number.isSafeInteger(by)) {
+      throw new TypeError("the amount of increment() must be an integer, and a bigint if it is beyond 2^53-1");
+    }
+    const lifetime = ttlMs === undefined ? [] : [["set_ttl_if_none", key, ttlMs]];
+    const [[, , value]] = await this.txn([["add", text(key, "a key"), by], ...lifetime], rest);
+    return value;
+  }
+
+  /** @param {string} key @param {import("../index.js").SessionOption} [options] */
+  async take(key, options) {
+    const [[, , value]] = await this.txn([["delete", text(key, "a key")]], options);
+    return value;
+  }
+
+  /**
+   * @param {string} key @param {(value: any) => unknown} change
+   * @param {import("../index.js").UpdateOptions} [options]
+   */
+  async update(key, change, { ttlMs, session, signal, ...rest } = {}) {
+    noOthers(rest);
+    if (typeof change !== "function") throw new TypeError("update() needs a function that returns the new value");
+    return update(this, key, change, { ttlMs, session: chosen(session), signal });
+  }
+
+  /** @param {string} prefix @param {import("../index.js").DeletePrefixOptions} [options] */
+  async deletePrefix(prefix, { session, signal, ...rest } = {}) {
+    noOthers(rest);
+    if (!text(prefix, "prefix")) throw new RangeError("the prefix is empty, which would delete all keys");
+    return deletePrefix(this, prefix, { session: chosen(session), signal });
   }
 
   /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */

@@ -24,9 +24,16 @@ class Unavailable extends NoEffect {}
 class MayHaveHappened extends TidemarkError {}
 class HistoryLost extends TidemarkError {}
 
+// What a node of release 0.3 answers to a batch read, and to the operations of level 3.
+const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;
+
 /** @param {Problem} problem */
 function refusal(problem) {
   const message = String(problem.detail);
+  if (OF_OLDER_NODE.test(message)) {
+    const advice = "the node does not know this request: upgrade all members to release 0.4 or later";
+    return new NoEffect(advice, { ...problem, reason: "level_too_low" });
+  }
   if (problem.reason === "index_mismatch") return new ConditionFailed(message, problem);
   if (problem.reason === "compacted") return new Compacted(message, problem);
   return new (String(problem.reason).startsWith("token_") ? HistoryLost : NoEffect)(message, problem);

@@ -68,6 +68,14 @@ class Reads {
     return this.#caller.call({ method: "GET", ...targets, signal }, session);
   }
 
+  /** @param {string[]} keys @param {How} how @returns {Promise<unknown[]>} */
+  async getMany(keys, { session, maxStalenessMs = this.#maxStalenessMs, signal }) {
+    const target = targetOf("/v1/batch-read", { max_staleness_ms: maxStalenessMs });
+    const { body } = await this.#caller.call({ method: "POST", target, body: stringify({ keys }), signal }, session);
+    if (body?.items?.length !== keys.length) throw new NoEffect("the answer to POST /v1/batch-read is not a node's");
+    return body.items.map((/** @type {{value?: unknown}} */ item) => item.value);
+  }
+
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
   async page(path, query, { session, maxStalenessMs = this.#maxStalenessMs, signal, inBackground }, waitsMs) {
     const target = targetOf(path, { ...query, max_staleness_ms: maxStalenessMs });

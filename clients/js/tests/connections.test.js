@@ -6,9 +6,8 @@ const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { Endpoint } = require("../lib/endpoint.js");
 const { Slots } = require("../lib/slots.js");
-const { CUT, HOUR, Queue, fixture, listen, nodes, problem, send, then } = require("./support.js");
+const { CUT, HOUR, Queue, fixture, listen, nodes, problem, send, then, times } = require("./support.js");
 
-const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
 const outcomesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "done", (error) => error.name)));
 
 test("a burst of calls shares 64 connections", async (t) => {

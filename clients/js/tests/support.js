@@ -31,11 +31,13 @@ async function all(iterable, most = Infinity) {
   return items;
 }
 
+const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
+
 const control = (action) => send(`127.0.0.1:${nodes.control}`, { url: `/${action}` });
 
-const problem = (status, code, reason = null, effect = "none") => ({
+const problem = (status, code, reason = null, effect = "none", detail = "made up") => ({
   status, headers: { "content-type": "application/problem+json" },
-  body: JSON.stringify({ status, detail: "made up", effect, code, reason, retry_after_ms: 1 }),
+  body: JSON.stringify({ status, detail, effect, code, reason, retry_after_ms: 1 }),
 });
 
 const bare = (status) => ({ status, headers: {}, body: "<h1>A proxy's page</h1>" });
@@ -114,5 +116,5 @@ const indexOf = (token) => Number(token.split(":")[1]);
 
 module.exports = {
   CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, monotonicClock, nodes, problem, send,
-  then,
+  then, times,
 };
