@@ -77,6 +77,7 @@ DATA = [
                 "js/tests/connections.test.js",
                 "js/tests/environment.test.js",
                 "js/tests/faults.test.js",
+                "js/tests/lock.test.js",
                 "js/tests/mirror.test.js",
                 "js/tests/operations.test.js",
                 "js/tests/proxies.test.js",

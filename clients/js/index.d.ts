@@ -1,3 +1,9 @@
+declare global {
+  interface SymbolConstructor {
+    readonly asyncDispose: unique symbol;
+  }
+}
+
 export interface ClientOptions {
   accessToken?: string;
   /** The certificate, in PEM, of the CA of the nodes. */
@@ -152,6 +158,29 @@ export interface Mirror<T = any> {
   readonly misses: number;
 }
 
+export interface LockOptions extends SessionOption {
+  /** How long the lock outlives a holder that has crashed: 10,000 by default, at least 100. */
+  ttlMs?: number;
+  /** How long to wait for the lock: by default for ever. With 0 there is one attempt. */
+  timeoutMs?: number;
+  /** Ends the wait. It has no effect on a lock that is held. */
+  signal?: AbortSignal;
+}
+
+/** A lock that is held, and is renewed in the background. */
+export interface Lock {
+  readonly name: string;
+  /** It is higher than that of every earlier holder, and does not change on renewal. */
+  readonly fencingToken: number;
+  /** The key's version, for "if_index" in a transaction. Each renewal changes it. */
+  readonly modIndex: number;
+  /** It is aborted with a `LockLost` as soon as the lock may have been lost. A release does not abort it. */
+  readonly signal: AbortSignal;
+  /** Returns false if the lock may have been lost before. If no node answers, it warns, and the lock expires. */
+  release(): Promise<boolean>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 /** One client serves all users of a process. Values are JSON; an integer that a number cannot hold is a bigint. */
 export class Client {
   /**
@@ -193,9 +222,14 @@ export class Client {
   changes<T = any>(prefix?: string, options?: ChangesOptions): Changes<T>;
   /** Calls with the same arguments share one copy. */
   mirror<T = any>(prefix: string, options?: { maxStalenessMs?: number }): Mirror<T>;
+  /** Waits for the lock. The caller has to release it. */
+  lock(name: string, options?: LockOptions): Promise<Lock>;
+  /** Runs `body` under the lock. Rejects with `LockLost` if the lock may have been lost before `body` ended. */
+  lock<T>(name: string, body: (held: Lock) => T): Promise<Awaited<T>>;
+  lock<T>(name: string, options: LockOptions, body: (held: Lock) => T): Promise<Awaited<T>>;
   status(): Promise<Record<string, any>>;
   members(): Promise<Record<string, any>>;
-  /** Ends the mirrors and the iterators of `changes`, and closes the idle connections. */
+  /** Ends the mirrors, the `changes` iterators and the locks' waits and renewals, and closes the idle connections. */
   close(): void;
 }
 
@@ -213,7 +247,11 @@ export class ConditionFailed extends NoEffect { #private; }
 export class Compacted extends NoEffect { #private; }
 /** No node could serve the request in time. */
 export class Unavailable extends NoEffect { #private; }
+/** The lock was not acquired in time. */
+export class LockTimeout extends NoEffect { #private; }
 /** The write may have taken effect, or may still do so. */
 export class MayHaveHappened extends TidemarkError { #private; }
 /** The cluster lacks what the session has seen: it was restored from a backup, or is another one. */
 export class HistoryLost extends TidemarkError { #private; }
+/** Another client may hold the lock now. */
+export class LockLost extends TidemarkError { #private; }

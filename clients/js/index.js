@@ -2,11 +2,12 @@
 // `import` gets this module too. With a second one for it, a process would have two current sessions.
 
 const { Client } = require("./lib/client.js");
-const { TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost } =
-  require("./lib/errors.js");
+const {
+  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
+} = require("./lib/errors.js");
 const { Session, currentSession } = require("./lib/session.js");
 
 module.exports = {
   Client, Session, currentSession,
-  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost,
+  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 };

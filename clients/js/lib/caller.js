@@ -20,7 +20,8 @@ const { Session, parseToken } = require("./session.js");
  * @property {Headers} [condition]
  * @property {boolean} [hasPosition] which can get a verdict as the session can
  * @property {number} [waitsMs] at the node
- * @property {AbortSignal} [signal] only for reads
+ * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
+ * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
  * @property {boolean} [inBackground] it does not keep the process alive
  *
  * `judged` are the session's tokens, which `token` proves.
@@ -97,7 +98,7 @@ class Caller {
 
   /** @param {Request} request @param {Session} session @returns {Promise<Reply>} */
   async call(request, session) {
-    const deadline = performance.now() + this.#timeoutMs + (request.waitsMs ?? 0);
+    const deadline = performance.now() + this.#timeoutOf(request) + (request.waitsMs ?? 0);
     let isProbed = false;
     for (;;) {
       const [doubts, isUnsure, held] = [session._doubts, session._isUnsure(), session._held()];
@@ -132,6 +133,11 @@ class Caller {
     }
   }
 
+  /** @param {Request} request */
+  #timeoutOf({ urgentMs = Infinity }) {
+    return Math.min(this.#timeoutMs, urgentMs);
+  }
+
   /**
    * Returns one token that proves all. A linearizable read exchanges each for one of the present term.
    * @param {Token[]} held @param {Request} request @param {number} deadline
@@ -151,8 +157,8 @@ class Caller {
    * Returns a token that proves this one, and all that is committed.
    * @param {Token | undefined} known @param {Request} request @param {number} deadline
    */
-  async #probe(known, { signal, inBackground }, deadline) {
-    const probe = { ...PROBE, signal, inBackground };
+  async #probe(known, { signal, inBackground, urgentMs }, deadline) {
+    const probe = { ...PROBE, signal, inBackground, urgentMs };
     const { token } = await this.#try(probe, known ? { "Tidemark-Session": known.text } : {}, deadline);
     if (!token) throw new NoEffect("the answer lacks the header Tidemark-Session");
     return token;
@@ -198,14 +204,14 @@ class Caller {
    * @param {Request} request @param {Headers} own @param {number} deadline @returns {Promise<Reply>}
    */
   async #try(request, own, deadline) {
-    const { writes = false, waitsMs = 0, signal } = request;
+    const { writes = false, waitsMs = 0, urgentMs, signal } = request;
     const headers = { ...this.#headers, ...own, ...request.condition };
     const count = this.#endpoints.length;
     const untrusted = new Set();
     const lackKeyRoute = new Set();
     let at = performance.now() < this.#preferred.until ? this.#preferred.at : 0;
     let isOpen = false; // an earlier try may have been carried out
-    let tryTimeoutMs = this.#timeoutMs / 5;
+    let tryTimeoutMs = this.#timeoutOf(request) / 5;
     let isRetry = false;
     let failures = 0;
     let why = "the time was over";
@@ -214,7 +220,7 @@ class Caller {
       signal?.throwIfAborted();
       const endpoint = this.#endpoints[at];
       // A long poll takes no slot, because idle watchers would hold them all.
-      const slots = waitsMs ? undefined : endpoint.slots;
+      const slots = waitsMs || urgentMs ? undefined : endpoint.slots;
       const preferred = this.#preferred;
       // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
       if (slots && !(await slots.take(request, deadline - performance.now() - this.#timeoutMs / 10, isRetry))) {

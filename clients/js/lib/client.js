@@ -5,6 +5,7 @@ const { Caller } = require("./caller.js");
 const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
+const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
@@ -60,9 +61,23 @@ function entryOf(key, value, headers, ttlMs) {
   return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
 }
 
+/** @param {string} name @param {import("../index.js").LockOptions} options */
+function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal, ...rest }) {
+  noOthers(rest);
+  // Timers take no more.
+  if (!Number.isInteger(ttlMs) || ttlMs < 100 || ttlMs >= 2 ** 31) {
+    throw new RangeError("the ttlMs of a lock must be an integer from 100 to 2^31-1");
+  }
+  if (timeoutMs !== Infinity && !(typeof timeoutMs === "number" && timeoutMs >= 0 && timeoutMs < 2 ** 31)) {
+    throw new RangeError("the timeoutMs of a lock must be a number from 0 to 2^31-1, or Infinity");
+  }
+  return { name: text(name, "the name of a lock"), ttlMs, timeoutMs, session: chosen(session), signal };
+}
+
 class Client {
   #caller;
   #reads;
+  #locks;
   #maxStalenessMs;
   /** @type {Map<string, Mirror>} */
   #mirrors = new Map();
@@ -74,6 +89,7 @@ class Client {
     const connection = { accessToken, ca, tls, timeoutMs, maxConnections };
     this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
     this.#reads = new Reads(this.#caller, maxStalenessMs);
+    this.#locks = new Locks(this.#caller, this.#reads);
     this.#maxStalenessMs = maxStalenessMs;
   }
 
@@ -208,6 +224,24 @@ class Client {
     return mirror;
   }
 
+  /** @param {string} name @param {any[]} more the options, the body, or both */
+  async lock(name, ...more) {
+    const [options = {}, body, extra] = typeof more[0] === "function" ? [{}, ...more] : more;
+    if (typeof options !== "object" || !["function", "undefined"].includes(typeof body) || extra !== undefined) {
+      throw new TypeError("call lock(name), lock(name, options), lock(name, body) or lock(name, options, body)");
+    }
+    const held = await this.#locks.acquire(wantedOf(name, options));
+    if (!body) return held;
+    let result;
+    try {
+      result = await body(held);
+    } finally {
+      await held.release();
+    }
+    held.signal.throwIfAborted();
+    return result;
+  }
+
   async status() {
     return (await this.#caller.call({ method: "GET", target: "/v1/status" }, new Session())).body;
   }
@@ -218,6 +252,7 @@ class Client {
 
   close() {
     for (const mirror of this.#mirrors.values()) mirror.close();
+    this.#locks.close();
     this.#reads.close();
     this.#caller.close();
   }

@@ -1,5 +1,5 @@
 "use strict";
-// Each failed call rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost.
+// Each failed call rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost. LockLost is for holders.
 
 /** @typedef {Record<string, any>} Problem */
 
@@ -21,8 +21,10 @@ class NoEffect extends TidemarkError {}
 class ConditionFailed extends NoEffect {}
 class Compacted extends NoEffect {}
 class Unavailable extends NoEffect {}
+class LockTimeout extends NoEffect {}
 class MayHaveHappened extends TidemarkError {}
 class HistoryLost extends TidemarkError {}
+class LockLost extends TidemarkError {}
 
 // What a node of release 0.3 answers to a batch read, and to the operations of level 3.
 const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;
@@ -40,5 +42,6 @@ function refusal(problem) {
 }
 
 module.exports = {
-  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, refusal,
+  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost,
+  LockTimeout, refusal,
 };

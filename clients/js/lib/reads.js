@@ -166,4 +166,4 @@ class Reads {
   }
 }
 
-module.exports = { Reads, noOthers, targetsOf, text };
+module.exports = { POLL_MS, Reads, noOthers, targetsOf, text };

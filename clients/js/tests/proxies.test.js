@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const { posix } = require("node:path");
 const { test } = require("node:test");
-const { ConditionFailed, MayHaveHappened, NoEffect } = require("../index.js");
+const { ConditionFailed, MayHaveHappened, NoEffect, Session } = require("../index.js");
 const { CUT, HOUR, all, bare, fixture, monotonicClock, problem, then } = require("./support.js");
 
 const routesOf = (proxy) => proxy.seen.splice(0).map(({ url }) => url.match(/^\/v1\/\w+/)[0].slice(4));
@@ -74,4 +74,17 @@ test("an ETag that a compressing proxy has weakened is a version", async (t) => 
     return { ...answer, headers: { ...answer.headers, etag: `W/${answer.headers.etag}` } };
   });
   assert.equal((await through.compareAndSet(key, await through.read(key), 2)).value, 2);
+});
+
+test("no request leaves the prefix of its call, except the read of the empty key", async (t) => {
+  const { through, proxy, prefix, key } = await fixture(t);
+  const session = new Session();
+  await through.put(key, 1, { session });
+  proxy.script("PUT", then(CUT), problem(401, 10, "access_denied"));
+  await assert.rejects(through.put(key, 2, { session }), MayHaveHappened);
+  assert.equal(await through.get(key, { session }), 2); // its token is judged first
+  await through.lock(`${key}2`, () => {});
+  assert.ok(await through.mirror(prefix).wait({ timeoutMs: 100_000 }));
+  const outside = proxy.seen.map(({ url }) => url).filter((url) => !url.includes(encodeURIComponent(prefix)));
+  assert.deepEqual(outside, ["/v1/clients", "/v1/key?key=&max_staleness_ms=0"]);
 });

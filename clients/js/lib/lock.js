@@ -1,0 +1,208 @@
+"use strict";
+// A lock that is held: its renewals, its deadline and its release. docs/store.md has the recipe.
+
+const { randomUUID } = require("node:crypto");
+const { ConditionFailed, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
+const { stringify } = require("./json.js");
+const { targetsOf } = require("./reads.js");
+const { Session } = require("./session.js");
+
+/**
+ * @typedef {import("./caller.js").Caller} Caller
+ * @typedef {import("./caller.js").Reply} Reply
+ * @typedef {import("./caller.js").Request} Request
+ */
+
+// The share of the lifetime on which a holder relies. Clocks may differ in speed by a tenth.
+const SAFE_SHARE = 0.9;
+// Node.js 18.17 and older lack the symbol.
+const ASYNC_DISPOSE = Symbol.asyncDispose ?? Symbol.for("nodejs.asyncDispose");
+
+/** Makes a signal call `check` before it tells its state. @param {AbortSignal} signal @param {() => void} check */
+function checkOnAccess(signal, check) {
+  /** @param {string} name */
+  const checked = (name) => (check(), Reflect.get(AbortSignal.prototype, name, signal));
+  Object.defineProperties(signal, {
+    aborted: { get: () => checked("aborted") },
+    reason: { get: () => checked("reason") },
+    throwIfAborted: { value: () => checked("throwIfAborted").call(signal) },
+  });
+}
+
+/** One attempt to acquire a lock, and the lock if that succeeds. */
+class Lock {
+  fencingToken = 0;
+  modIndex = 0;
+  #caller;
+  #ttlMs;
+  #value = randomUUID();
+  #etag = "";
+  /** Of renewals and the release, which thus neither delay the holder's response nor begin anew after a verdict. */
+  #session = new Session();
+  #holder;
+  #onEnd;
+  /** When the last successful write was first sent. */
+  #sentAt = 0;
+  #lost = new AbortController();
+  /** It is aborted when the lock is lost or released. */
+  #renewals = new AbortController();
+  /** @type {NodeJS.Timeout | undefined} */
+  #renewalTimer;
+  /** @type {NodeJS.Timeout | undefined} */
+  #deadlineTimer;
+  /** @type {Promise<boolean> | undefined} */
+  #released;
+
+  /**
+   * @param {Caller} caller @param {string} name @param {number} ttlMs @param {Session} holder
+   * @param {() => void} onEnd
+   */
+  constructor(caller, name, ttlMs, holder, onEnd) {
+    this.#caller = caller;
+    this.name = name;
+    this.#ttlMs = ttlMs;
+    this.#holder = holder;
+    this.#onEnd = onEnd;
+    this.signal = this.#lost.signal;
+    // After the event loop was blocked, the holder runs before the timer does.
+    checkOnAccess(this.signal, () => this.#checkDeadline());
+  }
+
+  /** Rejects with ConditionFailed if another client holds the lock. */
+  async _acquire() {
+    const sentAt = performance.now();
+    const request = { ...this.#put(), writes: true, condition: { "If-None-Match": "*" } };
+    // In the holder's session, which then includes all that the previous holder has written.
+    const reply = await this.#holder._track(this.#caller.call(request, this.#holder));
+    this.#session = new Session(reply.token?.text);
+    this.fencingToken = reply.body.commit_index;
+    this.#noteWrite(reply, sentAt);
+    // A retry can report a success that happened long ago.
+    if (this.#ageMs() > this.#ttlMs / 3) await this.#extend();
+    this.#schedule();
+  }
+
+  release() {
+    return (this.#released ??= this.#release());
+  }
+
+  async [ASYNC_DISPOSE]() {
+    await this.release();
+  }
+
+  /** @param {string} why @param {unknown} [cause] */
+  _lose(why, cause) {
+    this.#stop();
+    const error = new LockLost(`the lock ${stringify(this.name)} may have been lost: ${why}`);
+    this.#lost.abort(cause === undefined ? error : Object.assign(error, { cause }));
+  }
+
+  #ageMs() {
+    return performance.now() - this.#sentAt;
+  }
+
+  #remainingMs() {
+    return this.#ttlMs * SAFE_SHARE - this.#ageMs();
+  }
+
+  #checkDeadline() {
+    if (!this.#renewals.signal.aborted && this.#remainingMs() <= 0) this._lose("it was not renewed in time");
+  }
+
+  #schedule() {
+    this.#renewAfter(this.#ttlMs / 3 - this.#ageMs());
+    this.#watchDeadline();
+  }
+
+  /** @param {number} ms */
+  #renewAfter(ms) {
+    this.#renewalTimer = setTimeout(() => this.#renew(), Math.max(ms, 0)).unref();
+  }
+
+  #watchDeadline() {
+    clearTimeout(this.#deadlineTimer);
+    this.#checkDeadline();
+    if (this.#renewals.signal.aborted) return;
+    this.#deadlineTimer = setTimeout(() => this.#watchDeadline(), this.#remainingMs()).unref();
+  }
+
+  #stop() {
+    clearTimeout(this.#renewalTimer);
+    clearTimeout(this.#deadlineTimer);
+    this.#renewals.abort();
+    this.#onEnd();
+  }
+
+  async #renew() {
+    const { signal } = this.#renewals;
+    this.#checkDeadline();
+    try {
+      await this.#extend({ signal, inBackground: true });
+      if (!signal.aborted) this.#schedule();
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof Unavailable || error instanceof MayHaveHappened) this.#renewAfter(this.#ttlMs / 30);
+      else if (error instanceof ConditionFailed) this._lose("its key has expired, or was deleted or changed", error);
+      else this._lose(`its renewal failed: ${/** @type {Error} */ (error).message}`, error);
+    }
+  }
+
+  /** @param {Pick<Request, "signal" | "inBackground">} [how] */
+  async #extend(how) {
+    const sentAt = performance.now();
+    const reply = await this.#writeIfOwn(this.#put(), how);
+    if (how) this.#checkDeadline(); // a late success does not take a loss back
+    this.#noteWrite(reply, sentAt);
+  }
+
+  async #release() {
+    this.#checkDeadline();
+    this.#stop();
+    try {
+      const { token } = await this.#writeIfOwn({ method: "DELETE", ...targetsOf(this.name) });
+      if (token) this.#holder._advance([], token);
+    } catch (error) {
+      if (!(error instanceof TidemarkError)) throw error;
+      if (!(error instanceof ConditionFailed)) {
+        const what = `the lock ${stringify(this.name)} was not released, and will expire`;
+        process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
+      } else if (this.#remainingMs() > 0) {
+        this._lose("its key was deleted or changed", error); // it cannot have expired yet
+      }
+    }
+    return !this.signal.aborted;
+  }
+
+  #put() {
+    return { method: "PUT", ...targetsOf(this.name, { ttl_ms: this.#ttlMs }), body: stringify(this.#value) };
+  }
+
+  /** @param {Reply} reply @param {number} sentAt */
+  #noteWrite({ headers, body }, sentAt) {
+    this.#etag = headers.etag;
+    this.modIndex = body.commit_index;
+    this.#sentAt = sentAt;
+  }
+
+  /**
+   * Rejects with ConditionFailed if the key is no longer this holder's.
+   * @param {Request} write @param {Pick<Request, "signal" | "inBackground">} [how]
+   */
+  async #writeIfOwn(write, how) {
+    /** @param {Request} request */
+    const call = (request) => this.#caller.call({ ...request, ...how, urgentMs: this.#ttlMs }, this.#session);
+    for (let etag = this.#etag; ;) {
+      try {
+        return await call({ ...write, writes: true, condition: { "If-Match": etag } });
+      } catch (error) {
+        if (!(error instanceof ConditionFailed)) throw error;
+        // The version may be that of a renewal whose outcome is unknown.
+        const { body, headers } = await call({ method: "GET", ...targetsOf(this.name, { max_staleness_ms: 0 }) });
+        if (body !== this.#value || headers.etag === etag) throw error;
+        etag = headers.etag;
+      }
+    }
+  }
+}
+
+module.exports = { Lock };
