@@ -142,8 +142,16 @@ export class Session {
 /** Returns the session of the enclosing `run`, or that of the middleware. */
 export function currentSession(): Session | undefined;
 
+export interface MirrorOptions {
+  /** By default the client's, or else 1,000. At least 100. */
+  maxStalenessMs?: number;
+  /** Treats a caller without a token as `new Session("new")`, so that the copy can answer. */
+  assumeNew?: boolean;
+}
+
 /** A prefix in the memory of this process. */
 export interface Mirror<T = any> {
+  readonly prefix: string;
   /** Like `Client.get`, but from memory if the copy covers the session and is within its bound. */
   get(key: string, options?: SessionOption): Promise<T | undefined>;
   /** All keys of the prefix with their values, by the same rule. */
@@ -221,7 +229,7 @@ export class Client {
   /** The changes after `since`, or else from now on, with none missing and none twice. `close()` ends them. */
   changes<T = any>(prefix?: string, options?: ChangesOptions): Changes<T>;
   /** Calls with the same arguments share one copy. */
-  mirror<T = any>(prefix: string, options?: { maxStalenessMs?: number }): Mirror<T>;
+  mirror<T = any>(prefix: string, options?: MirrorOptions): Mirror<T>;
   /** Waits for the lock. The caller has to release it. */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /** Runs `body` under the lock. Rejects with `LockLost` if the lock may have been lost before `body` ended. */

@@ -211,15 +211,17 @@ class Client {
     return this.#reads.changes({ prefix, key, keys_only: keysOnly }, howOf(rest), since);
   }
 
-  /** @param {string} prefix @param {{maxStalenessMs?: number}} [options] */
-  mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, ...rest } = {}) {
+  /** @param {string} prefix @param {import("../index.js").MirrorOptions} [options] */
+  mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, assumeNew = false, ...rest } = {}) {
     noOthers(rest);
     if (!Number.isInteger(maxStalenessMs) || maxStalenessMs < 100) {
       throw new RangeError("the maxStalenessMs of a mirror must be an integer of at least 100");
     }
-    const name = `${maxStalenessMs} ${text(prefix, "prefix")}`;
+    if (typeof assumeNew !== "boolean") throw new TypeError("assumeNew must be true or false");
+    const options = { maxStalenessMs, assumeNew };
+    const name = JSON.stringify([text(prefix, "prefix"), options]);
     const mirror = this.#mirrors.get(name) ??
-      new Mirror(this.#reads, prefix, maxStalenessMs, () => this.#mirrors.delete(name));
+      new Mirror(this.#reads, prefix, options, () => this.#mirrors.delete(name));
     this.#mirrors.set(name, mirror);
     return mirror;
   }

@@ -12,6 +12,16 @@ const { Session, chosen, parseToken } = require("./session.js");
 // The first clock may stand still while the machine is suspended, and the second may be set back.
 const now = () => [performance.now(), Date.now()];
 
+// How long a read waits for the copy to catch up. A node proves a new token at once, while changes wait for the leader.
+const MAX_CATCH_UP_MS = 25;
+
+/**
+ * With `assumeNew`, mirrors read in these sessions, in place of those that have no token. The latter stay without one,
+ * so that their other reads are still linearizable.
+ * @type {WeakMap<Session, Session>}
+ */
+const assumedSessions = new WeakMap();
+
 /** One scan and the changes behind it. All of it belongs to one history. */
 class Copy {
   /** When the last request with a complete reply was sent. @type {number[] | undefined} */
@@ -30,16 +40,19 @@ class Copy {
     return token.index <= (this.proven.get(token.line) ?? 0);
   }
 
-  /** @param {any} page @param {number[]} askedAt */
-  apply(page, askedAt) {
+  /** @param {any} page @param {Token} since where it begins @param {number[]} askedAt */
+  apply(page, since, askedAt) {
     const position = parseToken(page.since);
-    for (const { kind, key, value } of page.changes) {
+    // Two requests may overlap, and only answers of one line are certain to be of one history.
+    if (since.text !== this.position.text && position.line !== this.position.line) return;
+    for (const { kind, key, value, index } of page.changes) {
+      if (index <= this.position.index) continue;
       if (kind === "write") this.values.set(key, value === undefined ? null : keep(value));
       else this.values.delete(key);
     }
-    this.position = position;
-    this.proven.set(position.line, position.index);
-    if (page.complete) this.askedAt = askedAt;
+    if (position.index >= this.position.index) this.position = position;
+    this.proven.set(this.position.line, this.position.index);
+    if (page.complete && !(this.askedAt && this.askedAt[0] > askedAt[0])) this.askedAt = askedAt;
   }
 
   /**
@@ -69,24 +82,35 @@ class Mirror {
   #reads;
   #prefix;
   #boundMs;
+  #assumeNew;
   #quarterMs;
   #stop = new AbortController();
   #closed;
   /** @type {Copy | undefined} */
   #copy;
+  /** The request that all reads share which are ahead of the copy. @type {Promise<void> | undefined} */
+  #catchUp;
+  /** The highest of their tokens, for the next such request. @type {Token | undefined} */
+  #wanted;
+  #isCatchUpSlow = false;
 
   /**
-   * @param {import("./reads.js").Reads} reads @param {string} prefix @param {number} boundMs
-   * @param {() => void} closed
+   * @param {import("./reads.js").Reads} reads @param {string} prefix
+   * @param {{maxStalenessMs: number, assumeNew: boolean}} options @param {() => void} closed
    */
-  constructor(reads, prefix, boundMs, closed) {
+  constructor(reads, prefix, { maxStalenessMs: boundMs, assumeNew }, closed) {
     this.#reads = reads;
     this.#prefix = text(prefix, "prefix");
     this.#boundMs = boundMs;
+    this.#assumeNew = assumeNew;
     // The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
     this.#quarterMs = Math.floor(boundMs / 4);
     this.#closed = closed;
     new Session().run(() => this.#follow()); // not in the session of the user who happens to be the first
+  }
+
+  get prefix() {
+    return this.#prefix;
   }
 
   /** @param {string} key @param {{session?: unknown}} [options] */
@@ -95,7 +119,8 @@ class Mirror {
     if (!text(key, "a key").startsWith(this.#prefix)) {
       throw new RangeError(`the key ${stringify(key)} lacks the mirror's prefix ${stringify(this.#prefix)}`);
     }
-    const session = chosen(given);
+    const session = this.#sessionOf(given);
+    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
     const values = this.#recall(session, (values) => values.get(key) !== null);
     if (values) return values.has(key) ? parse(String(values.get(key))) : undefined;
     const reply = await this.#reads.get(key, { session, maxStalenessMs: this.#boundMs });
@@ -106,7 +131,8 @@ class Mirror {
   /** @param {{session?: unknown}} [options] */
   async items({ session: given, ...rest } = {}) {
     noOthers(rest);
-    const session = chosen(given);
+    const session = this.#sessionOf(given);
+    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
     const values = this.#recall(session, (values) => ![...values.values()].includes(null));
     if (values) {
       const keys = [...values.keys()].sort((one, other) => Buffer.from(one).compare(Buffer.from(other)));
@@ -139,6 +165,45 @@ class Mirror {
     this.#closed();
   }
 
+  /** @param {unknown} given */
+  #sessionOf(given) {
+    const session = chosen(given);
+    // One that has written and has no token is in doubt, or has lost its history.
+    if (!this.#assumeNew || session.token || session.wrote || session._isUnsure()) return session;
+    const assumed = assumedSessions.get(session) ?? new Session("new", { onLost() {} });
+    assumedSessions.set(session, assumed);
+    return assumed;
+  }
+
+  /** Returns the session's token if only later changes keep the copy from covering it. @param {Session} session */
+  #tokenAhead(session) {
+    const [token, other] = session._held();
+    const copy = this.#fresh();
+    return copy && token && !other && token.index > copy.position.index && !session._isUnsure() ? token : undefined;
+  }
+
+  /** Writes to other prefixes do not end the long poll, so the copy lags after them. @param {Session} session */
+  async #waitForCatchUp(session) {
+    let timer;
+    const timeout = new Promise((resolve) => (timer = setTimeout(resolve, MAX_CATCH_UP_MS, true)));
+    // A request that is in flight already may be too early for this token.
+    for (let requests = this.#catchUp ? 2 : 1, token; requests-- && (token = this.#tokenAhead(session));) {
+      if (token.index > (this.#wanted?.index ?? 0)) this.#wanted = token;
+      this.#catchUp ??= this.#askAtOnce().finally(() => (this.#catchUp = undefined));
+      if (this.#isCatchUpSlow || (await Promise.race([this.#catchUp, timeout]))) break;
+    }
+    clearTimeout(timer);
+  }
+
+  async #askAtOnce() {
+    await null; // the other reads that have waited name their tokens first
+    const [copy, session, began] = [this.#copy, new Session(this.#wanted?.text), performance.now()];
+    this.#wanted = undefined;
+    // If the token is refused, each read goes to a node with its own. Other errors are those of #follow too.
+    if (copy) await this.#update(copy, session, 0).catch(() => {});
+    this.#isCatchUpSlow = performance.now() - began > MAX_CATCH_UP_MS;
+  }
+
   #fresh() {
     const askedAt = this.#copy?.askedAt;
     if (!askedAt || this.#stop.signal.aborted) return undefined;
@@ -162,17 +227,14 @@ class Mirror {
 
   async #follow() {
     const { signal } = this.#stop;
-    const how = { session: new Session(), maxStalenessMs: this.#quarterMs, signal, inBackground: true };
+    let session = new Session();
     let hasWarned = false;
     while (!signal.aborted) {
       try {
-        if (!this.#copy) how.session = new Session();
-        const copy = (this.#copy ??= await this.#load(how));
+        if (!this.#copy) session = new Session();
+        const copy = (this.#copy ??= await this.#load(session));
         // The pages show several states. A complete reply covers the session of the scan, and so its last page.
-        const waitsMs = copy.askedAt ? Math.min(this.#quarterMs, 5000) : 0;
-        const askedAt = now();
-        const query = { prefix: this.#prefix, since: copy.position.text, max_wait_ms: waitsMs };
-        copy.apply((await this.#reads.page("/v1/changes", query, how, waitsMs)).body, askedAt);
+        await this.#update(copy, session, copy.askedAt ? Math.min(this.#quarterMs, 5000) : 0);
         hasWarned = false;
       } catch (error) {
         const beginsAnew = error instanceof Compacted || error instanceof HistoryLost;
@@ -188,11 +250,23 @@ class Mirror {
     }
   }
 
-  /** @param {import("./reads.js").How} how */
-  async #load(how) {
+  /** @param {Session} session */
+  #howOf(session) {
+    return { session, maxStalenessMs: this.#quarterMs, signal: this.#stop.signal, inBackground: true };
+  }
+
+  /** @param {Copy} copy @param {Session} session @param {number} waitsMs */
+  async #update(copy, session, waitsMs) {
+    const [since, askedAt] = [copy.position, now()];
+    const query = { prefix: this.#prefix, since: since.text, max_wait_ms: waitsMs };
+    copy.apply((await this.#reads.page("/v1/changes", query, this.#howOf(session), waitsMs)).body, since, askedAt);
+  }
+
+  /** @param {Session} session */
+  async #load(session) {
     const values = new Map();
     let since;
-    for await (const { body } of this.#reads.pages({ prefix: this.#prefix }, how)) {
+    for await (const { body } of this.#reads.pages({ prefix: this.#prefix }, this.#howOf(session))) {
       since ??= body.since;
       for (const { key, value } of body.items) values.set(key, keep(value));
     }

@@ -4,12 +4,13 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { HistoryLost, MayHaveHappened, Session } = require("../index.js");
-const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, problem, then } = require("./support.js");
+const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, monotonicClock, problem, then, times } =
+  require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
 
 /** With `held`, each answer with changes waits for an item in `permits`, and says so in `waiting`. */
-async function begin(t, { held = false, change = () => {} } = {}) {
+async function begin(t, { held = false, change = () => {}, options } = {}) {
   const all = await fixture(t);
   const [user, waiting, permits] = [{ session: new Session() }, new Queue(), new Queue()];
   await all.db.put(all.key, ["old"], user);
@@ -20,7 +21,7 @@ async function begin(t, { held = false, change = () => {} } = {}) {
     waiting.put();
     return (await permits.get()) ?? answer;
   };
-  const open = () => all.through.mirror(all.prefix, { maxStalenessMs: HOUR });
+  const open = () => all.through.mirror(all.prefix, { maxStalenessMs: HOUR, ...options });
   const caughtUp = async () => assert.ok(await open().wait({ ...user, timeoutMs: 100_000 }));
   const ready = async () => {
     if (held) await waiting.get().then(() => permits.put());
@@ -28,6 +29,16 @@ async function begin(t, { held = false, change = () => {} } = {}) {
   };
   return { ...all, user, waiting, permits, open, caughtUp, loaded: async (mirror = open()) => (await ready(), mirror) };
 }
+
+/** Lets reads wait for a catch-up however slow the machine is. */
+function waitLong(t) {
+  const real = setTimeout;
+  t.mock.method(globalThis, "setTimeout", (call, ms, ...rest) => real(call, ms === 25 ? HOUR : ms, ...rest));
+  return monotonicClock(t);
+}
+
+const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
+const isCatchUp = (request) => request.url.includes("max_wait_ms=0");
 
 test("it follows writes, and answers without a request", async (t) => {
   const { db, proxy, prefix, key, user, loaded, open, caughtUp } = await begin(t);
@@ -194,4 +205,72 @@ test("it scans again if the changes or their history are gone", async (t) => {
     assert.deepEqual(await mirror.items(user), new Map([[prefix, answer.status]]));
   }
   assert.equal(mirror.misses, 0);
+});
+
+test("with assumeNew it answers callers without a token, and gives them none", async (t) => {
+  const { through, proxy, prefix, key, loaded } = await begin(t, { options: { assumeNew: true } });
+  const [mirror, visitor] = [await loaded(), new Session()];
+  assert.deepEqual([await mirror.get(key), await mirror.get(key, { session: visitor })], [["old"], ["old"]]);
+  assert.deepEqual([(await mirror.items()).size, mirror.hits, visitor.token], [1, 3, undefined]);
+  assert.notEqual(through.mirror(prefix, { maxStalenessMs: HOUR }), mirror);
+  proxy.meddle = (request) => (isPoll(request) ? new Promise(() => {}) : request.forward());
+  await through.put(prefix, "the poll that is in flight ends");
+  const steps = [then(CUT), () => problem(401, 10, "access_denied")];
+  const { meddle } = proxy;
+  proxy.meddle = (request) => (request.method === "PUT" ? steps.shift() : meddle)(request);
+  await assert.rejects(through.put(key, "new", { session: visitor }), MayHaveHappened);
+  assert.deepEqual([await mirror.get(key, { session: visitor }), mirror.misses], ["new", 1]);
+});
+
+test("after writes to other prefixes, reads share one request for changes, and hit", async (t) => {
+  const { db, proxy, prefix, key, loaded } = await begin(t);
+  const mirror = await loaded();
+  waitLong(t);
+  for (let round = 0; round < 3; ++round) {
+    const sessions = times(10, () => new Session());
+    await Promise.all(sessions.map((session) => db.put(`other/${prefix}`, 1, { session })));
+    proxy.seen.length = 0;
+    await Promise.all(sessions.map((session, i) => (i ? mirror.get(key, { session }) : mirror.items({ session }))));
+    assert.equal(proxy.seen.filter((one) => !isPoll(one)).length, 1);
+  }
+  assert.deepEqual([mirror.hits, mirror.misses], [30, 0]);
+});
+
+test("a made-up token that is ahead fails only its own read", async (t) => {
+  const { db, prefix, key, user, loaded } = await begin(t);
+  const mirror = await loaded();
+  await db.put(`other/${prefix}`, 1, user);
+  const session = new Session(user.session.token.replace(/:\d+/, ":999999999"));
+  const [bad, good] = [mirror.get(key, { session }), mirror.get(key, user)];
+  await Promise.all([assert.rejects(bad, HistoryLost), good.then((value) => assert.deepEqual(value, ["old"]))]);
+  assert.ok(await mirror.wait({ timeoutMs: 0 }));
+});
+
+test("an answer that was overtaken does not move the copy back", async (t) => {
+  const { db, proxy, key, user, waiting, permits, loaded } = await begin(t, { held: true });
+  const mirror = await loaded();
+  waitLong(t);
+  await db.put(key, "first");
+  await waiting.get();
+  const { meddle } = proxy;
+  proxy.meddle = (request) => (isCatchUp(request) ? request.forward() : meddle(request));
+  await db.put(key, "second", user);
+  assert.equal(await mirror.get(key, user), "second");
+  const asked = new Queue();
+  proxy.meddle = () => new Promise(() => asked.put());
+  permits.put();
+  await asked.get();
+  assert.deepEqual([await mirror.get(key, user), mirror.misses], ["second", 0]);
+});
+
+test("reads do not wait for a catch-up while the last one was slow", async (t) => {
+  const { db, proxy, prefix, key, user, loaded } = await begin(t);
+  const [mirror, skip] = [await loaded(), waitLong(t)];
+  for (const answer of [(request) => (skip(100), request.forward()), () => new Promise(() => {})]) {
+    proxy.meddle = (request) => (isPoll(request) ? new Promise(() => {}) : isCatchUp(request) ? answer(request) :
+      request.forward());
+    await db.put(`other/${prefix}`, 1, user);
+    assert.deepEqual(await mirror.get(key, user), ["old"]);
+  }
+  assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
 });
