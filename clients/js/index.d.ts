@@ -142,6 +142,19 @@ export class Session {
 /** Returns the session of the enclosing `run`, or that of the middleware. */
 export function currentSession(): Session | undefined;
 
+/** The same for all processes. Of several, the first signs and all are accepted. */
+export type Secret = string | Uint8Array | readonly (string | Uint8Array)[];
+
+/** Returns the session's token with a signature, as in the middleware's cookie, or "" if it has no token. */
+export function signToken(session: Session, secret: Secret): string;
+
+/** Returns the session of a signed token. If the text is missing or invalid, the session has no token. */
+export function verifyToken(
+  signed: string | null | undefined,
+  secret: Secret,
+  options?: { onLost?: (error: HistoryLost) => unknown },
+): Session;
+
 export interface MirrorOptions {
   /** By default the client's, or else 1,000. At least 100. */
   maxStalenessMs?: number;

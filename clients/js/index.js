@@ -6,8 +6,9 @@ const {
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 } = require("./lib/errors.js");
 const { Session, currentSession } = require("./lib/session.js");
+const { signToken, verifyToken } = require("./lib/signing.js");
 
 module.exports = {
-  Client, Session, currentSession,
+  Client, Session, currentSession, signToken, verifyToken,
   TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
 };

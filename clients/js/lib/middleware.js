@@ -1,21 +1,16 @@
 "use strict";
-// Carries each user's session token in a cookie. It is signed, because a forged token can read uncommitted data.
+// Carries each user's session token in a signed cookie.
 
-const { createHmac, timingSafeEqual } = require("node:crypto");
 const { noOthers } = require("./reads.js");
 const { holdResponse } = require("./response.js");
 const { Session } = require("./session.js");
+const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
 /** The mark of our session store. */
 const IS_STORE = Symbol("tidemark.store");
 
 /** express-session gives a store only an id, for which the store finds the request here. @type {Map<Session, any>} */
 const openRequests = new Map();
-
-/** The Python package has the same format. @param {string | Uint8Array} secret @param {string} token */
-function signatureOf(secret, token) {
-  return createHmac("sha256", secret).update(`tidemark-session:${token}`).digest("base64url");
-}
 
 /**
  * Returns the session of a request. Without a valid cookie it has no token.
@@ -24,18 +19,12 @@ function signatureOf(secret, token) {
  */
 function sessionOf(header, name, secrets, onLost) {
   const tokens = new Set();
-  for (const pair of header.split(";")) {
-    const [, found, token, signature] = /^([^=]+)=([\w:+-]+)\.([\w-]{43})$/.exec(pair.trim()) ?? [];
-    if (found !== name) continue;
-    const given = Buffer.from(signature);
-    if (secrets.some((one) => timingSafeEqual(given, Buffer.from(signatureOf(one, token))))) tokens.add(token);
+  for (const pair of header.split(";").map((one) => one.trim())) {
+    if (pair.startsWith(`${name}=`)) tokens.add(verifyToken(pair.slice(name.length + 1), secrets).token);
   }
-  try {
-    // Of one for the host and one for its domain, either may be the older.
-    return new Session(tokens.size === 1 ? [...tokens][0] : undefined, { onLost });
-  } catch {
-    return new Session(undefined, { onLost });
-  }
+  tokens.delete(undefined);
+  // Of one for the host and one for its domain, either may be the older.
+  return new Session(tokens.size === 1 ? [...tokens][0] : undefined, { onLost });
 }
 
 /**
@@ -59,21 +48,18 @@ function middleware({
   secret, cookieName = "tidemark", domain, secure, sameSite = "Lax", maxAgeMs = 365 * 86_400_000, onLost, ...rest
 } = /** @type {any} */ ({})) {
   noOthers(rest);
-  const secrets = /** @type {(string | Uint8Array)[]} */ ([secret].flat());
-  if (!secrets.length || !secrets.every((one) => one?.length)) {
-    throw new TypeError("the cookie needs a secret, which is the same for all web servers");
-  }
+  const secrets = secretsOf(secret);
   if (!cookieName || !/^[\w.-]+$/.test(cookieName + (domain ?? ""))) {
     throw new TypeError("cookieName and domain may have letters, digits, '.', '-' and '_'");
   }
   if (!/^(lax|strict|none)$/i.test(sameSite)) throw new TypeError('sameSite must be "Lax", "Strict" or "None"');
 
   /** @param {any} req @param {Session} session */
-  function cookieOf(req, { wrote, token }) {
+  function cookieOf(req, session) {
     // Only after writes. Otherwise the late response to a read would replace the token of a write.
-    if (!wrote) return undefined;
-    const value = token ? `${token}.${signatureOf(secrets[0], token)}` : "";
-    const maxAge = token ? Math.floor(maxAgeMs / 1000) : 0;
+    if (!session.wrote) return undefined;
+    const value = signToken(session, secrets);
+    const maxAge = value ? Math.floor(maxAgeMs / 1000) : 0;
     const isSecure = secure ?? (req.secure || req.socket?.encrypted || /none/i.test(sameSite));
     return `${cookieName}=${value}; Path=/; Max-Age=${maxAge}; HttpOnly; SameSite=${sameSite}` +
       (domain ? `; Domain=${domain}` : "") + (isSecure ? "; Secure" : "");

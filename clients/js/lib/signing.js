@@ -1,0 +1,45 @@
+"use strict";
+// Signed session tokens, because a forged token can read uncommitted data. The Python package has the same format.
+
+const { createHmac, timingSafeEqual } = require("node:crypto");
+const { noOthers } = require("./reads.js");
+const { Session } = require("./session.js");
+
+/** @typedef {import("../index.js").Secret} Secret */
+
+/** @param {Secret} secret */
+function secretsOf(secret) {
+  const secrets = /** @type {(string | Uint8Array)[]} */ ([secret].flat());
+  if (!secrets.length || !secrets.every((one) => one?.length)) {
+    throw new TypeError("a signed token needs a secret, which is the same for all web servers");
+  }
+  return secrets;
+}
+
+/** @param {string | Uint8Array} secret @param {string} token */
+function signatureOf(secret, token) {
+  return createHmac("sha256", secret).update(`tidemark-session:${token}`).digest("base64url");
+}
+
+/** @param {Session} session @param {Secret} secret */
+function signToken(session, secret) {
+  if (!(session instanceof Session)) throw new TypeError("session must be a Session; new Session(token) makes one");
+  const [[first], { token }] = [secretsOf(secret), session];
+  return token ? `${token}.${signatureOf(first, token)}` : "";
+}
+
+/** @param {unknown} signed @param {Secret} secret @param {{onLost?: (error: any) => unknown}} [options] */
+function verifyToken(signed, secret, { onLost, ...rest } = {}) {
+  noOthers(rest);
+  const secrets = secretsOf(secret);
+  const [, token, signature] = (typeof signed === "string" && /^([\w:+-]+)\.([\w-]{43})$/.exec(signed)) || [];
+  const isValid = token &&
+    secrets.some((one) => timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(one, token))));
+  try {
+    return new Session(isValid ? token : undefined, { onLost });
+  } catch {
+    return new Session(undefined, { onLost });
+  }
+}
+
+module.exports = { secretsOf, signToken, verifyToken };
