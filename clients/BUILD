@@ -40,6 +40,7 @@ DATA = [
     "//cluster:loopback.py",
     "//examples/web:stack.py",
     "//node",
+    "//docs:javascript.md",
 ]
 
 # A test that needs other programs is never cached, because it may have been skipped.
@@ -92,6 +93,18 @@ DATA = [
                 "js/tests/express.test.js",
                 "js/tests/middleware.test.js",
                 "js/tests/store.test.js",
+            ],
+        ),
+        (
+            "adapters_test",
+            [
+                "express",
+                "adapters",
+            ],
+            [
+                "testing/with_nodes.py",
+                "js/tests/adapters.test.js",
+                "js/tests/manual.test.js",
             ],
         ),
         (

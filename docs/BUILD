@@ -39,6 +39,11 @@ filegroup(
     ],
 )
 
+exports_files(
+    ["javascript.md"],
+    visibility = ["//clients:__pkg__"],
+)
+
 moved(tests = {
     "new_case_test": "//docs/tests:new_case_test",
     "protocol_test": "//docs/tests:protocol_test",

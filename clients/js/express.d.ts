@@ -37,3 +37,22 @@ export function sessionStore<Store>(
   client: Client,
   options?: StoreOptions,
 ): Store;
+
+export interface RateLimitInfo {
+  totalHits: number;
+  resetTime: Date | undefined;
+}
+
+export interface RateLimitStore {
+  readonly prefix: string;
+  readonly localKeys: boolean;
+  init(options: { windowMs: number }): void;
+  get(key: string): Promise<RateLimitInfo | undefined>;
+  increment(key: string): Promise<RateLimitInfo>;
+  decrement(key: string): Promise<void>;
+  resetKey(key: string): Promise<void>;
+  resetAll(): Promise<void>;
+}
+
+/** A store for express-rate-limit. Each limiter needs a prefix of its own: "rate-limits/" by default. */
+export function rateLimitStore(client: Client, options?: { prefix?: string }): RateLimitStore;

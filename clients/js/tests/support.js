@@ -10,6 +10,7 @@ const { Client, Session } = require("../index.js");
 const nodes = JSON.parse(process.env.NODES);
 const HOUR = 3_600_000;
 const CUT = "cut";
+const withoutOpenFeature = parseInt(process.versions.node) < 20 && "SKIPPED: the SDK of OpenFeature needs Node.js 20";
 
 function send(endpoint, { method = "GET", url, headers, body }) {
   const [host, port] = endpoint.split(":");
@@ -116,5 +117,5 @@ const indexOf = (token) => Number(token.split(":")[1]);
 
 module.exports = {
   CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, monotonicClock, nodes, problem, send,
-  then, times,
+  then, times, withoutOpenFeature,
 };

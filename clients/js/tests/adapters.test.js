@@ -1,0 +1,103 @@
+"use strict";
+// The store for express-rate-limit and the provider for OpenFeature, with the real packages.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const express = require("express");
+const { rateLimit } = require("express-rate-limit");
+const { middleware, rateLimitStore } = require("../express.js");
+const { Session } = require("../index.js");
+const { openFeatureProvider } = require("../openfeature.js");
+const { HOUR, all, fixture, listen, nodes, problem, send, times, withoutOpenFeature } = require("./support.js");
+
+/** Returns a function that sends a request, and the limiter. */
+async function site(t, db, prefix, options) {
+  const limiter = rateLimit({
+    windowMs: HOUR, limit: 5, keyGenerator: (req) => req.query.user, store: rateLimitStore(db, { prefix }), ...options,
+  });
+  const app = express().use(middleware({ secret: "s" }), limiter, (req, res) => res.sendStatus(+req.query.status));
+  const endpoint = await listen(t, app);
+  return [(user, status = 200) => send(endpoint, { url: `/?user=${user}&status=${status}` }), limiter];
+}
+
+test("web servers share a limit, at one transaction for each hit", async (t) => {
+  const { through, client, proxy, prefix } = await fixture(t);
+  const errors = t.mock.method(console, "error");
+  const [[one, limiter], [other]] = [await site(t, through, prefix), await site(t, client(nodes.endpoints[2]), prefix)];
+  const answers = await Promise.all(times(12, (i) => (i % 2 ? one : other)("ada")));
+  assert.deepEqual(answers.map(({ status }) => status).sort(), [...times(5, () => 200), ...times(7, () => 429)]);
+  assert.deepEqual(proxy.seen.map(({ url }) => url), ["/v1/clients", ...times(6, () => "/v1/txn")]);
+  assert.ok(answers.every(({ headers }) => !headers["set-cookie"]));
+  assert.ok(Math.abs((await one("ada")).headers["retry-after"] - 3600) < 600);
+  assert.equal((await one("bob")).status, 200);
+  const { totalHits, resetTime } = await limiter.getKey("ada");
+  assert.ok(totalHits === 13 && Math.abs(resetTime - Date.now() - HOUR) < HOUR / 6);
+  await limiter.resetKey("ada");
+  assert.deepEqual([await limiter.getKey("ada"), (await other("ada")).status], [undefined, 200]);
+  assert.equal(errors.mock.callCount(), 0); // the package reports what is wrong with a store
+});
+
+test("a window ends, and a request that does not count is taken back", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const changes = db.changes(prefix);
+  await changes.ready;
+  await (await site(t, db, prefix, { windowMs: 1 }))[0]("ada");
+  assert.deepEqual([(await changes.next()).value.kind, (await changes.next()).value.kind], ["write", "expire"]);
+  await (await site(t, db, prefix, { skipFailedRequests: true }))[0]("ada", 500);
+  assert.deepEqual((await all(changes, 2)).map(({ value }) => value), [1, 0]);
+});
+
+test("a decrement leaves no counter below 0 or without a lifetime, and resetAll keeps to its prefix", async (t) => {
+  const { db, through, proxy, prefix, key } = await fixture(t);
+  const store = rateLimitStore(through, { prefix: `${prefix}limits/` });
+  store.init({ windowMs: HOUR });
+  await store.decrement("ada");
+  assert.equal(await db.count(prefix), 0);
+  await store.increment("ada");
+  proxy.script("POST", (request) => db.delete(`${prefix}limits/ada`).then(request.forward)); // the window ends
+  await store.decrement("ada");
+  const { value, ttlMs } = await db.read(`${prefix}limits/ada`);
+  assert.ok(value === 0 && ttlMs > 0);
+  await db.put(key, 1);
+  await store.resetAll();
+  assert.deepEqual((await all(db.scan(prefix))).map((entry) => entry.key), [key]);
+  assert.throws(() => rateLimitStore(db, { prefix: "" }), RangeError);
+});
+
+async function flagsOf(t, mirror) {
+  const { OpenFeature } = require("@openfeature/server-sdk");
+  await OpenFeature.setProviderAndWait(mirror.prefix, openFeatureProvider(mirror));
+  t.after(() => OpenFeature.clearProviders());
+  return OpenFeature.getClient(mirror.prefix);
+}
+
+test("OpenFeature gets flags of each type from memory", { skip: withoutOpenFeature }, async (t) => {
+  const { db, prefix } = await fixture(t);
+  const values = { Boolean: false, String: "blue", Number: 0.5, Object: { a: [1] } };
+  await db.txn(Object.entries({ ...values, null: null }).map(([name, value]) => ["w", prefix + name, value]));
+  const mirror = db.mirror(prefix, { assumeNew: true, maxStalenessMs: HOUR });
+  const flags = await flagsOf(t, mirror);
+  for (const type of Object.keys(values)) {
+    for (const flag of [...Object.keys(values), "null", "missing"]) {
+      const { value, errorCode } = await flags[`get${type}Details`](flag, "default");
+      assert.deepEqual([value, errorCode], flag === type ? [values[type], undefined] :
+        ["default", flag === "missing" ? "FLAG_NOT_FOUND" : "TYPE_MISMATCH"]);
+    }
+  }
+  assert.equal(mirror.misses, 0);
+});
+
+test("OpenFeature shows a user's change, and an error gives the default", { skip: withoutOpenFeature }, async (t) => {
+  const { db, through, proxy, prefix, key } = await fixture(t);
+  const flags = await flagsOf(t, through.mirror(prefix, { maxStalenessMs: HOUR }));
+  proxy.meddle = (request) => (request.url.startsWith("/v1/changes") ? new Promise(() => {}) : request.forward());
+  await new Session().run(async () => {
+    for (const value of [1, 2, 3]) {
+      await db.put(key, value);
+      assert.equal(await flags.getNumberValue("key", 0), value);
+    }
+  });
+  proxy.meddle = () => problem(401, 10, "access_denied");
+  const { value, errorCode } = await flags.getNumberDetails("key", 0);
+  assert.deepEqual([value, errorCode], [0, "GENERAL"]);
+});

@@ -1,0 +1,90 @@
+"use strict";
+// Runs the examples of docs/javascript.md.
+
+const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
+const { test } = require("node:test");
+const express = require("express");
+const { middleware } = require("../express.js");
+const { Session } = require("../index.js");
+const { fixture, listen, nodes, send, withoutOpenFeature } = require("./support.js");
+
+const AsyncFunction = (async () => {}).constructor;
+const page = readFileSync("docs/javascript.md", "utf8");
+const secret = "s3cret";
+
+/** Runs the example that contains `words`, with these variables. Returns the value of the expression `result`. */
+function run(words, variables, result = "undefined") {
+  const examples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map((match) => match[1]);
+  const [example, ...others] = examples.filter((one) => one.includes(words));
+  assert.ok(example && !others.length, `one example has ${words}`);
+  const code = example.replace(/^import (.*) from (".*");/gm, "const $1 = require($2);");
+  const load = (name) => require(name.replace(/^tidemark$/, "../index.js").replace(/^tidemark\//, "../"));
+  const scope = { require: load, secret, ...variables };
+  return new AsyncFunction(...Object.keys(scope), `${code}\nreturn ${result};`)(...Object.values(scope));
+}
+
+test("the first example", async (t) => {
+  const { env } = process;
+  process.env = { TIDEMARK_URL: nodes.endpoints.join() };
+  t.after(() => (process.env = env));
+  assert.equal(await run("new Client();", {}, 'db.get("users/ada/theme")'), "dark");
+});
+
+test("counters, compare-and-set and locks", async (t) => {
+  const { db } = await fixture(t);
+  assert.equal(await run("db.increment", { db }, "attempts"), 1);
+  assert.deepEqual(await run("db.update", { db }, "cart"), ["pen"]);
+  assert.equal(await run("db.compareAndSet", { db }, 'db.get("owner")'), "ada");
+  const sendReport = t.mock.fn();
+  await run("db.lock", { db, sendReport });
+  assert.ok(sendReport.mock.calls[0].arguments[0].fencingToken > 0);
+});
+
+test("the mirror answers from memory", async (t) => {
+  const { client } = await fixture(t);
+  const db = client(nodes.endpoints, { maxStalenessMs: 1_000_000 });
+  assert.deepEqual(await run("flags.wait", { db }, "[flags.hits, flags.misses]"), [1, 0]);
+});
+
+test("a job reads in the session of its sender", async (t) => {
+  const { through: db, proxy } = await fixture(t);
+  const [session, jobs] = [new Session(), []];
+  await db.put("orders/7", "pen", { session });
+  const { token } = session;
+  const queue = { add: (_, data) => jobs.push({ data }) };
+  const work = await session.run(() => run("queue.add", { db, queue }, "work"));
+  assert.equal(await work(JSON.parse(JSON.stringify(jobs[0]))), "pen");
+  assert.deepEqual(proxy.headers("GET", "tidemark-session"), [token]);
+});
+
+test("Hono carries the token in the cookie of the Express middleware", async (t) => {
+  const { through: db, proxy, key } = await fixture(t);
+  const app = await run("new Hono", {}, "app");
+  app.post("/", async (c) => (await db.put(key, "dark"), c.redirect("/")));
+  app.get("/", async (c) => c.json(await db.get(key)));
+  const { headers } = await app.request("/", { method: "POST" });
+  const [cookie] = headers.get("set-cookie").split(";");
+  assert.equal(headers.get("cache-control"), "private");
+  const view = await app.request("/", { headers: { cookie } });
+  assert.deepEqual([await view.json(), view.headers.get("set-cookie")], ["dark", null]);
+  await app.request("/", { headers: { cookie: cookie.replace(":", ":1") } });
+  const other = express().use(middleware({ secret }), (req, res) => res.end(req.tidemark.token));
+  const { body: token } = await send(await listen(t, other), { url: "/", headers: { cookie } });
+  assert.match(token, /^[0-9a-f]{8}:/);
+  assert.deepEqual(proxy.headers("GET", "tidemark-session"), [token, undefined]);
+});
+
+test("the rate limit", async (t) => {
+  const { db } = await fixture(t);
+  const app = express();
+  await run("rateLimit(", { db, app });
+  const { headers } = await send(await listen(t, app), { url: "/" });
+  assert.deepEqual([headers["x-ratelimit-remaining"], await db.count("rate-limits/")], ["99", 1]);
+});
+
+test("OpenFeature", { skip: withoutOpenFeature }, async (t) => {
+  const { db } = await fixture(t);
+  await db.put("flags/dark-mode", true);
+  assert.equal(await run("OpenFeature.", { db }, "isDark"), true);
+});
