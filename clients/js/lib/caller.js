@@ -63,6 +63,12 @@ function understand({ status, headers, body: text }, writes) {
   return body.code === MISSING || body.reason === "index_mismatch" ? { reply } : { problem: body };
 }
 
+/** A node of release 0.3 cannot name its HTTP port. @param {unknown} answer what came in place of HTTP */
+function wrongPortIn(answer) {
+  if (!/^\{"body": \{"type": "error"/.test(String(answer))) return undefined;
+  return "this port of the node does not speak HTTP; its HTTP port (--http-listen) is 7410 by default";
+}
+
 class Caller {
   #endpoints;
   /** @type {Headers} */
@@ -247,8 +253,8 @@ class Caller {
       problem = undefined;
       if ("error" in result) {
         isOpen ||= writes && result.sent;
-        const { message, code } = /** @type {NodeJS.ErrnoException} */ (result.error);
-        why = `${endpoint.name}: ${message || code}`;
+        const { message, code, rawPacket } = /** @type {any} */ (result.error);
+        why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
         if (code === "ECONNREFUSED" && count === 1 && endpoint.name === LOCAL_ENDPOINT) {
           why += "; to start a node there, run `tidemark-node serve --dev`";
         }
@@ -274,7 +280,8 @@ class Caller {
         problem = answer.problem;
         if (!problem) {
           isOpen ||= writes;
-          why = `${endpoint.name}: an answer with status ${result.status} that is not a node's`;
+          const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
+          why = `${endpoint.name}: ${what}`;
           if (result.status < 500 && ![408, 429].includes(result.status)) {
             throw new (isOpen ? MayHaveHappened : NoEffect)(why, { status: result.status });
           }

@@ -2,13 +2,15 @@
 // How a client finds its cluster, and what it says if it does not.
 
 const assert = require("node:assert/strict");
+const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
+const { createServer } = require("node:net");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { Client } = require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
-const { fixture, nodes } = require("./support.js");
+const { fixture, monotonicClock, nodes } = require("./support.js");
 
 function setVariables(t, variables) {
   const { env } = process;
@@ -68,4 +70,25 @@ test("the default is localhost, and if nothing listens there, the error says how
   await assert.rejects(new Client(undefined, { timeoutMs: 500 }).get("k"),
     /^Unavailable.* 127\.0\.0\.1:7410: .*tidemark-node serve --dev/);
   await assert.rejects(new Client("db1", { timeoutMs: 500 }).get("k"), /ECONNREFUSED$/);
+});
+
+test("at another port of a node, the error names the HTTP port", async (t) => {
+  const { db, client, key } = await fixture(t);
+  const [first] = (await db.members()).members;
+  // Release 0.3 answers in its own protocol, and cannot name the port.
+  const line = '{"body": {"type": "error", "msg_id": 0, "code": 10, "text": "n1 does not speak HTTP here"}}\n';
+  const answers = [`HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n${line}`, line];
+  const older = await Promise.all(answers.map(async (text) => {
+    const server = createServer((socket) => socket.once("data", () => socket.end(text))).listen(0, "127.0.0.1");
+    t.after(() => server.close());
+    await once(server, "listening");
+    return [`127.0.0.1:${server.address().port}`, 7410];
+  }));
+  const [skip, { exchange }, port] = [monotonicClock(t), Endpoint.prototype, nodes.endpoints[0].split(":")[1]];
+  t.mock.method(Endpoint.prototype, "exchange", function (...all) {
+    return exchange.apply(this, all).finally(() => skip(1_000_000)); // there is one try
+  });
+  for (const [endpoint, right] of [...older, [first.client, port], [first.peer, port]]) {
+    await assert.rejects(client(endpoint).get(key), new RegExp(`HTTP.* ${right}\\b`));
+  }
 });
