@@ -81,6 +81,7 @@ DATA = [
                 "js/tests/lock.test.js",
                 "js/tests/mirror.test.js",
                 "js/tests/operations.test.js",
+                "js/tests/outage.test.js",
                 "js/tests/proxies.test.js",
                 "js/tests/signing.test.js",
             ],

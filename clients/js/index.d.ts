@@ -160,15 +160,22 @@ export interface MirrorOptions {
   maxStalenessMs?: number;
   /** Treats a caller without a token as `new Session("new")`, so that the copy can answer. */
   assumeNew?: boolean;
+  /** In an outage, the copy may answer up to this age, though only sessions that it covers. */
+  staleIfErrorMs?: number | "any";
+}
+
+export interface MirrorReadOptions extends SessionOption {
+  /** Is called before the read returns, if the answer relies on `staleIfErrorMs`. */
+  onStale?: (ageMs: number | undefined) => unknown;
 }
 
 /** A prefix in the memory of this process. */
 export interface Mirror<T = any> {
   readonly prefix: string;
   /** Like `Client.get`, but from memory if the copy covers the session and is within its bound. */
-  get(key: string, options?: SessionOption): Promise<T | undefined>;
+  get(key: string, options?: MirrorReadOptions): Promise<T | undefined>;
   /** All keys of the prefix with their values, by the same rule. */
-  items(options?: SessionOption): Promise<Map<string, T>>;
+  items(options?: MirrorReadOptions): Promise<Map<string, T>>;
   /** Whether the copy was loaded, and had caught up with the session, in time. No read needs this. */
   wait(options?: SessionOption & { timeoutMs?: number }): Promise<boolean>;
   /** Gives up the copy. Further reads go to a node. */

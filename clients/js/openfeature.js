@@ -16,10 +16,11 @@ function openFeatureProvider(mirror) {
     const failure = (errorCode, errorMessage) => ({ value: fallback, reason: "ERROR", errorCode, errorMessage });
     const key = mirror.prefix + flag;
     try {
-      const value = await mirror.get(key);
+      let reason = "STATIC";
+      const value = await mirror.get(key, { onStale: () => (reason = "STALE") });
       if (value === undefined) return failure("FLAG_NOT_FOUND", `the key ${key} does not exist`);
       if (typeOf(value) !== type) return failure("TYPE_MISMATCH", `the key ${key} has the type ${typeOf(value)}`);
-      return { value, reason: "STATIC" };
+      return { value, reason };
     } catch (error) {
       return failure("GENERAL", String(error)); // the SDK would take a node's `code` for one of its own
     }

@@ -7,7 +7,7 @@ const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, noOthers, targetsOf, text } = require("./reads.js");
+const { Reads, checkStaleIfError, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 const { update } = require("./update.js");
 
@@ -212,13 +212,14 @@ class Client {
   }
 
   /** @param {string} prefix @param {import("../index.js").MirrorOptions} [options] */
-  mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, assumeNew = false, ...rest } = {}) {
+  mirror(prefix, { maxStalenessMs = this.#maxStalenessMs ?? 1000, assumeNew = false, staleIfErrorMs, ...rest } = {}) {
     noOthers(rest);
     if (!Number.isInteger(maxStalenessMs) || maxStalenessMs < 100) {
       throw new RangeError("the maxStalenessMs of a mirror must be an integer of at least 100");
     }
     if (typeof assumeNew !== "boolean") throw new TypeError("assumeNew must be true or false");
-    const options = { maxStalenessMs, assumeNew };
+    checkStaleIfError(staleIfErrorMs);
+    const options = { maxStalenessMs, assumeNew, staleIfErrorMs };
     const name = JSON.stringify([text(prefix, "prefix"), options]);
     const mirror = this.#mirrors.get(name) ??
       new Mirror(this.#reads, prefix, options, () => this.#mirrors.delete(name));

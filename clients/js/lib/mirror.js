@@ -2,12 +2,17 @@
 // A prefix in the memory of this process, which answers a session only if it provably covers it.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { Compacted, HistoryLost } = require("./errors.js");
+const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
 const { parse, stringify } = require("./json.js");
-const { noOthers, text } = require("./reads.js");
+const { Outage } = require("./outage.js");
+const { checkOnStale, noOthers, text } = require("./reads.js");
 const { Session, chosen, parseToken } = require("./session.js");
 
-/** @typedef {import("./session.js").Token} Token */
+/**
+ * @typedef {import("./session.js").Token} Token
+ * @typedef {import("./reads.js").How} How
+ * @typedef {import("../index.js").MirrorReadOptions} Options
+ */
 
 // The first clock may stand still while the machine is suspended, and the second may be set back.
 const now = () => [performance.now(), Date.now()];
@@ -83,11 +88,15 @@ class Mirror {
   #prefix;
   #boundMs;
   #assumeNew;
+  #staleIfErrorMs;
   #quarterMs;
   #stop = new AbortController();
   #closed;
   /** @type {Copy | undefined} */
   #copy;
+  /** For an outage: the last copy that was complete, also while the next one loads. @type {Copy | undefined} */
+  #fallback;
+  #outage = new Outage();
   /** The request that all reads share which are ahead of the copy. @type {Promise<void> | undefined} */
   #catchUp;
   /** The highest of their tokens, for the next such request. @type {Token | undefined} */
@@ -96,13 +105,15 @@ class Mirror {
 
   /**
    * @param {import("./reads.js").Reads} reads @param {string} prefix
-   * @param {{maxStalenessMs: number, assumeNew: boolean}} options @param {() => void} closed
+   * @param {{maxStalenessMs: number, assumeNew: boolean, staleIfErrorMs?: number | "any"}} options
+   * @param {() => void} closed
    */
-  constructor(reads, prefix, { maxStalenessMs: boundMs, assumeNew }, closed) {
+  constructor(reads, prefix, { maxStalenessMs: boundMs, assumeNew, staleIfErrorMs }, closed) {
     this.#reads = reads;
     this.#prefix = text(prefix, "prefix");
     this.#boundMs = boundMs;
     this.#assumeNew = assumeNew;
+    this.#staleIfErrorMs = staleIfErrorMs;
     // The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
     this.#quarterMs = Math.floor(boundMs / 4);
     this.#closed = closed;
@@ -113,37 +124,39 @@ class Mirror {
     return this.#prefix;
   }
 
-  /** @param {string} key @param {{session?: unknown}} [options] */
-  async get(key, { session: given, ...rest } = {}) {
-    noOthers(rest);
+  /** @param {string} key @param {Options} [options] */
+  async get(key, options = {}) {
     if (!text(key, "a key").startsWith(this.#prefix)) {
       throw new RangeError(`the key ${stringify(key)} lacks the mirror's prefix ${stringify(this.#prefix)}`);
     }
-    const session = this.#sessionOf(given);
-    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
-    const values = this.#recall(session, (values) => values.get(key) !== null);
-    if (values) return values.has(key) ? parse(String(values.get(key))) : undefined;
-    const reply = await this.#reads.get(key, { session, maxStalenessMs: this.#boundMs });
-    this.#copy?.learn(reply);
-    return reply.found ? reply.body : undefined;
+    return this.#read(options, {
+      isIn: ({ values }) => values.get(key) !== null,
+      recall: ({ values }) => (values.has(key) ? parse(String(values.get(key))) : undefined),
+      fetch: async (how) => {
+        const reply = await this.#reads.get(key, how);
+        this.#copy?.learn(reply);
+        return reply.found ? reply.body : undefined;
+      },
+    });
   }
 
-  /** @param {{session?: unknown}} [options] */
-  async items({ session: given, ...rest } = {}) {
-    noOthers(rest);
-    const session = this.#sessionOf(given);
-    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
-    const values = this.#recall(session, (values) => ![...values.values()].includes(null));
-    if (values) {
-      const keys = [...values.keys()].sort((one, other) => Buffer.from(one).compare(Buffer.from(other)));
-      return new Map(keys.map((key) => [key, parse(String(values.get(key)))]));
-    }
-    const items = new Map();
-    for await (const reply of this.#reads.pages({ prefix: this.#prefix }, { session, maxStalenessMs: this.#boundMs })) {
-      this.#copy?.learn(reply);
-      for (const { key, value } of reply.body.items) items.set(key, value);
-    }
-    return items;
+  /** @param {Options} [options] */
+  async items(options = {}) {
+    return this.#read(options, {
+      isIn: ({ values }) => ![...values.values()].includes(null),
+      recall: ({ values }) => {
+        const keys = [...values.keys()].sort((one, other) => Buffer.from(one).compare(Buffer.from(other)));
+        return new Map(keys.map((key) => [key, parse(String(values.get(key)))]));
+      },
+      fetch: async (how) => {
+        const items = new Map();
+        for await (const reply of this.#reads.pages({ prefix: this.#prefix }, how)) {
+          this.#copy?.learn(reply);
+          for (const { key, value } of reply.body.items) items.set(key, value);
+        }
+        return items;
+      },
+    });
   }
 
   /** @param {{timeoutMs?: number, session?: unknown}} [options] */
@@ -161,7 +174,7 @@ class Mirror {
   close() {
     if (this.#stop.signal.aborted) return;
     this.#stop.abort();
-    this.#copy = undefined;
+    this.#copy = this.#fallback = undefined;
     this.#closed();
   }
 
@@ -204,25 +217,54 @@ class Mirror {
     this.#isCatchUpSlow = performance.now() - began > MAX_CATCH_UP_MS;
   }
 
-  #fresh() {
-    const askedAt = this.#copy?.askedAt;
-    if (!askedAt || this.#stop.signal.aborted) return undefined;
-    const ageMs = Math.max(...now().map((time, i) => time - askedAt[i])) + this.#quarterMs;
-    return ageMs < this.#boundMs ? this.#copy : undefined;
+  /** @param {Copy | undefined} copy */
+  #ageOf(copy) {
+    const askedAt = this.#stop.signal.aborted ? undefined : copy?.askedAt;
+    return askedAt ? Math.max(...now().map((time, i) => time - askedAt[i])) + this.#quarterMs : Infinity;
   }
 
-  /** @param {Session} session @param {(values: Map<string, string | null>) => boolean} suffice */
-  #recall(session, suffice) {
-    const copy = this.#fresh();
-    const held = session._held();
+  #fresh() {
+    return this.#ageOf(this.#copy) < this.#boundMs ? this.#copy : undefined;
+  }
+
+  /** Returns the copy that may answer in an outage. */
+  #stale() {
+    const [ageMs, maxMs = 0] = [this.#ageOf(this.#fallback), this.#staleIfErrorMs];
+    return ageMs < (maxMs === "any" ? Infinity : maxMs) ? this.#fallback : undefined;
+  }
+
+  /**
+   * @template T @param {Options} options
+   * @param {{isIn: (copy: Copy) => boolean, recall: (copy: Copy) => T, fetch: (how: How) => Promise<T>}} read
+   */
+  async #read({ session: given, onStale, ...rest }, { isIn, recall, fetch }) {
+    noOthers(rest);
+    checkOnStale(onStale);
+    const session = this.#sessionOf(given);
+    if (this.#tokenAhead(session)) await this.#waitForCatchUp(session);
     // A session without a token may have lost it, so nothing is known to cover it.
-    if (!copy || !session.token || !held.every((one) => copy.covers(one)) || !suffice(copy.values)) {
-      ++this.misses;
-      return undefined;
+    const ifUsable = (/** @type {Copy | undefined} */ copy) =>
+      (copy && session.token && session._held().every((one) => copy.covers(one)) && isIn(copy) ? copy : undefined);
+    const fresh = ifUsable(this.#fresh());
+    const stale = () => ifUsable(this.#stale());
+    /** @param {Copy} copy */
+    const hit = (copy) => {
+      session._advance(session._held(), copy.position);
+      if (copy !== fresh) onStale?.(Math.ceil(this.#ageOf(copy)));
+      return recall(copy);
+    };
+    const copy = fresh ?? (this.#outage.hasBegun && stale());
+    ++this[copy ? "hits" : "misses"];
+    if (copy) return hit(copy);
+    const how = { session, maxStalenessMs: this.#boundMs };
+    if (!stale()) return fetch(how);
+    try {
+      return await this.#outage.abortIf(stale, (signal) => fetch({ ...how, signal }));
+    } catch (error) {
+      const fallback = error instanceof Unavailable && stale();
+      if (!fallback) throw error;
+      return hit(fallback);
     }
-    session._advance(held, copy.position);
-    ++this.hits;
-    return copy.values;
   }
 
   async #follow() {
@@ -234,14 +276,21 @@ class Mirror {
         if (!this.#copy) session = new Session();
         const copy = (this.#copy ??= await this.#load(session));
         // The pages show several states. A complete reply covers the session of the scan, and so its last page.
-        await this.#update(copy, session, copy.askedAt ? Math.min(this.#quarterMs, 5000) : 0);
+        const waitsMs = copy.askedAt ? Math.min(this.#quarterMs, 5000) : 0;
+        this.#outage.noteRequest(waitsMs);
+        if (await this.#update(copy, session, waitsMs)) {
+          this.#outage.noteAnswer();
+          if (this.#staleIfErrorMs) this.#fallback = copy;
+        }
         hasWarned = false;
       } catch (error) {
+        const isDenied = error instanceof NoEffect && [401, 403].includes(error.problem.status);
+        if (isDenied || error instanceof HistoryLost) this.#fallback = undefined;
         const beginsAnew = error instanceof Compacted || error instanceof HistoryLost;
         if (beginsAnew) {
           this.#copy = undefined;
         } else if (!hasWarned && !signal.aborted) {
-          const what = `the mirror of ${stringify(this.#prefix)} falls behind, so reads go to the nodes`;
+          const what = `the mirror of ${stringify(this.#prefix)} falls behind`;
           process.emitWarning(`${what}: ${error}`, "TidemarkWarning");
           hasWarned = true;
         }
@@ -255,18 +304,23 @@ class Mirror {
     return { session, maxStalenessMs: this.#quarterMs, signal: this.#stop.signal, inBackground: true };
   }
 
-  /** @param {Copy} copy @param {Session} session @param {number} waitsMs */
+  /** Returns whether the reply was complete. @param {Copy} copy @param {Session} session @param {number} waitsMs */
   async #update(copy, session, waitsMs) {
     const [since, askedAt] = [copy.position, now()];
     const query = { prefix: this.#prefix, since: since.text, max_wait_ms: waitsMs };
-    copy.apply((await this.#reads.page("/v1/changes", query, this.#howOf(session), waitsMs)).body, since, askedAt);
+    const { body } = await this.#reads.page("/v1/changes", query, this.#howOf(session), waitsMs);
+    copy.apply(body, since, askedAt);
+    return body.complete;
   }
 
   /** @param {Session} session */
   async #load(session) {
     const values = new Map();
     let since;
+    this.#outage.noteRequest(0);
     for await (const { body } of this.#reads.pages({ prefix: this.#prefix }, this.#howOf(session))) {
+      this.#outage.noteAnswer();
+      this.#outage.noteRequest(0);
       since ??= body.since;
       for (const { key, value } of body.items) values.set(key, keep(value));
     }

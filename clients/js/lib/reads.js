@@ -27,6 +27,17 @@ function noOthers(rest, ...known) {
   if (name !== undefined) throw new TypeError(`there is no option ${name}`);
 }
 
+/** @param {unknown} ms */
+function checkStaleIfError(ms) {
+  if (ms === undefined || ms === "any" || (Number.isSafeInteger(ms) && Number(ms) >= 0)) return;
+  throw new RangeError('staleIfErrorMs must be an integer that is not negative, or "any"');
+}
+
+/** Otherwise the mistake would show only in an outage. @param {unknown} onStale */
+function checkOnStale(onStale) {
+  if (onStale !== undefined && typeof onStale !== "function") throw new TypeError("onStale must be a function");
+}
+
 /** @param {string} path @param {Query} query */
 function targetOf(path, query) {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== false);
@@ -166,4 +177,4 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, noOthers, targetsOf, text };
+module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, noOthers, targetsOf, text };

@@ -8,7 +8,7 @@ const { rateLimit } = require("express-rate-limit");
 const { middleware, rateLimitStore } = require("../express.js");
 const { Session } = require("../index.js");
 const { openFeatureProvider } = require("../openfeature.js");
-const { HOUR, all, fixture, listen, nodes, problem, send, times, withoutOpenFeature } = require("./support.js");
+const { HOUR, all, fixture, listen, never, nodes, problem, send, times, withoutOpenFeature } = require("./support.js");
 
 /** Returns a function that sends a request, and the limiter. */
 async function site(t, db, prefix, options) {
@@ -100,4 +100,17 @@ test("OpenFeature shows a user's change, and an error gives the default", { skip
   proxy.meddle = () => problem(401, 10, "access_denied");
   const { value, errorCode } = await flags.getNumberDetails("key", 0);
   assert.deepEqual([value, errorCode], [0, "GENERAL"]);
+});
+
+test("OpenFeature gets flags in an outage, marked as stale", { skip: withoutOpenFeature }, async (t) => {
+  const { db, through, proxy, prefix, key } = await fixture(t);
+  await db.put(key, true);
+  const flags = await flagsOf(t, through.mirror(prefix, { assumeNew: true, staleIfErrorMs: "any" }));
+  proxy.meddle = never;
+  let details;
+  do {
+    await new Promise(setImmediate);
+    details = await flags.getBooleanDetails("key", false);
+  } while (details.reason === "STATIC");
+  assert.deepEqual([details.value, details.reason], [true, "STALE"]);
 });

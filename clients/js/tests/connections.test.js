@@ -6,7 +6,7 @@ const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { Endpoint } = require("../lib/endpoint.js");
 const { Slots } = require("../lib/slots.js");
-const { CUT, HOUR, Queue, fixture, listen, nodes, problem, send, then, times } = require("./support.js");
+const { CUT, HOUR, Queue, fixture, isPoll, listen, nodes, problem, send, then, times } = require("./support.js");
 
 const outcomesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "done", (error) => error.name)));
 
@@ -56,7 +56,6 @@ test("a write that never got a connection had no effect", async (t) => {
 test("long polls leave the connections to other calls", async (t) => {
   const { client, proxy, prefix, key } = await fixture(t);
   const [through, polls] = [client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR }), new Queue()];
-  const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
   proxy.meddle = (request) => (isPoll(request) ? new Promise(() => polls.put()) : request.forward());
   times(3, () => through.changes(prefix).next());
   through.mirror(prefix);

@@ -7,12 +7,11 @@ const { once } = require("node:events");
 const { test } = require("node:test");
 const { promisify } = require("node:util");
 const { LockLost, LockTimeout, NoEffect, Session, Unavailable } = require("../index.js");
-const { CUT, HOUR, Queue, all, bare, control, fixture, indexOf, monotonicClock, nodes, problem, then, times } =
-  require("./support.js");
+const {
+  CUT, HOUR, Queue, all, bare, control, fixture, indexOf, isPoll, monotonicClock, never, nodes, problem, then, times,
+} = require("./support.js");
 
 const LONG = { ttlMs: 3 * HOUR };
-const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
-const never = () => new Promise(() => {});
 /** The node carries the write out, and the client is left in doubt. */
 const inDoubt = () => [then(CUT), problem(409, 13, "outcome_forgotten", "unknown")];
 

@@ -4,7 +4,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { HistoryLost, MayHaveHappened, Session } = require("../index.js");
-const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, monotonicClock, problem, then, times } =
+const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, problem, then, times } =
   require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
@@ -37,7 +37,6 @@ function waitLong(t) {
   return monotonicClock(t);
 }
 
-const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
 const isCatchUp = (request) => request.url.includes("max_wait_ms=0");
 
 test("it follows writes, and answers without a request", async (t) => {

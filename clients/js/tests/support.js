@@ -34,6 +34,10 @@ async function all(iterable, most = Infinity) {
 
 const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
 
+const never = () => new Promise(() => {});
+
+const isPoll = (request) => /max_wait_ms=[1-9]/.test(request.url);
+
 const control = (action) => send(`127.0.0.1:${nodes.control}`, { url: `/${action}` });
 
 const problem = (status, code, reason = null, effect = "none", detail = "made up") => ({
@@ -116,6 +120,6 @@ function monotonicClock(t) {
 const indexOf = (token) => Number(token.split(":")[1]);
 
 module.exports = {
-  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, listen, monotonicClock, nodes, problem, send,
-  then, times, withoutOpenFeature,
+  CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, isPoll, listen, monotonicClock, never, nodes,
+  problem, send, then, times, withoutOpenFeature,
 };
