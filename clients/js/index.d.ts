@@ -23,9 +23,16 @@ export interface SessionOption {
   session?: Session;
 }
 
-export interface ReadOptions extends SessionOption {
+export interface MirrorReadOptions extends SessionOption {
+  /** Is called for each answer that an outage has let exceed the staleness bound. The age may be unknown. */
+  onStale?: (ageMs: number | undefined) => unknown;
+}
+
+export interface ReadOptions extends MirrorReadOptions {
   /** 0 makes the read linearizable. */
   maxStalenessMs?: number;
+  /** In an outage, a node may answer up to this age. It relaxes neither the session nor a linearizable read. */
+  staleIfErrorMs?: number | "any";
   signal?: AbortSignal;
 }
 
@@ -73,7 +80,7 @@ export interface ScanOptions extends ReadOptions {
   pageSize?: number;
 }
 
-export interface ChangesOptions extends ReadOptions {
+export interface ChangesOptions extends Omit<ReadOptions, "staleIfErrorMs" | "onStale"> {
   /** In place of the prefix. */
   key?: string;
   since?: string;
@@ -90,6 +97,10 @@ export interface Entry<T = any> {
   /** What remains. */
   ttlMs?: number;
   servedBy?: string;
+  /** Present if an outage has let the answer exceed the staleness bound. */
+  stale?: true;
+  /** The age of a stale answer, if the node knows it. */
+  ageMs?: number;
 }
 
 export interface Change<T = any> {
@@ -162,11 +173,6 @@ export interface MirrorOptions {
   assumeNew?: boolean;
   /** In an outage, the copy may answer up to this age, though only sessions that it covers. */
   staleIfErrorMs?: number | "any";
-}
-
-export interface MirrorReadOptions extends SessionOption {
-  /** Is called before the read returns, if the answer relies on `staleIfErrorMs`. */
-  onStale?: (ageMs: number | undefined) => unknown;
 }
 
 /** A prefix in the memory of this process. */

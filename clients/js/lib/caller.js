@@ -20,6 +20,7 @@ const { Session, parseToken } = require("./session.js");
  * @property {Headers} [condition]
  * @property {boolean} [hasPosition] which can get a verdict as the session can
  * @property {number} [waitsMs] at the node
+ * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
  * @property {boolean} [inBackground] it does not keep the process alive
@@ -38,7 +39,7 @@ const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0", pathTa
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
 const BUSY = [11, 13];
-const USE_PATHS_MS = 60_000; // the node may be upgraded meanwhile
+const OLDER_NODE_MS = 60_000; // how long an endpoint is taken to lack something; it may be upgraded meanwhile
 
 /** The cluster does not know the write's id, and no try of it is open. */
 class Forgotten extends NoEffect {}
@@ -236,6 +237,7 @@ class Caller {
       }
       const began = performance.now();
       const byPath = request.pathTarget && (lackKeyRoute.has(at) || began < endpoint.usesPathsUntil);
+      const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
       let result;
       try {
         signal?.throwIfAborted();
@@ -244,7 +246,9 @@ class Caller {
           continue;
         }
         isRetry = true;
-        const sent = byPath ? { ...request, target: String(request.pathTarget) } : request;
+        let target = byPath ? String(request.pathTarget) : request.target;
+        if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
+        const sent = { ...request, target };
         result = await endpoint.exchange(sent, headers, Math.min(deadline - began, waitsMs + tryTimeoutMs));
       } finally {
         slots?.release();
@@ -270,11 +274,15 @@ class Caller {
         const answer = understand(result, writes);
         if (answer.reply) {
           // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
-          if (lackKeyRoute.has(at)) endpoint.usesPathsUntil = performance.now() + USE_PATHS_MS;
+          if (lackKeyRoute.has(at)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
           return answer.reply;
         }
         if (result.status === 404 && request.pathTarget && !byPath) {
           lackKeyRoute.add(at);
+          continue;
+        }
+        if (withStale && String(answer.problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
+          endpoint.lacksStaleUntil = performance.now() + OLDER_NODE_MS;
           continue;
         }
         problem = answer.problem;

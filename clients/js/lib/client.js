@@ -7,7 +7,7 @@ const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, checkStaleIfError, noOthers, targetsOf, text } = require("./reads.js");
+const { Reads, checkOnStale, checkStaleIfError, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 const { update } = require("./update.js");
 
@@ -17,9 +17,11 @@ const { update } = require("./update.js");
  */
 
 /** @param {ReadOptions} options @returns {import("./reads.js").How} */
-function howOf({ session, maxStalenessMs, signal, ...rest }) {
+function howOf({ session, maxStalenessMs, signal, staleIfErrorMs, onStale, ...rest }) {
   noOthers(rest);
-  return { session: chosen(session), maxStalenessMs, signal };
+  checkStaleIfError(staleIfErrorMs);
+  checkOnStale(onStale);
+  return { session: chosen(session), maxStalenessMs, signal, staleIfErrorMs, onStale };
 }
 
 let hasWarned = false;
@@ -100,9 +102,9 @@ class Client {
 
   /** @param {string} key @param {ReadOptions} [options] */
   async read(key, options = {}) {
-    const { found, body, headers } = await this.#reads.get(key, howOf(options));
+    const { found, body, headers, mark } = await this.#reads.get(key, howOf(options));
     const ttl = headers["tidemark-ttl-ms"];
-    return found ? entryOf(key, body, headers, ttl && Number(ttl)) : undefined;
+    return found ? { ...entryOf(key, body, headers, ttl && Number(ttl)), ...mark } : undefined;
   }
 
   /** @param {Iterable<string>} keys @param {ReadOptions} [options] */
@@ -207,6 +209,7 @@ class Client {
 
   /** @param {string} [prefix] @param {import("../index.js").ChangesOptions} [options] */
   changes(prefix, { key, since, keysOnly, ...rest } = {}) {
+    noOthers(rest, "session", "maxStalenessMs", "signal");
     for (const [name, value] of Object.entries({ prefix, key })) if (value !== undefined) text(value, name);
     return this.#reads.changes({ prefix, key, keys_only: keysOnly }, howOf(rest), since);
   }

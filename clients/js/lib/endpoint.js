@@ -27,6 +27,8 @@ class Endpoint {
   #connected = new WeakSet();
   /** Until this time, it is taken to lack the route /v1/key. */
   usesPathsUntil = 0;
+  /** Until this time, it is taken to lack the parameter stale_if_error_ms. */
+  lacksStaleUntil = 0;
 
   /** @param {string} text @param {number} maxConnections @param {object} [tls] */
   constructor(text, maxConnections, tls) {

@@ -256,7 +256,7 @@ class Mirror {
     const copy = fresh ?? (this.#outage.hasBegun && stale());
     ++this[copy ? "hits" : "misses"];
     if (copy) return hit(copy);
-    const how = { session, maxStalenessMs: this.#boundMs };
+    const how = { session, maxStalenessMs: this.#boundMs, staleIfErrorMs: this.#staleIfErrorMs, onStale };
     if (!stale()) return fetch(how);
     try {
       return await this.#outage.abortIf(stale, (signal) => fetch({ ...how, signal }));

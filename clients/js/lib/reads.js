@@ -8,7 +8,8 @@ const { parseToken } = require("./session.js");
 /**
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
- * @typedef {{session: Session, maxStalenessMs?: number, signal?: AbortSignal, inBackground?: boolean}} How
+ * @typedef {import("../index.js").ReadOptions & {session: Session, inBackground?: boolean}} How
+ * @typedef {import("./caller.js").Request} Request
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
@@ -54,6 +55,15 @@ function targetsOf(key, query = {}) {
   return { target: targetOf("/v1/key", { key, ...query }), pathTarget: targetOf(path, query) };
 }
 
+/**
+ * Returns the mark of a reply that is older than its bound, or nothing.
+ * @param {import("./caller.js").Reply} reply @returns {{stale: true, ageMs: number | undefined} | undefined}
+ */
+function markOf({ headers }) {
+  const age = headers["tidemark-stale"];
+  return age === undefined ? undefined : { stale: true, ageMs: /^\d+$/.test(age) ? Number(age) : undefined };
+}
+
 class Reads {
   #caller;
   #maxStalenessMs;
@@ -74,24 +84,22 @@ class Reads {
   }
 
   /** @param {string} key @param {How} how */
-  get(key, { session, maxStalenessMs = this.#maxStalenessMs, signal }) {
-    const targets = targetsOf(key, { max_staleness_ms: maxStalenessMs });
-    return this.#caller.call({ method: "GET", ...targets, signal }, session);
+  get(key, how) {
+    return this.#call({ method: "GET", ...targetsOf(key, this.#boundOf(how)) }, how);
   }
 
   /** @param {string[]} keys @param {How} how @returns {Promise<unknown[]>} */
-  async getMany(keys, { session, maxStalenessMs = this.#maxStalenessMs, signal }) {
-    const target = targetOf("/v1/batch-read", { max_staleness_ms: maxStalenessMs });
-    const { body } = await this.#caller.call({ method: "POST", target, body: stringify({ keys }), signal }, session);
+  async getMany(keys, how) {
+    const target = targetOf("/v1/batch-read", this.#boundOf(how));
+    const { body } = await this.#call({ method: "POST", target, body: stringify({ keys }) }, how);
     if (body?.items?.length !== keys.length) throw new NoEffect("the answer to POST /v1/batch-read is not a node's");
     return body.items.map((/** @type {{value?: unknown}} */ item) => item.value);
   }
 
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
-  async page(path, query, { session, maxStalenessMs = this.#maxStalenessMs, signal, inBackground }, waitsMs) {
-    const target = targetOf(path, { ...query, max_staleness_ms: maxStalenessMs });
-    const request = { method: "GET", target, waitsMs, hasPosition: Boolean(query.since), signal, inBackground };
-    const reply = await this.#caller.call(request, session);
+  async page(path, query, how, waitsMs) {
+    const target = targetOf(path, { ...query, ...this.#boundOf(how) });
+    const reply = await this.#call({ method: "GET", target, waitsMs, hasPosition: Boolean(query.since) }, how);
     if (!reply.body?.since) throw new NoEffect(`the answer to GET ${path} is not a node's`);
     return reply;
   }
@@ -118,10 +126,10 @@ class Reads {
     /** @type {AsyncGenerator<Entry> & {since?: string}} */
     const scan = entries();
     async function* entries() {
-      for await (const { body } of pages) {
+      for await (const { body, mark } of pages) {
         scan.since ??= body.since;
         for (const { key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs } of body.items) {
-          yield { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by };
+          yield { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
         }
       }
     }
@@ -156,6 +164,19 @@ class Reads {
     /** @type {import("../index.js").Changes & {since: string | undefined}} */
     const changes = Object.assign(iterate(), { since: asked, ready });
     return changes;
+  }
+
+  /** @param {How} how */
+  #boundOf({ maxStalenessMs = this.#maxStalenessMs }) {
+    return { max_staleness_ms: maxStalenessMs };
+  }
+
+  /** @param {Request} request @param {How} how */
+  async #call(request, { session, signal, inBackground, staleIfErrorMs, onStale }) {
+    const reply = await this.#caller.call({ ...request, signal, inBackground, staleIfErrorMs }, session);
+    const mark = markOf(reply);
+    if (mark) onStale?.(mark.ageMs);
+    return { ...reply, mark };
   }
 
   /**

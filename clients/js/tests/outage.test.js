@@ -4,14 +4,15 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Session } = require("../index.js");
-const { HOUR, Queue, bare, fixture, isPoll, never, problem } = require("./support.js");
+const { HOUR, Queue, all, bare, control, fixture, isPoll, monotonicClock, never, nodes, problem } =
+  require("./support.js");
 
 /**
  * A loaded mirror whose bound is an hour. Its first long poll is held until `answer` gives it something.
  * `age(hours)` makes the copy older, and `elapse()` fires the timer that the mirror has set to notice an outage.
  */
 async function begin(t, options) {
-  const all = await fixture(t);
+  const parts = await fixture(t);
   const [user, polls, answers, timers, real] = [new Session(), new Queue(), new Queue(), [], setTimeout];
   const [{ now }, start] = [Date, Date.now()];
   const age = (hours) => (Date.now = () => start + hours * HOUR);
@@ -23,14 +24,14 @@ async function begin(t, options) {
     return timers.at(-1).timer;
   });
   const elapse = () => timers.splice(0).forEach(({ call, timer }) => timer._destroyed || call());
-  await all.db.put(all.key, "old", { session: user });
-  all.proxy.meddle = (request) => (isPoll(request) ? (polls.put(), answers.get()) : request.forward());
-  const mirror = all.through.mirror(all.prefix, { maxStalenessMs: HOUR, ...options });
+  await parts.db.put(parts.key, "old", { session: user });
+  parts.proxy.meddle = (request) => (isPoll(request) ? (polls.put(), answers.get()) : request.forward());
+  const mirror = parts.through.mirror(parts.prefix, { maxStalenessMs: HOUR, ...options });
   await polls.get();
   const ages = [];
   const how = (session = new Session(user.token)) => ({ session, onStale: (ms) => ages.push(Math.round(ms / HOUR)) });
   const beginOutage = () => (elapse(), elapse());
-  return { ...all, mirror, user, ages, how, age, elapse, beginOutage, answer: (one) => answers.put(one) };
+  return { ...parts, mirror, user, ages, how, age, elapse, beginOutage, answer: (one) => answers.put(one) };
 }
 
 test("the first read waits until the outage is certain, and later ones ask no node", async (t) => {
@@ -127,4 +128,47 @@ test("the outage ends with the next answer", async (t) => {
   answer(bare(502));
   await asked.get();
   assert.deepEqual([await mirror.get(key, how()), mirror.hits], ["new", 0]);
+});
+
+test("a node that is cut off answers each kind of read, with its mark", async (t) => {
+  const { db, client, prefix, key } = await fixture(t);
+  const [late, user, ages] = [client(nodes.endpoints[2], { maxStalenessMs: 500 }), new Session(), []];
+  const how = () => ({ session: new Session(user.token), staleIfErrorMs: HOUR, onStale: (ms) => ages.push(ms) });
+  await db.put(key, { stale: true }, { session: user });
+  await control("settle");
+  assert.deepEqual([(await late.read(key, how())).stale, ages], [undefined, []]);
+  await control("hold");
+  t.after(() => control("release"));
+  let entry;
+  do entry = await late.read(key, how());
+  while (!entry.stale);
+  assert.ok(entry.ageMs >= 400 && entry.ageMs === ages[0]);
+  assert.deepEqual([await late.get(prefix, how()), await late.getMany([key], how()), await late.count(prefix, how())],
+    [undefined, [{ stale: true }], 1]);
+  const [scanned] = await all(late.scan(prefix, how()));
+  assert.deepEqual([scanned.stale, scanned.ageMs, ages.length], [true, ages[4], 5]);
+  const mirror = late.mirror(prefix, { staleIfErrorMs: "any" }); // it cannot load, so the node answers
+  assert.deepEqual(await mirror.get(key, { session: user, onStale: how().onStale }), { stale: true });
+  assert.equal(ages.length, 6);
+  assert.throws(() => late.changes(prefix, how()), /no option staleIfErrorMs/);
+});
+
+test("an age may be unknown", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  proxy.script("GET", { status: 200, headers: { "Tidemark-Stale": "unknown" }, body: "1" });
+  const entry = await through.read(key, { staleIfErrorMs: "any" });
+  assert.deepEqual([entry.stale, entry.ageMs], [true, undefined]);
+  assert.match(proxy.seen[0].url, /&stale_if_error_ms=any$/);
+});
+
+test("the option is left out for a minute at a node that does not know it", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  const [skip, hasOption] = [monotonicClock(t), (request) => request.url.includes("stale_if_error_ms")];
+  const refusal = problem(400, 12, null, "none", 'unknown parameter "stale_if_error_ms"; known: max_staleness_ms');
+  proxy.meddle = (request) => (hasOption(request) ? refusal : request.forward());
+  for (const ms of [0, 59_000, 2000]) {
+    skip(ms);
+    assert.equal(await through.get(key, { staleIfErrorMs: HOUR }), undefined);
+  }
+  assert.deepEqual(proxy.seen.map(hasOption), [true, false, false, true, false]);
 });
