@@ -74,6 +74,7 @@ DATA = [
             ["node"],
             [
                 "testing/with_nodes.py",
+                "js/tests/batches.test.js",
                 "js/tests/client.test.js",
                 "js/tests/connections.test.js",
                 "js/tests/environment.test.js",

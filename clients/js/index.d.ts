@@ -12,10 +12,12 @@ export interface ClientOptions {
   tls?: object;
   /** For a call with all its tries: 10,000 by default. */
   timeoutMs?: number;
-  /** To each endpoint: 64 by default. Further calls wait. Each `changes` and each mirror has one more of its own. */
+  /** To each endpoint: 64 by default. Further calls wait. `changes`, mirrors and locks have their own. */
   maxConnections?: number;
   /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
   maxStalenessMs?: number;
+  /** Whether the reads of one turn of the event loop may share a request: true by default. */
+  batchReads?: boolean;
 }
 
 export interface SessionOption {

@@ -23,6 +23,8 @@ const { Session, parseToken } = require("./session.js");
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
+ * @property {boolean} [hasFallback] it has one try, after which its sender goes another way
+ * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
  *
  * `judged` are the session's tokens, which `token` proves.
@@ -105,7 +107,7 @@ class Caller {
 
   /** @param {Request} request @param {Session} session @returns {Promise<Reply>} */
   async call(request, session) {
-    const deadline = performance.now() + this.#timeoutOf(request) + (request.waitsMs ?? 0);
+    const deadline = request.deadline ?? this.deadlineOf(request);
     let isProbed = false;
     for (;;) {
       const [doubts, isUnsure, held] = [session._doubts, session._isUnsure(), session._held()];
@@ -140,7 +142,12 @@ class Caller {
     }
   }
 
-  /** @param {Request} request */
+  /** Of a call that begins now. @param {Partial<Request>} [request] */
+  deadlineOf(request = {}) {
+    return performance.now() + this.#timeoutOf(request) + (request.waitsMs ?? 0);
+  }
+
+  /** @param {Partial<Request>} request */
   #timeoutOf({ urgentMs = Infinity }) {
     return Math.min(this.#timeoutMs, urgentMs);
   }
@@ -299,6 +306,8 @@ class Caller {
             throw new (isOpen ? MayHaveHappened : Forgotten)(why, problem);
           }
           isOpen ||= writes && problem.effect !== "none";
+          // Neither is a reason for other requests to leave this endpoint.
+          if (request.hasFallback && ["level_too_low", "behind"].includes(problem.reason)) throw refusal(problem);
           if (!BUSY.includes(problem.code) && result.status !== 408) {
             if (isOpen && !OUTCOMES.includes(problem.code)) break;
             throw refusal(problem);
@@ -310,6 +319,7 @@ class Caller {
       // The more a failure has cost, the later is the first endpoint tried again.
       const stayMs = Math.min(Math.max(20 * (performance.now() - began - waitsMs), 1000), 60_000);
       this.#preferred = { at, until: Math.max(this.#preferred.until, performance.now() + stayMs) };
+      if (request.hasFallback) break;
       if (++failures % count === 0) {
         const backoffMs = Math.min(10 * 2 ** (failures / count), 500) * (0.5 + Math.random() / 2);
         const pauseMs = Math.max(backoffMs, problem?.retry_after_ms ?? 0);

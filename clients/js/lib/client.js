@@ -7,7 +7,7 @@ const { callerFromEnvironment } = require("./environment.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
-const { Reads, checkOnStale, checkStaleIfError, noOthers, targetsOf, text } = require("./reads.js");
+const { Reads, checkOnStale, checkStaleIfError, entryOf, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
 const { update } = require("./update.js");
 
@@ -54,15 +54,6 @@ function versionOf(key, expected) {
   return expected.version;
 }
 
-/** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
-function entryOf(key, value, headers, ttlMs) {
-  // A proxy that compresses makes the ETag weak.
-  const version = headers.etag?.replace(/^W\/|"/g, "");
-  const node = headers["tidemark-served-by"];
-  const servedBy = node && decodeURIComponent(node);
-  return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
-}
-
 /** @param {string} name @param {import("../index.js").LockOptions} options */
 function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal, ...rest }) {
   noOthers(rest);
@@ -86,32 +77,32 @@ class Client {
 
   /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
   constructor(endpoints, options = {}) {
-    const { accessToken, ca, tls, timeoutMs, maxConnections, maxStalenessMs, ...rest } = options;
+    const { accessToken, ca, tls, timeoutMs, maxConnections, maxStalenessMs, batchReads = true, ...rest } = options;
     noOthers(rest);
+    if (typeof batchReads !== "boolean") throw new TypeError("batchReads must be true or false");
     const connection = { accessToken, ca, tls, timeoutMs, maxConnections };
     this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
-    this.#reads = new Reads(this.#caller, maxStalenessMs);
+    this.#reads = new Reads(this.#caller, { maxStalenessMs, batchReads });
     this.#locks = new Locks(this.#caller, this.#reads);
     this.#maxStalenessMs = maxStalenessMs;
   }
 
   /** @param {string} key @param {ReadOptions} [options] */
-  async get(key, options) {
-    return (await this.read(key, options))?.value;
+  async get(key, options = {}) {
+    return (await this.#reads.get(key, howOf(options))).entry?.value;
   }
 
   /** @param {string} key @param {ReadOptions} [options] */
   async read(key, options = {}) {
-    const { found, body, headers, mark } = await this.#reads.get(key, howOf(options));
-    const ttl = headers["tidemark-ttl-ms"];
-    return found ? { ...entryOf(key, body, headers, ttl && Number(ttl)), ...mark } : undefined;
+    return (await this.#reads.get(key, { ...howOf(options), withMeta: true })).entry;
   }
 
   /** @param {Iterable<string>} keys @param {ReadOptions} [options] */
   async getMany(keys, options = {}) {
     if (typeof keys === "string" || !keys?.[Symbol.iterator]) throw new TypeError("keys must be an array of strings");
     const [all, how] = [[...keys].map((key) => text(key, "a key")), howOf(options)];
-    return all.length ? this.#reads.getMany(all, how) : [];
+    if (!all.length) return [];
+    return (await this.#reads.batch(all, how)).body.items.map((/** @type {any} */ item) => item.value);
   }
 
   /** @param {string} key @param {unknown} value @param {import("../index.js").PutOptions} [options] */

@@ -62,7 +62,7 @@ class Copy {
 
   /**
    * A node has found the session's tokens in the history of its own token, which may be that of the copy.
-   * @param {import("./caller.js").Reply} reply
+   * @param {{token?: Token, judged: Token[]}} reply
    */
   learn({ token, judged }) {
     const reach = (token && this.proven.get(token.line)) ?? 0;
@@ -135,7 +135,7 @@ class Mirror {
       fetch: async (how) => {
         const reply = await this.#reads.get(key, how);
         this.#copy?.learn(reply);
-        return reply.found ? reply.body : undefined;
+        return reply.entry?.value;
       },
     });
   }

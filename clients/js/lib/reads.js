@@ -1,6 +1,7 @@
 "use strict";
 // What the three kinds of read send, and the iterators over their pages.
 
+const { Batches } = require("./batches.js");
 const { NoEffect } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { parseToken } = require("./session.js");
@@ -8,8 +9,10 @@ const { parseToken } = require("./session.js");
 /**
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
- * @typedef {import("../index.js").ReadOptions & {session: Session, inBackground?: boolean}} How
+ * @typedef {import("../index.js").ReadOptions & {session: Session} & Details} How
+ * @typedef {{inBackground?: boolean, hasFallback?: boolean, withMeta?: boolean}} Details
  * @typedef {import("./caller.js").Request} Request
+ * @typedef {import("./session.js").Token} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
@@ -64,16 +67,32 @@ function markOf({ headers }) {
   return age === undefined ? undefined : { stale: true, ageMs: /^\d+$/.test(age) ? Number(age) : undefined };
 }
 
+/** @param {string} key @param {unknown} value @param {Record<string, any>} headers @param {number} [ttlMs] */
+function entryOf(key, value, headers, ttlMs) {
+  // A proxy that compresses makes the ETag weak.
+  const version = headers.etag?.replace(/^W\/|"/g, "");
+  const node = headers["tidemark-served-by"];
+  const servedBy = node && decodeURIComponent(node);
+  return { key, value, version, modIndex: version && parseInt(version), ttlMs, servedBy };
+}
+
+/** @param {any} item of a scan or a batch read @param {{body: any, mark?: object}} reply @returns {Entry} */
+function entryOfItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs }, { body, mark }) {
+  return { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
+}
+
 class Reads {
   #caller;
+  #batches;
   #maxStalenessMs;
   #closes = 0;
   /** Of the requests for changes that are in flight. @type {Set<AbortController>} */
   #polls = new Set();
 
-  /** @param {import("./caller.js").Caller} caller @param {number} [maxStalenessMs] */
-  constructor(caller, maxStalenessMs) {
+  /** @param {import("./caller.js").Caller} caller @param {{maxStalenessMs?: number, batchReads: boolean}} options */
+  constructor(caller, { maxStalenessMs, batchReads }) {
     this.#caller = caller;
+    this.#batches = batchReads ? new Batches(this.batch.bind(this)) : undefined;
     this.#maxStalenessMs = maxStalenessMs;
   }
 
@@ -83,17 +102,32 @@ class Reads {
     for (const poll of this.#polls) poll.abort(new NoEffect("the client was closed"));
   }
 
-  /** @param {string} key @param {How} how */
-  get(key, how) {
-    return this.#call({ method: "GET", ...targetsOf(key, this.#boundOf(how)) }, how);
+  /**
+   * Without `withMeta`, only the entry's value is certain to be there.
+   * @param {string} key @param {How} how @returns {Promise<{entry?: Entry, token?: Token, judged: Token[]}>}
+   */
+  async get(key, how) {
+    const deadline = this.#caller.deadlineOf();
+    const answer = await this.#batches?.read(text(key, "a key"), how, deadline);
+    if (answer) {
+      const { item, reply, judged } = answer;
+      if (reply.mark) how.onStale?.(reply.mark.ageMs);
+      return { entry: "value" in item ? entryOfItem(item, reply) : undefined, token: reply.token, judged };
+    }
+    const request = { method: "GET", ...targetsOf(key, this.#boundOf(how)), deadline };
+    const { found, body, headers, mark, token, judged } = await this.#call(request, how);
+    this.#batches?.notePosition(token);
+    const ttl = headers["tidemark-ttl-ms"];
+    const entry = found ? { ...entryOf(key, body, headers, ttl && Number(ttl)), ...mark } : undefined;
+    return { entry, token, judged };
   }
 
-  /** @param {string[]} keys @param {How} how @returns {Promise<unknown[]>} */
-  async getMany(keys, how) {
-    const target = targetOf("/v1/batch-read", this.#boundOf(how));
-    const { body } = await this.#call({ method: "POST", target, body: stringify({ keys }) }, how);
-    if (body?.items?.length !== keys.length) throw new NoEffect("the answer to POST /v1/batch-read is not a node's");
-    return body.items.map((/** @type {{value?: unknown}} */ item) => item.value);
+  /** @param {string[]} keys @param {How} how @param {Query} [query] */
+  async batch(keys, how, query) {
+    const target = targetOf("/v1/batch-read", { ...query, ...this.#boundOf(how) });
+    const reply = await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, how);
+    if (reply.body?.items?.length !== keys.length) throw new NoEffect("the answer to a batch read is not a node's");
+    return reply;
   }
 
   /** @param {string} path @param {Query} query @param {How} how @param {number} [waitsMs] */
@@ -126,11 +160,9 @@ class Reads {
     /** @type {AsyncGenerator<Entry> & {since?: string}} */
     const scan = entries();
     async function* entries() {
-      for await (const { body, mark } of pages) {
-        scan.since ??= body.since;
-        for (const { key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms: ttlMs } of body.items) {
-          yield { key, value, version: `${modIndex}-${stamp}`, modIndex, ttlMs, servedBy: body.served_by, ...mark };
-        }
+      for await (const reply of pages) {
+        scan.since ??= reply.body.since;
+        for (const item of reply.body.items) yield entryOfItem(item, reply);
       }
     }
     return scan;
@@ -172,8 +204,8 @@ class Reads {
   }
 
   /** @param {Request} request @param {How} how */
-  async #call(request, { session, signal, inBackground, staleIfErrorMs, onStale }) {
-    const reply = await this.#caller.call({ ...request, signal, inBackground, staleIfErrorMs }, session);
+  async #call(request, { session, signal, inBackground, hasFallback, staleIfErrorMs, onStale }) {
+    const reply = await this.#caller.call({ ...request, signal, inBackground, hasFallback, staleIfErrorMs }, session);
     const mark = markOf(reply);
     if (mark) onStale?.(mark.ageMs);
     return { ...reply, mark };
@@ -198,4 +230,4 @@ class Reads {
   }
 }
 
-module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, noOthers, targetsOf, text };
+module.exports = { POLL_MS, Reads, checkOnStale, checkStaleIfError, entryOf, noOthers, targetsOf, text };

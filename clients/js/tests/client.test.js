@@ -224,7 +224,8 @@ test("a follower that lacks the write answers only who has forgotten it", async 
 });
 
 test("users of one client have their own tokens, and share its id", async (t) => {
-  const { through, proxy, prefix, key } = await fixture(t);
+  const { client, proxy, prefix, key } = await fixture(t);
+  const through = client(proxy.endpoint, { batchReads: false });
   const tokens = await Promise.all(Array.from({ length: 20 }, (_, i) => new Session().run(async () => {
     await through.put(prefix + i, i);
     const { token } = currentSession();

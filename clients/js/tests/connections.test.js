@@ -68,15 +68,15 @@ test("calls that wait for an endpoint leave it when it fails", async (t) => {
   const { client, key } = await fixture(t);
   let asked = 0;
   const silent = await listen(t, () => ++asked);
-  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: 10_000 });
+  const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: 10_000, batchReads: false });
   await Promise.all(times(20, () => db.get(key)));
   assert.equal(asked, 1);
 });
 
 test("a read that waits for a connection can be aborted, and loses none", async (t) => {
   const { client, proxy, key } = await fixture(t);
-  const [through, gate] = [client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR }), new Queue()];
-  const stop = new AbortController();
+  const through = client(proxy.endpoint, { maxConnections: 1, timeoutMs: HOUR, batchReads: false });
+  const [stop, gate] = [new AbortController(), new Queue()];
   proxy.script("GET", (request) => gate.get().then(request.forward));
   const [first, aborted, last] = [through.get(key), through.get(key, { signal: stop.signal }), through.get(key)];
   setImmediate(() => stop.abort());

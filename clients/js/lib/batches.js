@@ -1,0 +1,125 @@
+"use strict";
+// Sends the reads of one turn of the event loop as batch reads, because most of a read's cost is that of HTTP.
+//
+// A batch has one try. A read that it has not answered is sent alone if there is time left, and gets its own error.
+
+const { setImmediate } = require("node:timers");
+const { NoEffect, Unavailable } = require("./errors.js");
+const { Session } = require("./session.js");
+
+/**
+ * @typedef {import("./session.js").Token} Token
+ * @typedef {import("./reads.js").How} How
+ * @typedef {Awaited<ReturnType<import("./reads.js").Reads["batch"]>>} Reply
+ * @typedef {{item: any, reply: Reply, judged: Token[]}} Answer
+ * @typedef {{key: string, held: Token[], how: How, finish: (answer?: Answer, error?: unknown) => void}} Read
+ *
+ * Reads that demand the same, but for their index. `kind` is what a batch of them sends as its session:
+ * - "none": nothing, so it is linearizable.
+ * - "new": none of their tokens, which are of the cluster's present line. The reply's token shows which are covered.
+ *   So a token that is made up, or that a follower could only prove, does not hold up the other reads.
+ * - "highest": the highest of their tokens, which are of one other line. Only a node can judge those.
+ * @typedef {{kind: "none" | "new" | "highest", reads: Read[]}} Group
+ */
+
+const MAX_KEYS = 100;
+const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
+const PAUSE_MS = 60_000; // the cluster may be upgraded meanwhile
+
+/** Whether the cluster, or a proxy, takes no batch reads. @param {unknown} error */
+function lacksBatches(error) {
+  if (!(error instanceof NoEffect)) return false;
+  return error.reason === "level_too_low" || (error.code === undefined && error.problem.status !== undefined);
+}
+
+/** @param {Group["kind"]} kind @param {Read[]} reads */
+function sessionOf(kind, reads) {
+  if (kind !== "highest") return new Session(kind === "new" ? "new" : undefined);
+  return new Session(reads.map(({ held }) => held[0]).reduce((max, one) => (one.index > max.index ? one : max)).text);
+}
+
+class Batches {
+  #send;
+  /** @type {Map<string, Group>} */
+  #groups = new Map();
+  #pausedUntil = 0;
+  /** That of the last reply. @type {string | undefined} */
+  #line;
+
+  /** @param {import("./reads.js").Reads["batch"]} send */
+  constructor(send) {
+    this.#send = send;
+  }
+
+  /** @param {Token} [token] of a reply */
+  notePosition(token) {
+    this.#line = token?.line ?? this.#line;
+  }
+
+  /**
+   * Returns nothing if the read has to be sent alone.
+   * @param {string} key @param {How} how @param {number} deadline
+   * @returns {Promise<Answer | undefined> | undefined}
+   */
+  read(key, how, deadline) {
+    const { session, signal } = how;
+    const held = session._held();
+    const [token] = held;
+    const isPlain = held.length < 2 && token?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
+    if (!isPlain || signal?.aborted || performance.now() < this.#pausedUntil) return undefined;
+    const kind = token && token.line !== this.#line ? "highest" : token || session._isNew ? "new" : "none";
+    const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs}`;
+    if (!this.#groups.size) setImmediate(() => this.#flush());
+    const group = this.#groups.get(name) ?? { kind, reads: [] };
+    this.#groups.set(name, group);
+    return new Promise((resolve, reject) => {
+      /** @type {Read["finish"]} */
+      const finish = (answer, error) => {
+        signal?.removeEventListener("abort", abort);
+        const isOver = error instanceof Unavailable && performance.now() >= deadline;
+        if (isOver) reject(new Unavailable(error.message, error.problem));
+        else resolve(answer);
+      };
+      const abort = () => finish();
+      signal?.addEventListener("abort", abort);
+      group.reads.push({ key, held, how, finish });
+    });
+  }
+
+  #flush() {
+    for (const { kind, reads } of this.#groups.values()) {
+      for (let i = 0; i < reads.length; i += MAX_KEYS) this.#answer(kind, reads.slice(i, i + MAX_KEYS));
+    }
+    this.#groups.clear();
+  }
+
+  /** @param {Group["kind"]} kind @param {Read[]} reads */
+  async #answer(kind, reads) {
+    if (reads.length === 1) return reads[0].finish();
+    let reply;
+    try {
+      reply = await this.#ask(kind, reads);
+    } catch (error) {
+      if (lacksBatches(error)) this.#pausedUntil = performance.now() + PAUSE_MS;
+      return reads.forEach(({ finish }) => finish(undefined, error));
+    }
+    const position = reply.token;
+    this.notePosition(position);
+    for (const [i, { held, how, finish }] of reads.entries()) {
+      const isCovered = position &&
+        (kind === "highest" || held.every(({ line, index }) => line === position.line && index <= position.index));
+      if (isCovered) how.session._advance(held, position);
+      finish(isCovered ? { item: reply.body.items[i], reply, judged: held } : undefined);
+    }
+  }
+
+  /** @param {Group["kind"]} kind @param {Read[]} reads */
+  #ask(kind, reads) {
+    const { maxStalenessMs, staleIfErrorMs } = reads[0].how;
+    const how = { session: sessionOf(kind, reads), maxStalenessMs, staleIfErrorMs, hasFallback: true };
+    const query = { meta: reads.some((read) => read.how.withMeta), if_behind: kind === "highest" ? "fail" : undefined };
+    return this.#send(reads.map(({ key }) => key), how, query);
+  }
+}
+
+module.exports = { Batches };
