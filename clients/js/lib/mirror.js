@@ -2,8 +2,9 @@
 // A prefix in the memory of this process, which answers a session only if it provably covers it.
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const { Copy } = require("./copy.js");
 const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
-const { parse, stringify } = require("./json.js");
+const { stringify } = require("./json.js");
 const { Outage } = require("./outage.js");
 const { checkOnStale, noOthers, text } = require("./reads.js");
 const { Session, chosen, parseToken } = require("./session.js");
@@ -26,60 +27,6 @@ const MAX_CATCH_UP_MS = 25;
  * @type {WeakMap<Session, Session>}
  */
 const assumedSessions = new WeakMap();
-
-/** One scan and the changes behind it. All of it belongs to one history. */
-class Copy {
-  /** When the last request with a complete reply was sent. @type {number[] | undefined} */
-  askedAt;
-
-  /** @param {Map<string, string | null>} values @param {Token} position */
-  constructor(values, position) {
-    this.values = values; // as JSON, so that no caller changes another's. null: it came without its value
-    this.position = position;
-    // Tokens of these lines, up to these indexes, are part of the copy.
-    this.proven = new Map([[position.line, position.index]]);
-  }
-
-  /** @param {Token} token */
-  covers(token) {
-    return token.index <= (this.proven.get(token.line) ?? 0);
-  }
-
-  /** @param {any} page @param {Token} since where it begins @param {number[]} askedAt */
-  apply(page, since, askedAt) {
-    const position = parseToken(page.since);
-    // Two requests may overlap, and only answers of one line are certain to be of one history.
-    if (since.text !== this.position.text && position.line !== this.position.line) return;
-    for (const { kind, key, value, index } of page.changes) {
-      if (index <= this.position.index) continue;
-      if (kind === "write") this.values.set(key, value === undefined ? null : keep(value));
-      else this.values.delete(key);
-    }
-    if (position.index >= this.position.index) this.position = position;
-    this.proven.set(this.position.line, this.position.index);
-    if (page.complete && !(this.askedAt && this.askedAt[0] > askedAt[0])) this.askedAt = askedAt;
-  }
-
-  /**
-   * A node has found the session's tokens in the history of its own token, which may be that of the copy.
-   * @param {{token?: Token, judged: Token[]}} reply
-   */
-  learn({ token, judged }) {
-    const reach = (token && this.proven.get(token.line)) ?? 0;
-    for (const one of judged) {
-      if (one.index <= reach && !this.covers(one)) this.proven.set(one.line, one.index);
-    }
-  }
-}
-
-/** @param {unknown} value */
-function keep(value) {
-  try {
-    return stringify(value);
-  } catch {
-    return null; // a number such as 1e999
-  }
-}
 
 class Mirror {
   hits = 0;
@@ -130,8 +77,8 @@ class Mirror {
       throw new RangeError(`the key ${stringify(key)} lacks the mirror's prefix ${stringify(this.#prefix)}`);
     }
     return this.#read(options, {
-      isIn: ({ values }) => values.get(key) !== null,
-      recall: ({ values }) => (values.has(key) ? parse(String(values.get(key))) : undefined),
+      isIn: (copy) => copy.knows(key),
+      recall: (copy) => copy.get(key),
       fetch: async (how) => {
         const reply = await this.#reads.get(key, how);
         this.#copy?.learn(reply);
@@ -143,11 +90,8 @@ class Mirror {
   /** @param {Options} [options] */
   async items(options = {}) {
     return this.#read(options, {
-      isIn: ({ values }) => ![...values.values()].includes(null),
-      recall: ({ values }) => {
-        const keys = [...values.keys()].sort((one, other) => Buffer.from(one).compare(Buffer.from(other)));
-        return new Map(keys.map((key) => [key, parse(String(values.get(key)))]));
-      },
+      isIn: (copy) => copy.knows(),
+      recall: (copy) => copy.items(),
       fetch: async (how) => {
         const items = new Map();
         for await (const reply of this.#reads.pages({ prefix: this.#prefix }, how)) {
@@ -322,7 +266,7 @@ class Mirror {
       this.#outage.noteAnswer();
       this.#outage.noteRequest(0);
       since ??= body.since;
-      for (const { key, value } of body.items) values.set(key, keep(value));
+      for (const { key, value } of body.items) values.set(key, value);
     }
     return new Copy(values, parseToken(since));
   }

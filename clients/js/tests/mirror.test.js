@@ -4,30 +4,32 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { HistoryLost, MayHaveHappened, Session } = require("../index.js");
-const { CUT, HOUR, Queue, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, problem, then, times } =
-  require("./support.js");
+const {
+  CUT, HOUR, Queue, all, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, problem, then, times,
+} = require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
 
 /** With `held`, each answer with changes waits for an item in `permits`, and says so in `waiting`. */
 async function begin(t, { held = false, change = () => {}, options } = {}) {
-  const all = await fixture(t);
+  const parts = await fixture(t);
   const [user, waiting, permits] = [{ session: new Session() }, new Queue(), new Queue()];
-  await all.db.put(all.key, ["old"], user);
-  all.proxy.meddle = async (request) => {
+  await parts.db.put(parts.key, ["old"], user);
+  parts.proxy.meddle = async (request) => {
     await change(request);
     const answer = await request.forward();
     if (!held || !request.url.startsWith("/v1/changes")) return answer;
     waiting.put();
     return (await permits.get()) ?? answer;
   };
-  const open = () => all.through.mirror(all.prefix, { maxStalenessMs: HOUR, ...options });
+  const open = () => parts.through.mirror(parts.prefix, { maxStalenessMs: HOUR, ...options });
   const caughtUp = async () => assert.ok(await open().wait({ ...user, timeoutMs: 100_000 }));
   const ready = async () => {
     if (held) await waiting.get().then(() => permits.put());
     await caughtUp();
   };
-  return { ...all, user, waiting, permits, open, caughtUp, loaded: async (mirror = open()) => (await ready(), mirror) };
+  const loaded = async (mirror = open()) => (await ready(), mirror);
+  return { ...parts, user, waiting, permits, open, caughtUp, loaded };
 }
 
 /** Lets reads wait for a catch-up however slow the machine is. */
@@ -272,4 +274,19 @@ test("reads do not wait for a catch-up while the last one was slow", async (t) =
     assert.deepEqual(await mirror.get(key, user), ["old"]);
   }
   assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
+});
+
+test("items are in the order of a scan, and no caller can change the copy", async (t) => {
+  const { db, prefix, key, user, loaded, caughtUp } = await begin(t);
+  const mirror = await loaded();
+  for (const name of ["🌊", "\uffff", "a", "key"]) {
+    await db.put(prefix + name, JSON.parse('{"list": [{"n": 1}, null], "__proto__": {"n": 1}}'), user);
+    await caughtUp();
+    const items = await mirror.items(user);
+    const value = items.get(prefix + name);
+    value.list[0].n = value.__proto__.n = 2;
+    items.delete(key);
+    assert.deepEqual([...(await mirror.items(user))], (await all(db.scan(prefix))).map((one) => [one.key, one.value]));
+  }
+  assert.equal(mirror.misses, 0);
 });
