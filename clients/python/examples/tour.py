@@ -1,11 +1,11 @@
-"""python3 tour.py HOST:PORT,…"""
+"""python3 tour.py [HOST:PORT,…]"""
 
 import asyncio
 import sys
 
 import tidemark  # type: ignore[import]
 
-endpoints = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7410"
+endpoints = sys.argv[1] if len(sys.argv) > 1 else None
 
 with tidemark.Client(endpoints) as db, tidemark.session() as session:
     changes = db.changes("tour/")
@@ -18,7 +18,7 @@ with tidemark.Client(endpoints) as db, tidemark.session() as session:
 
 async def elsewhere(token: str) -> None:
     """Any process that is given the token sees those writes, at any node."""
-    async with tidemark.AsyncClient(endpoints.split(",")[::-1]) as db:
+    async with tidemark.AsyncClient(endpoints and endpoints.split(",")[::-1]) as db:
         with tidemark.session(token):
             print("elsewhere:", await db.get("tour/theme"))
 

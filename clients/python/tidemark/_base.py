@@ -4,16 +4,24 @@ import os
 import ssl
 from collections.abc import Iterable
 
+from . import _environment
 from ._calls import Caller
 from ._mirror import Follower
 from ._operations import Operations
 
 
 class BaseClient:
-    def __init__(self, endpoints: str | Iterable[str] = "127.0.0.1:7410", *, access_token: str | None = None,
+    def __init__(self, endpoints: str | Iterable[str] | None = None, *, access_token: str | None = None,
                  ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: float = 10,
                  max_staleness: float | None = None, max_connections: int = 64) -> None:
-        """Connects only when it is used. Name the nearest endpoint first. All times are in seconds."""
+        """Connects only when it is used. Name the nearest endpoint first. All times are in seconds.
+
+        Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
+        """
+        if endpoints is None:
+            endpoints = _environment.endpoints()
+            access_token = _environment.access_token() if access_token is None else access_token
+            tls = tls if ca or tls else _environment.tls()
         self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout, max_connections), max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
 

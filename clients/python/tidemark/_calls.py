@@ -14,6 +14,7 @@ import urllib.parse
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
 from ._http import Broken, Endpoint, Response
 from ._session import Session, Token
@@ -117,6 +118,14 @@ def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | No
     if body.get("code") == _MISSING or body.get("reason") == "index_mismatch":
         return Reply(False, response.headers, body, token)
     return body
+
+
+def _describe_foreign(response: Response) -> str:
+    """Describes an answer that does not come from a node's HTTP port. A node's other ports say where that one is."""
+    try:
+        return str(json.loads(response.body)["body"]["text"])[:500]
+    except (ValueError, LookupError, TypeError):
+        return f"an answer with status {response.status} that is not a node's"
 
 
 def _is_unknown_route(response: Response, answer: Reply | dict[str, Any] | None) -> bool:
@@ -294,6 +303,8 @@ class Caller:
             if isinstance(result, Broken):
                 is_open |= request.writes and result.sent
                 why = f"{endpoint.name}: {result.error}"
+                if isinstance(result.error, ConnectionRefusedError) and count == 1 and endpoint.name == LOCAL:
+                    why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
                 if isinstance(result.error, TimeoutError):
                     timeout *= 2 ** (1 / count)
                 elif result.was_kept:
@@ -307,7 +318,7 @@ class Caller:
                 return answer
             elif answer is None:
                 is_open |= request.writes
-                why = f"{endpoint.name}: an answer with status {result.status} that is not a node's"
+                why = f"{endpoint.name}: {_describe_foreign(result)}"
                 if result.status < 500 and result.status not in (408, 429):
                     raise (MayHaveHappened if is_open else NoEffect)(why, {"status": result.status})
             else:

@@ -165,9 +165,10 @@ class Endpoint:
         is_url = "://" in text
         url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls else 'http'}://{text}")
         if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):
-            raise ValueError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]")
+            raise ValueError("an endpoint, as an argument or in TIDEMARK_URL, is HOST[:PORT], http://HOST[:PORT] or "
+                             "https://HOST[:PORT]")
         if has_tls and url.scheme == "http":
-            raise ValueError(f"there are options for TLS, but {text} is not https")
+            raise ValueError(f"TLS is on (ca, tls or TIDEMARK_CA), but {text} is not https")
         self.name = text
         self._host, self._authority, self._path = url.hostname, url.netloc, url.path.rstrip("/")
         self._port = url.port or (7410 if not is_url else 443 if url.scheme == "https" else 80)

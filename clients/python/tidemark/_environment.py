@@ -1,0 +1,41 @@
+"""Where a client connects if the program names no endpoints."""
+
+import logging
+import os
+import pathlib
+import ssl
+
+LOCAL = "127.0.0.1:7410"
+_LOCAL_LINE_PORTS = {"127.0.0.1", "127.0.0.1:7411", "localhost", "localhost:7411"}
+_log = logging.getLogger("tidemark")
+
+
+def endpoints() -> str:
+    if url := os.environ.get("TIDEMARK_URL"):
+        return url
+    if connect := os.environ.get("TIDEMARK_CONNECT"):
+        advice = ("TIDEMARK_CONNECT names ports for the line protocol, but this package speaks HTTP: "
+                  "set TIDEMARK_URL to the nodes' HTTP ports (--http-listen)")
+        # Otherwise the program would write to another cluster than the command line does.
+        if _LOCAL_LINE_PORTS.isdisjoint(one.strip() for one in connect.split(",")):
+            raise ValueError(advice)
+        _log.warning("%s; using %s", advice, LOCAL)
+    return LOCAL
+
+
+def access_token() -> str | None:
+    if not (path := os.environ.get("TIDEMARK_TOKEN_FILE")):
+        return None
+    try:
+        return pathlib.Path(path).read_text("latin-1")
+    except OSError as error:
+        raise ValueError(f"cannot read TIDEMARK_TOKEN_FILE: {error}") from error
+
+
+def tls() -> ssl.SSLContext | None:
+    if not (path := os.environ.get("TIDEMARK_CA")):
+        return None
+    try:
+        return ssl.create_default_context(cafile=path)
+    except OSError as error:
+        raise ValueError(f"cannot read TIDEMARK_CA ({path}): {error}") from error
