@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
-from ._http import Broken, Endpoint, Response
+from ._http import WRONG_PORT, Broken, Endpoint, Response
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps
 from ._waiting import Semaphore
@@ -121,11 +121,10 @@ def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | No
 
 
 def _describe_foreign(response: Response) -> str:
-    """Describes an answer that does not come from a node's HTTP port. A node's other ports say where that one is."""
-    try:
-        return str(json.loads(response.body)["body"]["text"])[:500]
-    except (ValueError, LookupError, TypeError):
-        return f"an answer with status {response.status} that is not a node's"
+    """Describes an answer that does not come from a node's HTTP port."""
+    if b"does not speak HTTP here" in response.body:
+        return WRONG_PORT
+    return f"an answer with status {response.status} that is not a node's"
 
 
 def _is_unknown_route(response: Response, answer: Reply | dict[str, Any] | None) -> bool:

@@ -16,6 +16,8 @@ from typing import NamedTuple
 from ._steps import PerProcess, Ready, Resolve, Steps, T, is_ready
 from ._waiting import Semaphore
 
+# For nodes before release 0.4. Later ones name the right port themselves.
+WRONG_PORT = "the node does not speak HTTP here: use its HTTP port (--http-listen), which is 7410 by default"
 _IDLE_SECONDS = 60  # a node waits for 120
 _MAX_HEAD_BYTES = 1 << 17
 
@@ -44,6 +46,9 @@ class _Connection:
     def has_input(self) -> bool:
         """Between two requests, input means that the other side has closed the connection."""
         return is_ready(Ready(self.sock, False, 0))
+
+    def is_at_peer_port(self) -> bool:
+        return self._input.startswith(b'{"body"') and b"hello of a Tidemark node" in self._input
 
     def wait(self, to_write: bool) -> Steps[None]:
         left = self.deadline - time.monotonic()
@@ -208,6 +213,8 @@ class Endpoint:
             response, keeps = yield from connection.response()
             return response
         except (OSError, ValueError) as error:
+            if connection and connection.is_at_peer_port():
+                return Broken(ConnectionError(WRONG_PORT), sent=True, was_kept=was_kept)
             return Broken(error, sent=connection is not None, was_kept=was_kept)
         finally:
             # Also after a cancellation: the next user of the connection would get this request's answer.
