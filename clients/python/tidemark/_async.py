@@ -1,9 +1,10 @@
 """The client for asyncio. _sync.py has the same methods."""
 
-from collections.abc import AsyncIterator, Generator, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
 from typing import Any
 
 from ._base import BaseClient, BaseMirror
+from ._calls import Duration
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run_async
@@ -69,18 +70,23 @@ class AsyncMirror(BaseMirror):
 class AsyncClient(BaseClient):
     """One client serves all users, tasks, event loops and forked children of a process."""
 
-    async def get(self, key: str, default: Any = None, *, max_staleness: float | None = None,
+    async def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
                   session: Session | None = None) -> Any:
         """Returns the value, or `default` if the key does not exist."""
         reply = await run_async(self._operations.read(key, max_staleness, chosen(session)))
         return reply.body if reply.found else default
 
-    async def read(self, key: str, *, max_staleness: float | None = None,
+    async def read(self, key: str, *, max_staleness: Duration | None = None,
                    session: Session | None = None) -> Entry | None:
         """Returns the value with its version, or None if the key does not exist."""
         return entry_of(key, await run_async(self._operations.read(key, max_staleness, chosen(session))))
 
-    async def put(self, key: str, value: Any, *, ttl: float | None = None, if_version: str | int | None = None,
+    async def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None,
+                       session: Session | None = None) -> dict[str, Any]:
+        """Reads up to 1,000 keys from one state. Returns those that exist, with their values."""
+        return await run_async(self._operations.get_many(keys, max_staleness, chosen(session)))
+
+    async def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
                   if_absent: bool = False, session: Session | None = None) -> Entry:
         """Writes once, however often it is sent. `if_version="*"` demands only that the key exists."""
         return await run_async(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
@@ -89,7 +95,7 @@ class AsyncClient(BaseClient):
         """Returns whether the key existed."""
         return await run_async(self._operations.delete(key, if_version, chosen(session)))
 
-    async def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: float | None = None,
+    async def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: Duration | None = None,
                               session: Session | None = None) -> Entry:
         """Raises ConditionFailed unless the key is unchanged since `expected` was read. None expects no key."""
         return await self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
@@ -98,28 +104,49 @@ class AsyncClient(BaseClient):
         """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
         return await self.delete(key, if_version=version_of(key, expected), session=session)
 
+    async def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None,
+                        session: Session | None = None) -> int:
+        """Adds to an integer, or to 0, and returns the sum. `ttl` applies only if the key has no lifetime yet."""
+        return await run_async(self._operations.increment(key, by, ttl, chosen(session)))
+
+    async def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
+        """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
+        return await run_async(self._operations.take(key, default, chosen(session)))
+
+    async def update(self, key: str, function: Callable[[Any], Any], default: Any = None, *,
+                     ttl: Duration | None = None, session: Session | None = None) -> Any:
+        """Writes and returns `function(value)`, or `function(default)` if the key does not exist.
+
+        Calls the function again if the key has changed meanwhile. Without `ttl`, the key keeps its remaining lifetime.
+        """
+        return await run_async(self._operations.update(key, function, default, ttl, chosen(session)))
+
+    async def delete_prefix(self, prefix: str, *, session: Session | None = None) -> int:
+        """Deletes page by page, so not atomically. Returns the number of deleted keys."""
+        return await run_async(self._operations.delete_prefix(prefix, chosen(session)))
+
     async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Carries out all operations or none, and returns them with the values that were read."""
         return await run_async(self._operations.txn(operations, chosen(session)))
 
-    async def count(self, prefix: str = "", *, max_staleness: float | None = None,
+    async def count(self, prefix: str = "", *, max_staleness: Duration | None = None,
                     session: Session | None = None) -> int:
         return await run_async(self._operations.count(prefix, max_staleness, chosen(session)))
 
     def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-             page_size: int = 1000, max_staleness: float | None = None, session: Session | None = None) -> AsyncScan:
+             page_size: int = 1000, max_staleness: Duration | None = None, session: Session | None = None) -> AsyncScan:
         """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
         return AsyncScan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse,
                                  keys_only, page_size, max_staleness))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
-                keys_only: bool = False, max_staleness: float | None = None,
+                keys_only: bool = False, max_staleness: Duration | None = None,
                 session: Session | None = None) -> AsyncChanges:
         """Iterates over the changes after `since`, or else from `await changes` or the first step of the iteration."""
         return AsyncChanges(Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness))
 
-    def mirror(self, prefix: str, *, max_staleness: float | None = None) -> AsyncMirror:
+    def mirror(self, prefix: str, *, max_staleness: Duration | None = None) -> AsyncMirror:
         """Keeps a prefix in this process. Calls with the same arguments share one copy."""
         return AsyncMirror(self._follower(prefix, max_staleness))
 

@@ -5,15 +5,15 @@ import ssl
 from collections.abc import Iterable
 
 from . import _environment
-from ._calls import Caller
+from ._calls import Caller, Duration
 from ._mirror import Follower
 from ._operations import Operations
 
 
 class BaseClient:
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, access_token: str | None = None,
-                 ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: float = 10,
-                 max_staleness: float | None = None, max_connections: int = 64) -> None:
+                 ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: Duration = 10,
+                 max_staleness: Duration | None = None, max_connections: int = 64) -> None:
         """Connects only when it is used. Name the nearest endpoint first. All times are in seconds.
 
         Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
@@ -25,7 +25,7 @@ class BaseClient:
         self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout, max_connections), max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
 
-    def _follower(self, prefix: str, max_staleness: float | None) -> Follower:
+    def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
         bound = self._operations.bound(max_staleness)
         bound = 1000 if bound is None else bound
         if bound < 100:

@@ -1,5 +1,6 @@
 """One call: its session token, its write id, and its tries at the endpoints."""
 
+import datetime
 import decimal
 import functools
 import json
@@ -21,7 +22,7 @@ from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps
 from ._waiting import Semaphore
 
-_PROBE = "/v1/keys?prefix=&limit=1&keys_only=true&max_staleness_ms=0"
+Duration = float | datetime.timedelta  # a number is in seconds
 # These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
@@ -47,6 +48,10 @@ class Request(NamedTuple):
         if key_in_path:
             return "/v1/keys/" + key.replace(".", "%2E") + self.target
         return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
+
+
+# A linearizable read. Any access token may ask for this key, whatever its prefixes.
+_PROBE = Request("GET", "?max_staleness_ms=0", key="")
 
 
 class Reply(NamedTuple):
@@ -87,10 +92,15 @@ class _Ids:
         self.opening_until = 0.0
 
 
-def milliseconds(seconds: float, name: str) -> int:
+def milliseconds(duration: Duration, name: str) -> int:
+    seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 <= seconds < math.inf:
-        raise ValueError(f"{name} must be a number of seconds, not {seconds!r}")
+        raise ValueError(f"{name} must be a number of seconds or a timedelta, and not negative; it is {duration!r}")
     return math.ceil(round(seconds * 1000, 6))
+
+
+def backoff(failures: int) -> float:
+    return min(0.01 * 2 ** min(failures, 6), 0.5) * random.uniform(0.5, 1)
 
 
 def _decode(text: bytes) -> Any:
@@ -135,7 +145,7 @@ class Caller:
     """The part of a client that is the same for threads and asyncio."""
 
     def __init__(self, endpoints: str | Iterable[str], access_token: str | None, ca: str | os.PathLike | None,
-                 tls: ssl.SSLContext | None, timeout: float, max_connections: int) -> None:
+                 tls: ssl.SSLContext | None, timeout: Duration, max_connections: int) -> None:
         texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not texts:
             raise ValueError("there is no endpoint")
@@ -150,10 +160,14 @@ class Caller:
         context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
         self._endpoints = [Endpoint(text, bool(ca or tls), context, max_connections) for text in texts]
         self._headers = {"Authorization": f"Bearer {access_token.strip()}"} if access_token else {}
-        self._timeout = timeout
+        self._timeout = milliseconds(timeout, "timeout") / 1000
         self._preferred = (0, 0.0)  # an endpoint, and until when
         # Two processes with one id would get the outcomes of each other's writes.
         self._ids = PerProcess(_Ids)
+
+    @property
+    def timeout(self) -> float:
+        return self._timeout
 
     def close(self) -> None:
         for endpoint in self._endpoints:
@@ -174,7 +188,7 @@ class Caller:
             except HistoryLost as error:
                 if request.has_position and session._on_lost and not is_probed:
                     is_probed = True
-                    yield from self.call(Request("GET", _PROBE), session)  # begins anew if the session is to blame
+                    yield from self.call(_PROBE, session)  # begins anew if the session is to blame
                 elif is_probed or not session._recover(held, error):
                     raise
                 continue
@@ -206,7 +220,7 @@ class Caller:
     def _probe(self, token: Token | None, deadline: float) -> Steps[Token]:
         """Returns a token that proves this one, and all that is committed."""
         headers = {"Tidemark-Session": token.text} if token else {}
-        reply = yield from self._try(Request("GET", _PROBE), headers, deadline)
+        reply = yield from self._try(_PROBE, headers, deadline)
         if not reply.token:
             raise NoEffect("the answer lacks the header Tidemark-Session")
         return reply.token
@@ -336,8 +350,7 @@ class Caller:
             self._preferred = (at, max(self._preferred[1], time.monotonic() + stay))
             failures += 1
             if failures % count == 0:
-                pause = min(0.01 * 2 ** min(failures // count, 6), 0.5) * random.uniform(0.5, 1)
-                pause = max(pause, (problem or {}).get("retry_after_ms", 0) / 1000)
+                pause = max(backoff(failures // count), (problem or {}).get("retry_after_ms", 0) / 1000)
                 left = max(0, deadline - time.monotonic())
                 yield Pause(min(pause, left))
                 # A timer may be early, and a try without any time would only leave a refused write in doubt.

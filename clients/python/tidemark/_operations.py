@@ -1,20 +1,28 @@
 """What each operation sends, and what it makes of the reply."""
 
 import collections
+import copy
 import dataclasses
+import datetime
+import inspect
 import json
 import re
+import time
 import urllib.parse
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ._calls import Caller, Reply, Request, milliseconds
-from ._errors import NoEffect
+from ._calls import Caller, Duration, Reply, Request, backoff, milliseconds
+from ._errors import ConditionFailed, MayHaveHappened, NoEffect
 from ._session import Session, Token
-from ._steps import Steps, T
+from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped
 
 POLL_SECONDS = 5  # a node that hangs is noticed only after this time
+_PAGE_SIZE = 1000
+_TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
+# How a node of release 0.3 refuses a newer operation.
+_UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,6 +101,18 @@ def _condition(if_version: str | int | None, if_absent: bool = False) -> dict[st
     return {"If-None-Match": "*"} if version == "0" else {"If-Match": version if version == "*" else f'"{version}"'}
 
 
+def _copy_of(default: Any) -> Any:
+    """Leaves a sentinel as it is."""
+    return copy.deepcopy(default) if isinstance(default, list | dict) else default
+
+
+def _with_milliseconds(operation: Sequence[Any]) -> Sequence[Any]:
+    match operation:
+        case ["set_ttl" | "set_ttl_if_none" as name, key, datetime.timedelta() as ttl]:
+            return name, key, milliseconds(ttl, "ttl")
+    return operation
+
+
 def _version(reply: Reply) -> str | None:
     # A proxy that compresses makes the ETag weak.
     return reply.headers.get("etag", "").removeprefix("W/").strip('"') or None
@@ -106,8 +126,19 @@ def entry_of(key: str, reply: Reply) -> Entry | None:
     return Entry(key, reply.body, _version(reply), seconds, node and urllib.parse.unquote(node))
 
 
+def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
+                if_absent: bool = False) -> Request:
+    target = _target("", ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
+    return Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent),
+                   key=_key(key))
+
+
+def delete_request(key: str, if_version: str | int | None) -> Request:
+    return Request("DELETE", "", writes=True, condition=_condition(if_version), key=_key(key))
+
+
 class Operations:
-    def __init__(self, caller: Caller, max_staleness: float | None) -> None:
+    def __init__(self, caller: Caller, max_staleness: Duration | None) -> None:
         self.caller = caller
         self.max_staleness = max_staleness
         self.stop = Stop()  # of the watchers that have begun since the client was last closed
@@ -118,34 +149,112 @@ class Operations:
         stop.set()
         self.caller.close()
 
-    def bound(self, seconds: float | None) -> int | None:
+    def bound(self, seconds: Duration | None) -> int | None:
         seconds = self.max_staleness if seconds is None else seconds
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
-    def read(self, key: str, max_staleness: float | None, session: Session) -> Steps[Reply]:
+    def read(self, key: str, max_staleness: Duration | None, session: Session) -> Steps[Reply]:
         target = _target("", max_staleness_ms=self.bound(max_staleness))
         return self.caller.call(Request("GET", target, key=_key(key)), session)
 
-    def put(self, key: str, value: Any, ttl: float | None, if_version: str | int | None, if_absent: bool,
+    def get_many(self, keys: Iterable[str], max_staleness: Duration | None, session: Session) -> Steps[dict[str, Any]]:
+        if isinstance(keys, str):
+            raise TypeError("keys must be a list of strings, not one string")
+        if not (listed := [text(key, "a key") for key in keys]):
+            return {}
+        target = _target("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
+        try:
+            page = (yield from self.caller.call(Request("POST", target, encode({"keys": listed})), session)).body
+        except NoEffect as error:
+            if (error.status, error.code) == (404, 10):
+                raise NoEffect(f"get_many {_TOO_OLD}", error.problem) from None
+            raise
+        if not isinstance(page, dict) or "items" not in page:
+            raise NoEffect("the answer to POST /v1/batch-read is not a node's")
+        return {item["key"]: item["value"] for item in page["items"] if "value" in item}
+
+    def put(self, key: str, value: Any, ttl: Duration | None, if_version: str | int | None, if_absent: bool,
             session: Session) -> Steps[Entry]:
-        target = _target("", ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
-        request = Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent),
-                          key=_key(key))
-        reply = yield from self.caller.call(request, session)
-        return Entry(key, value, _version(reply), ttl)
+        reply = yield from self.caller.call(put_request(key, value, ttl, if_version, if_absent), session)
+        return Entry(key, value, _version(reply), ttl.total_seconds() if isinstance(ttl, datetime.timedelta) else ttl)
 
     def delete(self, key: str, if_version: str | int | None, session: Session) -> Steps[bool]:
-        request = Request("DELETE", "", writes=True, condition=_condition(if_version), key=_key(key))
-        return (yield from self.caller.call(request, session)).found
+        return (yield from self.caller.call(delete_request(key, if_version), session)).found
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
-        request = Request("POST", "/v1/txn", encode({"txn": list(operations)}), writes=True)
-        return (yield from self.caller.call(request, session)).body["txn"]
+        request = Request("POST", "/v1/txn", encode({"txn": list(map(_with_milliseconds, operations))}), writes=True)
+        try:
+            return (yield from self.caller.call(request, session)).body["txn"]
+        except NoEffect as error:
+            if unknown := _UNKNOWN_OPERATION.search(str(error)):
+                raise NoEffect(f"the operation {unknown[1]} {_TOO_OLD}", error.problem) from None
+            raise
+
+    def increment(self, key: str, by: int, ttl: Duration | None, session: Session) -> Steps[int]:
+        if isinstance(by, bool) or not isinstance(by, int):
+            raise TypeError(f"by must be an integer, not {type(by).__name__}")
+        operations = [("add", _key(key), by)]
+        if ttl is not None:
+            operations.append(("set_ttl_if_none", key, milliseconds(ttl, "ttl")))
+        return (yield from self.txn(operations, session))[0][2]
+
+    def take(self, key: str, default: Any, session: Session) -> Steps[Any]:
+        result, = yield from self.txn([("delete", _key(key))], session)
+        return result[2] if len(result) > 2 else default
+
+    def update(self, key: str, function: Callable[[Any], Any], default: Any, ttl: Duration | None,
+               session: Session) -> Steps[Any]:
+        deadline, failures = time.monotonic() + self.caller.timeout, 0
+        while True:
+            # Linearizable, because the function may give up on what it sees, and then no write checks the version.
+            entry = entry_of(key, (yield from self.read(key, 0, session)))
+            # A copy, so that a function that changes its argument finds the same default in each attempt.
+            value = function(entry.value if entry else _copy_of(default))
+            if inspect.isawaitable(value):
+                value = yield Await(value)
+            remaining = None if entry is None or entry.ttl is None else max(entry.ttl, 0.001)
+            try:
+                yield from self.put(key, value, remaining if ttl is None else ttl, version_of(key, entry), False,
+                                    session)
+                return value
+            except ConditionFailed:
+                if time.monotonic() >= deadline:
+                    raise
+            yield Pause(backoff(failures) / 5)
+            failures += 1
+
+    def delete_prefix(self, prefix: str, session: Session) -> Steps[int]:
+        if not text(prefix, "prefix"):
+            raise ValueError("the prefix is empty, which would delete all keys")
+        scanner = Scanner(self, session, prefix, None, None, None, None, False, True, _PAGE_SIZE, 0)
+        keys: list[str] = []
+        deleted, size = 0, _PAGE_SIZE
+        try:
+            while True:
+                while len(keys) < size and (entry := (yield from scanner.next())):
+                    keys.append(entry.key)
+                if not (batch := keys[:size]):
+                    return deleted
+                try:
+                    results = yield from self.txn([("delete", key) for key in batch], session)
+                except NoEffect as error:
+                    # The answer has the old values.
+                    if error.reason != "too_large" or len(batch) == 1:
+                        raise
+                    size = len(batch) // 2
+                    continue
+                deleted += sum(len(result) > 2 for result in results)
+                del keys[:len(batch)]
+                size = min(size + size // 8 + 1, _PAGE_SIZE)
+        except NoEffect as error:
+            if deleted:
+                raise MayHaveHappened(f"only {deleted} keys were deleted: {error}", error.problem) from error
+            raise
 
     def describe(self, what: str) -> Steps[dict[str, Any]]:
         return (yield from self.caller.call(Request("GET", f"/v1/{what}"), Session())).body
 
-    def page(self, path: str, session: Session, max_staleness: float | None, waits: float = 0,
+    def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
              **query: Any) -> Steps[Reply]:
         target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
         request = Request("GET", target, waits=waits, has_position=bool(query.get("since")))
@@ -154,7 +263,7 @@ class Operations:
             raise NoEffect(f"the answer to GET {path} is not a node's")
         return reply
 
-    def count(self, prefix: str, max_staleness: float | None, session: Session) -> Steps[int]:
+    def count(self, prefix: str, max_staleness: Duration | None, session: Session) -> Steps[int]:
         total = 0
         after: dict[str, Any] = {}
         while True:
@@ -171,7 +280,7 @@ class Scanner:
 
     def __init__(self, operations: Operations, session: Session, prefix: str | None, start: str | None, end: str | None,
                  after: str | None, limit: int | None, reverse: bool, keys_only: bool, page_size: int,
-                 max_staleness: float | None) -> None:
+                 max_staleness: Duration | None) -> None:
         for name, value in {"prefix": prefix, "start": start, "end": end, "after": after}.items():
             if value is not None:
                 text(value, name)
@@ -219,7 +328,7 @@ class Watcher:
     """The position in the changes."""
 
     def __init__(self, operations: Operations, session: Session, prefix: str | None, key: str | None, since: str | None,
-                 keys_only: bool, max_staleness: float | None) -> None:
+                 keys_only: bool, max_staleness: Duration | None) -> None:
         for name, value in {"prefix": prefix, "key": key}.items():
             if value is not None:
                 text(value, name)

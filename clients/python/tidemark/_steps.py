@@ -7,7 +7,7 @@ import os
 import selectors
 import socket
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Awaitable, Callable, Generator
 from typing import Any, Generic, NamedTuple, TypeVar
 
 T = TypeVar("T")
@@ -42,7 +42,13 @@ class Wait(NamedTuple):
     seconds: float
 
 
-Steps = Generator[Ready | Pause | Resolve | Wait, Any, T]
+class Await(NamedTuple):
+    """Is answered with the result of the application's awaitable. Only asyncio can do that."""
+
+    awaitable: Awaitable[Any]
+
+
+Steps = Generator[Ready | Pause | Resolve | Wait | Await, Any, T]
 
 
 def is_ready(step: Ready) -> bool:
@@ -63,6 +69,8 @@ def run(steps: Steps[T]) -> T:
             elif isinstance(step, Wait):
                 with contextlib.suppress(concurrent.futures.TimeoutError):
                     step.future.result(step.seconds)
+            elif isinstance(step, Await):
+                raise TypeError("an async function needs AsyncClient")
             else:
                 try:
                     answer = socket.getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
@@ -118,6 +126,8 @@ async def run_async(steps: Steps[T]) -> T:
                 await asyncio.sleep(step.seconds)
             elif isinstance(step, Wait):
                 await _becomes_done(step)
+            elif isinstance(step, Await):
+                answer = await step.awaitable
             else:
                 lookup = asyncio.get_running_loop().getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
                 try:

@@ -1,9 +1,10 @@
 """The client for threads. _async.py has the same methods."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from ._base import BaseClient, BaseMirror
+from ._calls import Duration
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run
@@ -64,17 +65,22 @@ class Mirror(BaseMirror):
 class Client(BaseClient):
     """One client serves all users, threads and forked children of a process."""
 
-    def get(self, key: str, default: Any = None, *, max_staleness: float | None = None,
+    def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
             session: Session | None = None) -> Any:
         """Returns the value, or `default` if the key does not exist."""
         reply = run(self._operations.read(key, max_staleness, chosen(session)))
         return reply.body if reply.found else default
 
-    def read(self, key: str, *, max_staleness: float | None = None, session: Session | None = None) -> Entry | None:
+    def read(self, key: str, *, max_staleness: Duration | None = None, session: Session | None = None) -> Entry | None:
         """Returns the value with its version, or None if the key does not exist."""
         return entry_of(key, run(self._operations.read(key, max_staleness, chosen(session))))
 
-    def put(self, key: str, value: Any, *, ttl: float | None = None, if_version: str | int | None = None,
+    def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None,
+                 session: Session | None = None) -> dict[str, Any]:
+        """Reads up to 1,000 keys from one state. Returns those that exist, with their values."""
+        return run(self._operations.get_many(keys, max_staleness, chosen(session)))
+
+    def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
             if_absent: bool = False, session: Session | None = None) -> Entry:
         """Writes once, however often it is sent. `if_version="*"` demands only that the key exists."""
         return run(self._operations.put(key, value, ttl, if_version, if_absent, chosen(session)))
@@ -83,7 +89,7 @@ class Client(BaseClient):
         """Returns whether the key existed."""
         return run(self._operations.delete(key, if_version, chosen(session)))
 
-    def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: float | None = None,
+    def compare_and_set(self, key: str, expected: Entry | None, value: Any, *, ttl: Duration | None = None,
                         session: Session | None = None) -> Entry:
         """Raises ConditionFailed unless the key is unchanged since `expected` was read. None expects no key."""
         return self.put(key, value, ttl=ttl, if_version=version_of(key, expected), session=session)
@@ -92,28 +98,49 @@ class Client(BaseClient):
         """Deletes on the same condition as `compare_and_set`. Returns whether the key existed."""
         return self.delete(key, if_version=version_of(key, expected), session=session)
 
+    def increment(self, key: str, by: int = 1, *, ttl: Duration | None = None, session: Session | None = None) -> int:
+        """Adds to an integer, or to 0, and returns the sum. `ttl` applies only if the key has no lifetime yet."""
+        return run(self._operations.increment(key, by, ttl, chosen(session)))
+
+    def take(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
+        """Deletes the key and returns its value, or `default` if it does not exist. Only one caller gets the value."""
+        return run(self._operations.take(key, default, chosen(session)))
+
+    def update(self, key: str, function: Callable[[Any], Any], default: Any = None, *,
+               ttl: Duration | None = None, session: Session | None = None) -> Any:
+        """Writes and returns `function(value)`, or `function(default)` if the key does not exist.
+
+        Calls the function again if the key has changed meanwhile. Without `ttl`, the key keeps its remaining lifetime.
+        """
+        return run(self._operations.update(key, function, default, ttl, chosen(session)))
+
+    def delete_prefix(self, prefix: str, *, session: Session | None = None) -> int:
+        """Deletes page by page, so not atomically. Returns the number of deleted keys."""
+        return run(self._operations.delete_prefix(prefix, chosen(session)))
+
     def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
         """Carries out all operations or none, and returns them with the values that were read."""
         return run(self._operations.txn(operations, chosen(session)))
 
-    def count(self, prefix: str = "", *, max_staleness: float | None = None, session: Session | None = None) -> int:
+    def count(self, prefix: str = "", *, max_staleness: Duration | None = None, session: Session | None = None) -> int:
         return run(self._operations.count(prefix, max_staleness, chosen(session)))
 
     def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-             page_size: int = 1000, max_staleness: float | None = None, session: Session | None = None) -> Scan:
+             page_size: int = 1000, max_staleness: Duration | None = None, session: Session | None = None) -> Scan:
         """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
         return Scan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse, keys_only,
                             page_size, max_staleness))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
-                keys_only: bool = False, max_staleness: float | None = None, session: Session | None = None) -> Changes:
+                keys_only: bool = False, max_staleness: Duration | None = None,
+                session: Session | None = None) -> Changes:
         """Iterates over the changes after `since`, or else from now on, with none missing and none twice."""
         watcher = Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness)
         run(watcher.begin())
         return Changes(watcher)
 
-    def mirror(self, prefix: str, *, max_staleness: float | None = None) -> Mirror:
+    def mirror(self, prefix: str, *, max_staleness: Duration | None = None) -> Mirror:
         """Keeps a prefix in this process. Calls with the same arguments share one copy."""
         return Mirror(self._follower(prefix, max_staleness))
 
