@@ -3,5 +3,5 @@
 import unittest
 
 unittest.main(module=None, argv=[
-    "all", "atomic_test", "client_test", "connections_test", "environment_test", "faults_test", "middleware_test",
-    "mirror_test", "proxies_test"])
+    "all", "atomic_test", "client_test", "connections_test", "environment_test", "faults_test", "lock_test",
+    "middleware_test", "mirror_test", "proxies_test"])

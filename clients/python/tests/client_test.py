@@ -203,7 +203,8 @@ class AsyncOperations(Operations):
 
 class ManyUsers(Case):
     def test_both_clients_have_the_same_methods(self):
-        for one, other in (tidemark.Client, tidemark.AsyncClient), (tidemark.Mirror, tidemark.AsyncMirror):
+        for one, other in [(tidemark.Client, tidemark.AsyncClient), (tidemark.Mirror, tidemark.AsyncMirror),
+                           (tidemark.HeldLock, tidemark.AsyncHeldLock)]:
             for name, method in inspect.getmembers(one, inspect.isfunction):
                 if not name.startswith("_"):
                     self.assertEqual(inspect.signature(method).parameters,

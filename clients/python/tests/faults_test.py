@@ -6,6 +6,7 @@ import itertools
 import socket
 import time
 import unittest
+import urllib.parse
 from unittest import mock
 
 import nodes
@@ -60,6 +61,20 @@ class Faults(Case):
         self.assertEqual((session.token, session.wrote), (None, True))  # so the cookie is removed
         self.assertEqual(mirror.get(self.key, session=session), "new")
         self.assertIsNotNone(session.token)
+
+    def test_tokens_mirrors_and_locks_need_only_the_rights_to_one_prefix_and_the_empty_key(self):
+        session = tidemark.Session()
+        self.through.put(self.key, 1, session=session)
+        self.faults.script("PUT", then(CUT), DENIED)
+        self.assertRaises(tidemark.MayHaveHappened, self.through.put, self.key, 2, session=session)
+        self.assertEqual(self.through.get(self.key, session=session), 2)
+        self.assertTrue(self.through.mirror(self.prefix).wait(100))
+        with self.assertRaises(tidemark.LockTimeout), self.through.lock(self.key, timeout=1):
+            pass
+        for one in list(self.faults.seen):
+            query = dict(urllib.parse.parse_qsl(one.path.partition("?")[2], keep_blank_values=True))
+            if one.path not in ("/v1/clients", "/v1/key?key=&max_staleness_ms=0"):
+                self.assertTrue(query.get("key", query.get("prefix", "")).startswith(self.prefix), one.path)
 
     def test_a_refused_position_leaves_the_session_alone(self):
         lost, own, foreign = [], tidemark.Session(), self.foreign_token()

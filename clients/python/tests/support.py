@@ -147,7 +147,17 @@ class Blocking:
 
         result = asyncio.run(wait()) if inspect.isawaitable(result) else result
         is_async = isinstance(result, tidemark.AsyncScan | tidemark.AsyncChanges | tidemark.AsyncMirror)
+        if isinstance(result, contextlib.AbstractAsyncContextManager):
+            return Blocking._entered(result)
         return Blocking(result) if is_async else result
+
+    @staticmethod
+    @contextlib.contextmanager
+    def _entered(manager):
+        with asyncio.Runner() as runner, contextlib.ExitStack() as stack:
+            entered = runner.run(manager.__aenter__())
+            stack.push(lambda *error: runner.run(manager.__aexit__(*error)))
+            yield Blocking(entered)
 
 
 class Case(unittest.TestCase):

@@ -1,22 +1,25 @@
 """A client of Tidemark, the key-value store in which you read your own writes at any replica."""
 
-from ._async import AsyncChanges, AsyncClient, AsyncMirror, AsyncScan
+from ._async import AsyncChanges, AsyncClient, AsyncHeldLock, AsyncMirror, AsyncScan
 from ._errors import (
     Compacted,
     ConditionFailed,
     Error,
     HistoryLost,
+    LockLost,
+    LockTimeout,
     MayHaveHappened,
     NoEffect,
     Unavailable,
 )
 from ._operations import Change, Entry
 from ._session import Session, current_session, session
-from ._sync import Changes, Client, Mirror, Scan
+from ._sync import Changes, Client, HeldLock, Mirror, Scan
 
 __all__ = [
     "AsyncChanges",
     "AsyncClient",
+    "AsyncHeldLock",
     "AsyncMirror",
     "AsyncScan",
     "Change",
@@ -26,7 +29,10 @@ __all__ = [
     "ConditionFailed",
     "Entry",
     "Error",
+    "HeldLock",
     "HistoryLost",
+    "LockLost",
+    "LockTimeout",
     "MayHaveHappened",
     "Mirror",
     "NoEffect",

@@ -1,10 +1,12 @@
 """The client for asyncio. _sync.py has the same methods."""
 
+import contextlib
 from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequence
 from typing import Any
 
-from ._base import BaseClient, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseMirror
 from ._calls import Duration
+from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run_async
@@ -65,6 +67,12 @@ class AsyncMirror(BaseMirror):
     async def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
         return await run_async(self._follower.wait(timeout, chosen(session)))
+
+
+class AsyncHeldLock(BaseHeldLock):
+    async def wait_lost(self, timeout: Duration | None = None) -> bool:
+        """Waits until `lost` is true or the timeout is over, and returns `lost`."""
+        return await run_async(self._lease.wait_lost(timeout))
 
 
 class AsyncClient(BaseClient):
@@ -149,6 +157,18 @@ class AsyncClient(BaseClient):
     def mirror(self, prefix: str, *, max_staleness: Duration | None = None) -> AsyncMirror:
         """Keeps a prefix in this process. Calls with the same arguments share one copy."""
         return AsyncMirror(self._follower(prefix, max_staleness))
+
+    @contextlib.asynccontextmanager
+    async def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
+                   session: Session | None = None) -> AsyncIterator[AsyncHeldLock]:
+        """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
+        lease = Lease(self._operations, name, ttl)
+        try:
+            await run_async(lease.acquire(timeout, chosen(session)))
+            yield AsyncHeldLock(lease)
+        finally:
+            await run_async(lease.release())
+        lease.raise_if_it_was_lost()
 
     async def status(self) -> dict[str, Any]:
         return await run_async(self._operations.describe("status"))

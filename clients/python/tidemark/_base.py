@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from . import _environment
 from ._calls import Caller, Duration
+from ._lock import Lease
 from ._mirror import Follower
 from ._operations import Operations
 
@@ -42,6 +43,25 @@ class BaseClient:
         for follower in list(self._followers.values()):
             follower.close()
         self._operations.close()
+
+
+class BaseHeldLock:
+    def __init__(self, lease: Lease) -> None:
+        self._lease = lease
+
+    @property
+    def fencing_token(self) -> int:
+        """Is greater than that of every earlier holder. A renewal does not change it."""
+        return self._lease.fencing_token
+
+    @property
+    def lost(self) -> bool:
+        """Whether somebody else may hold the lock by now. Once it is true, it stays true."""
+        return self._lease.lost
+
+    def check(self) -> None:
+        """Raises LockLost if `lost` is true."""
+        self._lease.check()
 
 
 class BaseMirror:

@@ -39,6 +39,8 @@ class Request(NamedTuple):
     condition: dict[str, str] | None = None  # as a header
     has_position: bool = False  # which can get a verdict as the session can
     key: str | None = None  # then `target` is only the query, which may be empty
+    timeout: float = math.inf  # applies if it is shorter than the client's
+    is_urgent: bool = False  # and must not wait for a free connection
 
     def url(self, key_in_path: bool) -> str:
         if self.key is None:
@@ -174,7 +176,7 @@ class Caller:
             endpoint.close()
 
     def call(self, request: Request, session: Session) -> Steps[Reply]:
-        deadline = time.monotonic() + self._timeout + request.waits
+        deadline = time.monotonic() + min(self._timeout, request.timeout) + request.waits
         is_probed = False
         while True:
             doubts, is_unsure, held = session._doubts, session._is_unsure(), session._held()
@@ -282,14 +284,14 @@ class Caller:
         """Sends the same request until a node decides it or the time is over."""
         count, at = len(self._endpoints), self._first_choice()
         is_open = False  # an earlier try may have been carried out
-        timeout, failures, untrusted = self._timeout / 5, 0, set()
+        timeout, failures, untrusted = min(self._timeout, request.timeout) / 5, 0, set()
         lacks_key_route = None  # the endpoint that has just said so
         why, problem = "the time was over", None
         headers = {**self._headers, **headers, **(request.condition or {})}
         while time.monotonic() < deadline:
             permits = None
             # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
-            if not request.waits:
+            if not request.waits and not request.is_urgent:
                 at, permits = yield from self._admit(at, deadline)
                 if not permits:
                     why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"

@@ -30,12 +30,20 @@ class Unavailable(NoEffect):
     """No node could serve the request in time."""
 
 
+class LockTimeout(NoEffect):
+    """The lock could not be acquired within its timeout."""
+
+
 class MayHaveHappened(Error):
     """The write may have taken effect, or may still do so."""
 
 
 class HistoryLost(Error):
     """The cluster lacks what the session has seen: it was restored from a backup, or is another one."""
+
+
+class LockLost(Error):
+    """Somebody else may hold the lock, or may have held it. Only a held lock raises this."""
 
 
 def refusal(problem: dict[str, Any]) -> Error:

@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 import inspect
 import json
+import math
 import re
 import time
 import urllib.parse
@@ -255,9 +256,9 @@ class Operations:
         return (yield from self.caller.call(Request("GET", f"/v1/{what}"), Session())).body
 
     def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
-             **query: Any) -> Steps[Reply]:
+             timeout: float = math.inf, **query: Any) -> Steps[Reply]:
         target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
-        request = Request("GET", target, waits=waits, has_position=bool(query.get("since")))
+        request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout)
         reply = yield from self.caller.call(request, session)
         if not isinstance(reply.body, dict) or "since" not in reply.body:
             raise NoEffect(f"the answer to GET {path} is not a node's")
@@ -335,7 +336,7 @@ class Watcher:
         self.since = None if since is None else Token.parse(since).text  # after what was handed out
         self._asked = self.since  # after what was received
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
-        self._query = {"prefix": prefix, "key": key, "keys_only": keys_only}
+        self._query: dict[str, Any] = {"prefix": prefix, "key": key, "keys_only": keys_only}
         self._ready: collections.deque[Change] = collections.deque()
         self._stop, self._client_stop = Stop(), operations.stop
 

@@ -1,10 +1,12 @@
 """The client for threads. _async.py has the same methods."""
 
+import contextlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from ._base import BaseClient, BaseMirror
+from ._base import BaseClient, BaseHeldLock, BaseMirror
 from ._calls import Duration
+from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
 from ._steps import run
@@ -60,6 +62,12 @@ class Mirror(BaseMirror):
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
         return run(self._follower.wait(timeout, chosen(session)))
+
+
+class HeldLock(BaseHeldLock):
+    def wait_lost(self, timeout: Duration | None = None) -> bool:
+        """Waits until `lost` is true or the timeout is over, and returns `lost`."""
+        return run(self._lease.wait_lost(timeout))
 
 
 class Client(BaseClient):
@@ -143,6 +151,18 @@ class Client(BaseClient):
     def mirror(self, prefix: str, *, max_staleness: Duration | None = None) -> Mirror:
         """Keeps a prefix in this process. Calls with the same arguments share one copy."""
         return Mirror(self._follower(prefix, max_staleness))
+
+    @contextlib.contextmanager
+    def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
+             session: Session | None = None) -> Iterator[HeldLock]:
+        """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
+        lease = Lease(self._operations, name, ttl)
+        try:
+            run(lease.acquire(timeout, chosen(session)))
+            yield HeldLock(lease)
+        finally:
+            run(lease.release())
+        lease.raise_if_it_was_lost()
 
     def status(self) -> dict[str, Any]:
         return run(self._operations.describe("status"))

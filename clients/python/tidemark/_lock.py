@@ -1,0 +1,250 @@
+"""A lock is a key with a lifetime, as in docs/store.md. A thread renews and releases it, also for asyncio."""
+
+import concurrent.futures
+import contextlib
+import logging
+import math
+import os
+import secrets
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable
+
+from ._calls import Duration, Reply, Request, milliseconds
+from ._errors import (
+    Compacted,
+    ConditionFailed,
+    Error,
+    HistoryLost,
+    LockLost,
+    LockTimeout,
+    MayHaveHappened,
+    NoEffect,
+    Unavailable,
+)
+from ._operations import (
+    POLL_SECONDS,
+    Operations,
+    delete_request,
+    entry_of,
+    put_request,
+    text,
+)
+from ._session import Session
+from ._steps import Pause, Steps, Wait, run
+from ._waiting import Stop, Stopped
+
+_log = logging.getLogger("tidemark")
+_TRUSTED_SHARE = 0.9  # of the lifetime, because this machine's clock may be slower than the leader's
+_RETRY_SECONDS = 0.05
+_MAX_STALENESS = 1  # of the node at which a waiter waits
+
+
+def _now() -> float:
+    # Unlike time.monotonic() on Linux, this clock goes on while the machine is suspended.
+    return time.clock_gettime(time.CLOCK_BOOTTIME) if sys.platform == "linux" else time.monotonic()
+
+
+def _deadline(timeout: Duration | None) -> float:
+    return math.inf if timeout is None else _now() + milliseconds(timeout, "timeout") / 1000
+
+
+class Lease:
+    """One acquisition of a lock: the part that is the same for threads and asyncio."""
+
+    def __init__(self, operations: Operations, name: str, ttl: Duration) -> None:
+        self.name, self.fencing_token = text(name, "a lock's name"), 0
+        self._operations, self._ttl = operations, milliseconds(ttl, "ttl") / 1000
+        if self._ttl < 0.1:
+            raise ValueError("the ttl of a lock must be at least 0.1 seconds")
+        self._pid = os.getpid()
+        self._value = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
+        self._session = Session()
+        self._version: str | None = None  # of the key, when it was last known to be ours
+        self._in_doubt = False  # a write with an unknown outcome may have given the key another version
+        self._sent_at = 0.0  # of the last successful write
+        self._loss: str | None = None  # why the lock may have been lost
+        self._stop = Stop()  # of the renewals
+        self._ended: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._released: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._watchers: set[concurrent.futures.Future[None]] = set()
+
+    @property
+    def lost(self) -> bool:
+        if not self._stop.is_set and _now() >= self._trusted_until():
+            self._lose("it was not renewed in time")
+        return self._stop.is_set or self._loss is not None
+
+    def check(self) -> None:
+        if self.lost:
+            self.raise_if_it_was_lost()
+            raise LockLost(f"the lock {self.name!r} has been released")
+
+    def raise_if_it_was_lost(self) -> None:
+        if self._loss:
+            raise LockLost(f"the lock {self.name!r} may have been lost: {self._loss}")
+
+    def wait_lost(self, timeout: Duration | None) -> Steps[bool]:
+        """Goes by the clock itself, so it does not depend on the thread, which may hang."""
+        deadline = _deadline(timeout)
+        woken: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._watchers.add(woken)
+        try:
+            while not self.lost and _now() < deadline:
+                yield Wait(woken, min(deadline, self._trusted_until()) - _now())
+            return self.lost
+        finally:
+            self._watchers.discard(woken)
+
+    def acquire(self, timeout: Duration | None, session: Session) -> Steps[None]:
+        """`release` must follow, also after an error or a cancellation, which may have left the key."""
+        try:
+            yield from self._operations.stop.guard(self._acquire(_deadline(timeout), session))
+        except Stopped:
+            raise NoEffect(f"the client was closed while it waited for the lock {self.name!r}") from None
+        finally:
+            if self._version or self._in_doubt:
+                threading.Thread(target=self._keep, name="tidemark-lock", daemon=True).start()
+
+    def release(self) -> Steps[None]:
+        """The thread does the work, so a cancellation ends only the waiting."""
+        if os.getpid() != self._pid:
+            return  # the lock belongs to the parent of this fork
+        was_lost = self.lost
+        self._stop.set()
+        self._ended.set_result(None)
+        self._wake_watchers()
+        if self.fencing_token and not was_lost and not sys.is_finalizing():
+            yield Wait(self._released, self._operations.caller.timeout)
+
+    def _trusted_until(self) -> float:
+        return self._sent_at + self._ttl * _TRUSTED_SHARE if self.fencing_token else math.inf
+
+    def _lose(self, why: str) -> None:
+        self._loss = self._loss or why
+        self._wake_watchers()
+
+    def _wake_watchers(self) -> None:
+        with contextlib.suppress(KeyError):
+            while True:
+                self._watchers.pop().set_result(None)
+
+    def _acquire(self, deadline: float, session: Session) -> Steps[None]:
+        has_waited = False
+        while True:
+            sent_at = _now()
+            try:
+                # In the caller's session, whose reads then show what the previous holder has written.
+                reply = yield from self._write(put_request(self.name, self._value, self._ttl, 0), session)
+                # A retry can report a success of long ago. Such a lock is given up and acquired again.
+                if _now() < sent_at + self._ttl / 2:
+                    self._session = Session(reply.token.text if reply.token else None)
+                    self._sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
+                    return
+            except ConditionFailed:
+                pass
+            except (Unavailable, MayHaveHappened):
+                if not has_waited:  # then the endpoints may be wrong, and waiting would hide that
+                    raise
+            has_waited = True
+            while not (yield from self._becomes_free(deadline)):
+                if _now() >= deadline:
+                    raise LockTimeout(f"the lock {self.name!r} could not be acquired in time")
+
+    def _becomes_free(self, deadline: float) -> Steps[bool]:
+        """Returns False if the time is over, or if a release may have been missed."""
+        session = Session()
+
+        def changes(since: str | None, max_staleness: float, waits: float) -> Steps[Reply]:
+            return self._operations.page(
+                "/v1/changes", session, max_staleness, waits, max(deadline - _now(), 1), key=self.name, since=since,
+                keys_only=True, max_wait_ms=math.ceil(waits * 1000))
+
+        if _now() >= deadline:
+            return False
+        try:
+            # The position comes before the read, so no release can fall between the two.
+            page = (yield from changes(None, 0, 0)).body
+            if not (yield from self._look(session, max(deadline, _now() + 1))):
+                return True
+            if self._version:
+                yield from self._delete(session)
+                return True
+            while (left := deadline - _now()) > 0:
+                page = (yield from changes(page["since"], _MAX_STALENESS, min(left, POLL_SECONDS))).body
+                if page["changes"] and page["changes"][-1]["kind"] != "write":
+                    return True
+        except (Unavailable, MayHaveHappened, Compacted, HistoryLost):
+            yield Pause(_RETRY_SECONDS)
+        return False
+
+    def _look(self, session: Session, deadline: float) -> Steps[bool]:
+        """Returns whether the key exists, and learns its version if it is ours."""
+        request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(), is_urgent=True)
+        entry = entry_of(self.name, (yield from self._operations.caller.call(request, session)))
+        self._version = entry.version if entry and entry.value == self._value else None
+        return entry is not None
+
+    def _write(self, request: Request, session: Session) -> Steps[Reply]:
+        was_in_doubt, self._in_doubt = self._in_doubt, True
+        try:
+            reply = yield from self._operations.caller.call(request, session)
+        except NoEffect:
+            self._in_doubt = was_in_doubt
+            raise
+        self._in_doubt = False
+        self._version = str(reply.body["commit_index"]) if request.method == "PUT" else None
+        return reply
+
+    def _write_if_ours(self, request: Callable[[str], Request], session: Session, deadline: float) -> Steps[bool]:
+        while True:
+            if self._version:
+                with contextlib.suppress(ConditionFailed):
+                    bounded = request(self._version)._replace(timeout=deadline - _now(), is_urgent=True)
+                    return (yield from self._write(bounded, session)).found
+                self._version = None
+            if self._in_doubt:
+                yield from self._look(session, deadline)
+            if not self._version:
+                return False
+
+    def _delete(self, session: Session) -> Steps[bool]:
+        deadline = _now() + max(self._ttl, 1)
+        return self._write_if_ours(lambda version: delete_request(self.name, version), session, deadline)
+
+    def _keep(self) -> None:
+        try:
+            if self.fencing_token:
+                with contextlib.suppress(Stopped):
+                    run(self._stop.guard(self._renew()))
+            # Even a lock that may have been lost keeps others out for as long as it can.
+            self._ended.result()
+            if not run(self._delete(self._session)) and _now() < self._trusted_until():
+                self._lose("its key was changed or deleted")
+        except HistoryLost as error:
+            self._lose(str(error))
+        except Error as error:
+            _log.warning("the lock %r could not be released, so it will expire: %s", self.name, error)
+        finally:
+            self._released.set_result(None)
+
+    def _renew(self) -> Steps[None]:
+        while True:
+            yield Wait(self._ended, self._sent_at + self._ttl / 3 - _now())
+            sent_at = _now()
+            if self.lost:
+                return
+            try:
+                if (yield from self._write_if_ours(
+                        lambda version: put_request(self.name, self._value, self._ttl, version), self._session,
+                        self._trusted_until())):
+                    self._sent_at = sent_at
+                else:
+                    self._lose("its key was changed or deleted")
+            except HistoryLost as error:
+                self._lose(str(error))
+            except Error as error:
+                _log.warning("the lock %r could not be renewed: %s", self.name, error)
+                yield Wait(self._ended, self._ttl / 10)
