@@ -38,6 +38,7 @@ DATA = [
     "//:tools/certs",
     "//:tools/token",
     "//cluster:loopback.py",
+    "//docs:python.md",
     "//examples/web:stack.py",
     "//node",
     "//docs:javascript.md",
@@ -58,6 +59,14 @@ DATA = [
             "python_test",
             [],
             ["python/tests/all.py"],
+        ),
+        (
+            "python_frameworks_test",
+            [
+                "aiohttp",
+                "celery",
+            ],
+            ["python/tests/frameworks_test.py"],
         ),
         (
             "django_test",

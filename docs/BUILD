@@ -21,6 +21,11 @@ exports_files(
     ],
 )
 
+exports_files(
+    ["python.md"],
+    visibility = ["//clients:__pkg__"],
+)
+
 filegroup(
     name = "pages",
     srcs = glob(["**/*.md"]),

@@ -7,7 +7,7 @@ import json
 import unittest
 
 import tidemark
-from support import CUT, HOUR, Case, bare, problem, then
+from support import CUT, HOUR, Case, bare, problem, run_example, then
 from tidemark import Session
 
 MISSING = object()
@@ -166,6 +166,15 @@ class Atomic(Case):
         self.assertRaises(tidemark.NoEffect, self.through.delete_prefix, self.prefix)
         self.assertRaisesRegex(tidemark.MayHaveHappened, "only 1000 keys", self.through.delete_prefix, self.prefix)
         self.assertEqual(self.db.count(self.prefix), 1)
+
+    def test_the_examples_of_the_manual(self):
+        self.db.put(f"rate/{self.key}", 99)
+        self.assertEqual([run_example("Counters", db=self.db, user=self.key)["is_allowed"] for _ in range(2)],
+                         [True, False])
+        self.db.delete("carts/ada")
+        self.assertEqual([run_example("Update", db=self.db)["cart"] for _ in range(2)], [["pen"], ["pen", "pen"]])
+        run_example("Compare-and-set", db=self.db)
+        self.assertEqual(self.db.take("pages/home"), "new text")
 
     def test_an_older_node_is_named_as_the_cause(self):
         self.through.put(self.key, 1)

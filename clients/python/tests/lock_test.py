@@ -13,7 +13,7 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import TIMEOUT, wait_for
-from support import CUT, HOUR, STACK, Case, Handler, problem, then
+from support import CUT, HOUR, STACK, Case, Handler, problem, run_example, then
 from tidemark import Session, _lock
 
 DENIED = problem(401, 10, "access_denied")
@@ -73,6 +73,10 @@ class Lock(LockCase):
             values.add(change.value)
             tokens.append(held.fencing_token)
         self.assertEqual((len(values), tokens[0] < tokens[1]), (2, True))
+
+    def test_the_example_of_the_manual(self):
+        held = run_example("Locks", db=self.db, parts="a", storage=(storage := mock.Mock()))["held"]
+        storage.write.assert_called_once_with("a", fencing_token=held.fencing_token)
 
     def test_an_exception_releases_it_and_bad_arguments_write_nothing(self):
         with self.assertRaises(KeyError), self.db.lock(self.key, ttl=HOUR):

@@ -14,6 +14,24 @@ from tidemark._cookie import Cookie
 SIGNED = "tidemark=9f3a1c20:12:2:5be1c09a.PiHiAqRF9JmIcNGQNpGHNYLmSWgfqAcTbBtpYwxV7A0"
 
 
+class Signing(unittest.TestCase):
+    def test_a_signed_token_is_the_value_of_the_cookie(self):
+        signed = SIGNED.removeprefix("tidemark=")
+        session = tidemark.verify_token(signed, ["newer", b"secret"])
+        self.assertEqual((session.token, tidemark.sign_token(session, ["secret", "older"])),
+                         ("9f3a1c20:12:2:5be1c09a", signed))
+
+    def test_without_a_valid_signature_the_session_has_no_token(self):
+        signed = SIGNED.removeprefix("tidemark=")
+        for text in None, "", "new", signed.replace(":12:", ":13:"), signed[:-1], signed + "é", 5:
+            self.assertIsNone(tidemark.verify_token(text, "secret").token)
+        self.assertIsNone(tidemark.verify_token(signed, "other").token)
+        self.assertEqual([tidemark.sign_token(one, "secret") for one in (None, tidemark.Session())], ["", ""])
+        self.assertRaises(ValueError, tidemark.sign_token, None, "")
+        self.assertRaises(ValueError, tidemark.verify_token, None, [])
+        self.assertRaises(TypeError, tidemark.sign_token, "new", "secret")
+
+
 class Wsgi(Case):
     def setUp(self):
         super().setUp()

@@ -8,6 +8,8 @@ import http.client
 import http.server
 import inspect
 import json
+import pathlib
+import re
 import threading
 import types
 import unittest
@@ -24,6 +26,14 @@ cluster = functools.cache(lambda: nodes.three(STACK))
 other_cluster = functools.cache(lambda: nodes.single(STACK))
 HOUR = 3600
 CUT = "cut"
+
+
+def run_example(heading, **names):
+    """Runs the first example under this heading of the manual, and returns its variables."""
+    manual = (pathlib.Path(__file__).absolute().parents[3] / "docs/python.md").read_text()
+    names["tidemark"] = tidemark
+    exec(re.search(rf"# {heading}\n.*?```python\n(.*?)```", manual, re.DOTALL)[1], names)  # noqa: S102
+    return names
 
 
 def problem(status, code, reason=None, effect="none"):

@@ -1,6 +1,7 @@
 """A client of Tidemark, the key-value store in which you read your own writes at any replica."""
 
 from ._async import AsyncChanges, AsyncClient, AsyncHeldLock, AsyncMirror, AsyncScan
+from ._cookie import sign_token, verify_token
 from ._errors import (
     Compacted,
     ConditionFailed,
@@ -41,4 +42,6 @@ __all__ = [
     "Unavailable",
     "current_session",
     "session",
+    "sign_token",
+    "verify_token",
 ]

@@ -1,4 +1,4 @@
-"""The cookie that carries a session token. It is signed, because a forged token can read uncommitted data."""
+"""Signed session tokens, and the cookie that carries one. A forged token could read uncommitted data."""
 
 import base64
 import contextlib
@@ -22,6 +22,40 @@ def _signature(secret: bytes, token: str) -> str:
     return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
 
 
+def _secrets(secret: Secret) -> list[bytes]:
+    secrets = [secret] if isinstance(secret, str | bytes) else list(secret or ())
+    if not secrets or not all(secrets):
+        raise ValueError("a signed session token needs a secret, which is the same for all servers")
+    return [one.encode() if isinstance(one, str) else one for one in secrets]
+
+
+def _verified(signed: Iterable[str], secrets: list[bytes], on_lost: Callable[[HistoryLost], object] | None) -> Session:
+    tokens = set()
+    for value in signed:
+        token, _, signature = value.partition(".")
+        if value.isascii() and any(hmac.compare_digest(signature, _signature(secret, token)) for secret in secrets):
+            tokens.add(token)
+    # Of a cookie for the host and one for its domain, either may be the older.
+    if len(tokens) == 1:
+        with contextlib.suppress(ValueError):
+            return Session(tokens.pop(), on_lost=on_lost)
+    return Session(on_lost=on_lost)
+
+
+def sign_token(session: Session | None, secret: Secret) -> str:
+    """Returns the session's token with a signature, as in the cookie. The text is empty if there is no token."""
+    if session is not None and not isinstance(session, Session):
+        raise TypeError("session must be a tidemark.Session; Session(token) makes one")
+    first, token = _secrets(secret)[0], session and session.token
+    return f"{token}.{_signature(first, token)}" if token else ""
+
+
+def verify_token(signed: str | None, secret: Secret, *,
+                 on_lost: Callable[[HistoryLost], object] | None = None) -> Session:
+    """Continues the session of `sign_token`. Without a valid signature it has no token, and so reads linearizably."""
+    return _verified([signed] if isinstance(signed, str) else [], _secrets(secret), on_lost)
+
+
 def is_cache_header(name: str) -> bool:
     """Whether the header can let a shared cache store a response. CDNs and nginx prefer theirs to Cache-Control."""
     return name.lower().endswith("cache-control") or name.lower() in ("surrogate-control", "x-accel-expires")
@@ -40,16 +74,13 @@ class Cookie:
     def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
                  secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
                  on_lost: Hook | None = None) -> None:
-        secrets = [secret] if isinstance(secret, str | bytes) else list(secret or ())
-        if not secrets or not all(secrets):
-            raise ValueError("the cookie needs a secret, which is the same for all web servers")
+        self._secrets = _secrets(secret)
         if not re.fullmatch(r"[\w.-]+", cookie_name + (domain or ""), re.ASCII) or not cookie_name:
             raise ValueError("cookie_name and domain may have letters, digits, '.', '-' and '_'")
         if same_site not in ("Lax", "Strict", "None"):
             raise ValueError('same_site must be "Lax", "Strict" or "None"')
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("on_lost must be a plain function; it can start a task")
-        self._secrets = [one.encode() if isinstance(one, str) else one for one in secrets]
         self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
         self._secure, self._on_lost = secure, on_lost
 
@@ -61,23 +92,12 @@ class Cookie:
             if self._on_lost:
                 self._on_lost(request, error)
 
-        tokens = set()
-        for pair in header.split(";"):
-            name, _, value = pair.strip().partition("=")
-            token, _, signature = value.partition(".")
-            if name == self.name and value.isascii() and any(
-                    hmac.compare_digest(signature, _signature(secret, token)) for secret in self._secrets):
-                tokens.add(token)
-        # Of one for the host and one for its domain, either may be the older.
-        if len(tokens) == 1:
-            with contextlib.suppress(ValueError):
-                return Session(tokens.pop(), on_lost=on_lost)
-        return Session(on_lost=on_lost)
+        pairs = (pair.strip().partition("=") for pair in header.split(";"))
+        return _verified((value for name, _, value in pairs if name == self.name), self._secrets, on_lost)
 
     def value(self, session: Session) -> str:
         """Is empty if the cookie is to be removed."""
-        token = session.token
-        return f"{token}.{_signature(self._secrets[0], token)}" if token else ""
+        return sign_token(session, self._secrets)
 
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
