@@ -7,7 +7,8 @@ import unittest.mock
 
 import nodes
 import tidemark
-from support import CUT, HOUR, Case, problem, then
+from loopback import wait_for
+from support import CUT, HOUR, Case, problem, run_example, then
 from tidemark import Session
 
 
@@ -73,6 +74,72 @@ class Mirror(Case):
         # That a node has judged the token is not enough.
         self.assertEqual(mirror.get(self.key, session=Session(writer.token)), "new")
         self.assertEqual((mirror.hits, mirror.misses), (1, 5))
+
+    def test_the_example_of_the_manual_hits(self):
+        self.db.put("flags/dark-mode", True)
+        example = run_example("A local copy", db=self.client(self.cluster.endpoints, max_staleness=HOUR))
+        self.assertTrue(example["flags"].wait(100))
+        self.assertEqual(([example["is_dark"]() for _ in range(100)], example["flags"].hits), ([True] * 100, 100))
+
+    def test_assume_new_relaxes_only_this_mirror_and_only_without_a_token(self):
+        strict, _, _ = self.held_mirror()
+        mirror = self.through.mirror(self.prefix, max_staleness=HOUR, assume_new=True)
+        visitor, writer, unsure = Session(), Session(), Session()
+        self.db.put(self.key, "new", session=writer)
+        self.assertEqual((mirror.get(self.key, session=visitor), mirror.items(), visitor.token),
+                         (["old"], {self.key: ["old"]}, None))
+        self.assertEqual([strict.get(self.key, session=visitor), mirror.get(self.key, session=visitor),
+                          mirror.get(self.key, session=writer)], ["new"] * 3)
+        lossy = self.proxy()
+        lossy.script("PUT", then(CUT), problem(401, 10, "access_denied"))
+        self.assertRaises(tidemark.MayHaveHappened, self.client(lossy.endpoint).put, self.key, "last", session=unsure)
+        self.assertEqual(mirror.get(self.key, session=unsure), "last")
+
+    def hold_long_polls(self):
+        """Returns a mirror whose long polls are answered when the event is set, and the queue of their answers."""
+        self.enterContext(unittest.mock.patch("tidemark._mirror._CATCH_UP_SECONDS", 100))
+        answers, gate = queue.Queue(), self.gate()
+
+        def meddle(request):
+            answer = request.forward()
+            if "max_wait_ms=5000" in request.path:
+                answers.put(answer)
+                gate.wait()
+            return answer
+
+        self.faults.meddle = meddle
+        mirror = self.mirror()
+        wait_for(lambda: "max_wait_ms=5000" in self.faults.seen[-1].path)
+        return mirror, answers, gate
+
+    def test_it_catches_up_at_once_with_a_token_that_is_ahead_but_does_not_send_it(self):
+        mirror, _, _ = self.hold_long_polls()
+        self.faults.seen.clear()
+        for i in range(20):
+            self.db.put("another prefix", i, session=self.user)
+            self.assertEqual([mirror.get(self.key, session=self.user) for _ in range(2)], [["old"]] * 2)
+        self.assertEqual((mirror.hits, mirror.misses), (40, 0))
+        self.assertEqual([one.headers["Tidemark-Session"] for one in self.faults.seen if "wait_ms=0" in one.path],
+                         [None] * 20)
+        cluster, index, term, stamp = self.user.token.split(":")
+        forged = Session(f"{cluster}:{int(index) + 10**6}:{term}:{stamp}")
+        self.assertRaises(tidemark.HistoryLost, mirror.get, self.key, session=forged)
+
+    def test_a_late_long_poll_does_not_move_the_copy_back(self):
+        for between in lambda: None, lambda: nodes.next_term(self.cluster):
+            mirror, answers, gate = self.hold_long_polls()
+            self.db.put(self.key, "first")
+            answers.get()
+            between()
+            self.db.put(self.key, "second", session=self.user)
+            self.assertEqual(mirror.get(self.key, session=self.user), "second")
+            self.hold_changes()
+            self.faults.seen.clear()
+            gate.set()
+            wait_for(lambda: self.faults.seen)
+            self.assertEqual((mirror.get(self.key, session=Session("new")), mirror.misses), ("second", 0))
+            self.assertIn(self.user.token.split(":")[3], self.faults.seen[0].path)
+            mirror.close()
 
     def test_the_session_continues_with_the_token_of_the_copy(self):
         mirror, early = self.mirror(), Session(self.user.token)

@@ -9,6 +9,7 @@ from ._calls import Caller, Duration
 from ._lock import Lease
 from ._mirror import Follower
 from ._operations import Operations
+from ._session import Session, chosen
 
 
 class BaseClient:
@@ -65,12 +66,15 @@ class BaseHeldLock:
 
 
 class BaseMirror:
-    def __init__(self, follower: Follower) -> None:
-        self._follower = follower
+    def __init__(self, follower: Follower, assume_new: bool) -> None:
+        self._follower, self._assume_new = follower, assume_new
+
+    def _session(self, explicit: Session | None) -> Session:
+        return chosen(explicit)._or_new() if self._assume_new else chosen(explicit)
 
     @property
     def hits(self) -> int:
-        """How many reads were answered from memory."""
+        """How many reads were answered from the copy, perhaps after it had caught up."""
         return self._follower.hits
 
     @property

@@ -1,5 +1,7 @@
 """A prefix in the memory of this process, which answers a session only if it provably covers it."""
 
+import concurrent.futures
+import contextlib
 import json
 import logging
 import threading
@@ -11,10 +13,11 @@ from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost
 from ._operations import Operations, Scanner, text
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, T, run
+from ._steps import Pause, PerProcess, Steps, T, Wait, run
 from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
+_CATCH_UP_SECONDS = 0.05  # how long a read that is ahead of the copy waits before it asks a node
 
 
 def _now() -> tuple[float, float]:
@@ -41,17 +44,23 @@ class _Copy:
     def covers(self, token: Token) -> bool:
         return token.at <= self.proven.get(token.line, 0)
 
-    def apply(self, page: dict[str, Any], asked_at: tuple[float, float]) -> None:
+    def apply(self, page: dict[str, Any], since: Token, asked_at: tuple[float, float]) -> None:
         position = Token.parse(page["since"])
+        # Another request has moved the copy meanwhile. Only within one line are both known to be of one history.
+        if since != self.position and position.line != self.position.line:
+            return
         for change in page["changes"]:
+            if change["index"] <= self.position.at:
+                continue
             if change["kind"] == "write":
                 self.values[change["key"]] = _keep(change["value"]) if "value" in change else None
             else:
                 self.values.pop(change["key"], None)
-        self.position = position
-        self.proven[position.line] = position.at
+        if position.line != self.position.line or position.at > self.position.at:
+            self.position = position
+            self.proven[position.line] = position.at
         if page["complete"]:
-            self.asked_at = asked_at
+            self.asked_at = max(asked_at, self.asked_at or asked_at)
 
     def learn(self, reply: Reply) -> None:
         """A node has found the session's tokens in the history of its own token, which may be that of the copy."""
@@ -66,6 +75,9 @@ class _Local:
         self.lock = threading.Lock()
         self.copy: _Copy | None = None
         self.is_followed = False
+        self.next_catch_up: concurrent.futures.Future[None] | None = None  # which reads wait for; it is not sent yet
+        self.is_catching_up = False
+        self.catches_up_slowly = False  # so waiting for it is useless
 
 
 class Follower:
@@ -97,7 +109,7 @@ class Follower:
     def get(self, key: str, default: Any, session: Session) -> Steps[Any]:
         if not text(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
-        known = self._recall(session, lambda values: values.get(key, ""))
+        known = yield from self._recall(session, lambda values: values.get(key, ""))
         if known is not None:
             return json.loads(known) if known else default
         reply = yield from self._operations.read(key, self._bound, session)
@@ -105,7 +117,7 @@ class Follower:
         return reply.body if reply.found else default
 
     def items(self, session: Session) -> Steps[dict[str, Any]]:
-        known: Any = self._recall(session, lambda values: None if None in values.values() else dict(values))
+        known: Any = yield from self._recall(session, lambda values: None if None in values.values() else dict(values))
         if known is not None:
             return {key: json.loads(known[key]) for key in sorted(known)}
         scanner = self._scanner(session, self._bound)
@@ -137,10 +149,12 @@ class Follower:
         age = max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
         return copy if age < self._bound else None
 
-    def _recall(self, session: Session, look: Callable[[dict[str, str | None]], T | None]) -> T | None:
+    def _recall(self, session: Session, look: Callable[[dict[str, str | None]], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
         is_unsure, held, local = session._is_unsure(), session._held(), self.start()
         is_known = not is_unsure and (held or session._is_new)
+        if is_known and (caught_up := self._catch_up_if_behind(local, held)):
+            yield Wait(caught_up, _CATCH_UP_SECONDS)
         with local.lock:
             copy = self._fresh(local)
             if copy and is_known and all(map(copy.covers, held)) and (found := look(copy.values)) is not None:
@@ -149,6 +163,33 @@ class Follower:
                 return found
             self.misses += 1
             return None
+
+    def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
+        """A long poll does not end for a write to another prefix, so a second request passes such writes."""
+        with local.lock:
+            copy = local.copy
+            if not held or not copy or held[-1].at <= copy.position.at or not self._fresh(local):
+                return None
+            if not local.is_catching_up:
+                threading.Thread(target=self._catch_up, args=(local,), name="tidemark-catch-up", daemon=True).start()
+                local.is_catching_up = True
+            local.next_catch_up = local.next_catch_up or concurrent.futures.Future()
+            return None if local.catches_up_slowly else local.next_catch_up
+
+    def _catch_up(self, local: _Local) -> None:
+        while True:
+            with local.lock:
+                copy, done, local.next_catch_up = local.copy, local.next_catch_up, None
+                if done is None:
+                    local.is_catching_up = False
+                    return
+            began = time.monotonic()
+            # Linearizable, so it covers all waiting reads without their tokens, of which one may be forged.
+            with contextlib.suppress(Error, Stopped):  # the thread that follows the changes deals with errors
+                if copy:
+                    run(self._stop.guard(self._poll(local, copy, Session(), 0, 0)))
+            local.catches_up_slowly = time.monotonic() - began > _CATCH_UP_SECONDS
+            done.set_result(None)
 
     def _learn(self, reply: Reply) -> None:
         local = self._locals.get()
@@ -166,7 +207,9 @@ class Follower:
                 if local.copy is None:
                     session = Session()
                     local.copy = run(self._stop.guard(self._load(session)))
-                run(self._stop.guard(self._poll(local, local.copy, session)))
+                # The pages show several states. A complete reply covers the session of the scan, and so its last page.
+                waits = min(self._quarter, 5) if local.copy.asked_at else 0
+                run(self._stop.guard(self._poll(local, local.copy, session, self._quarter, waits)))
                 has_warned = False
             except Stopped:
                 break
@@ -187,11 +230,10 @@ class Follower:
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
 
-    def _poll(self, local: _Local, copy: _Copy, session: Session) -> Steps[None]:
-        # The pages show several states. A complete reply covers the session of the scan, and so its last page.
-        waits, asked_at = min(self._quarter, 5) if copy.asked_at else 0, _now()
+    def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float) -> Steps[None]:
+        since, asked_at = copy.position, _now()
         reply = yield from self._operations.page(
-            "/v1/changes", session, self._quarter, waits, prefix=self._prefix, since=copy.position.text,
+            "/v1/changes", session, bound, waits, prefix=self._prefix, since=since.text,
             max_wait_ms=round(waits * 1000))
         with local.lock:
-            copy.apply(reply.body, asked_at)
+            copy.apply(reply.body, since, asked_at)

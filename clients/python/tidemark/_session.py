@@ -39,6 +39,7 @@ class Session:
         self._on_lost = on_lost
         self._lock = threading.Lock()
         self._is_new = token == "new"
+        self._stand_in: Session | None = None
         self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
         # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
         self._tokens: dict[str, Token] = {}
@@ -63,6 +64,17 @@ class Session:
     def _is_unsure(self) -> bool:
         """Whether it may have written more than its tokens say."""
         return self._doubts > self._settled
+
+    def _or_new(self) -> "Session":
+        """Returns this session, or a Session("new") in its place if it has no token.
+
+        The stand-in keeps its tokens to itself, so the first read of this session is still linearizable.
+        """
+        with self._lock:
+            if self._tokens or self._is_new or self.wrote:
+                return self
+            self._stand_in = self._stand_in or Session("new", on_lost=lambda _: None)
+            return self._stand_in
 
     def _doubt(self) -> None:
         with self._lock:

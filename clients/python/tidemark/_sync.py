@@ -53,11 +53,11 @@ class Changes(Iterator[Change]):
 class Mirror(BaseMirror):
     def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `Client.get`, but from memory if the copy covers the session and is within its bound."""
-        return run(self._follower.get(key, default, chosen(session)))
+        return run(self._follower.get(key, default, self._session(session)))
 
     def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all keys of the prefix with their values, by the same rule."""
-        return run(self._follower.items(chosen(session)))
+        return run(self._follower.items(self._session(session)))
 
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
@@ -148,9 +148,12 @@ class Client(BaseClient):
         run(watcher.begin())
         return Changes(watcher)
 
-    def mirror(self, prefix: str, *, max_staleness: Duration | None = None) -> Mirror:
-        """Keeps a prefix in this process. Calls with the same arguments share one copy."""
-        return Mirror(self._follower(prefix, max_staleness))
+    def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False) -> Mirror:
+        """Keeps a prefix in this process. Calls with the same prefix and bound share one copy.
+
+        With `assume_new`, the mirror treats a session without a token as `Session("new")`.
+        """
+        return Mirror(self._follower(prefix, max_staleness), assume_new)
 
     @contextlib.contextmanager
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
