@@ -61,6 +61,11 @@ DATA = [
             ["python/tests/all.py"],
         ),
         (
+            "python_contention_test",
+            [],
+            ["python/tests/contention_test.py"],
+        ),
+        (
             "python_frameworks_test",
             [
                 "aiohttp",
