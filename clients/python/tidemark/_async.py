@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable, Generator, Iterable, Sequen
 from typing import Any
 
 from ._base import BaseClient, BaseHeldLock, BaseMirror
-from ._calls import Duration
+from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
@@ -58,11 +58,11 @@ class AsyncChanges(AsyncIterator[Change]):
 class AsyncMirror(BaseMirror):
     async def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `AsyncClient.get`, but from memory if the copy covers the session and is within its bound."""
-        return await run_async(self._follower.get(key, default, self._session(session)))
+        return await run_async(self._follower.get(key, default, self._session(session), self._max_age))
 
     async def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all keys of the prefix with their values, by the same rule."""
-        return await run_async(self._follower.items(self._session(session)))
+        return await run_async(self._follower.items(self._session(session), self._max_age))
 
     async def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
@@ -154,12 +154,15 @@ class AsyncClient(BaseClient):
         """Iterates over the changes after `since`, or else from `await changes` or the first step of the iteration."""
         return AsyncChanges(Watcher(self._operations, chosen(session), prefix, key, since, keys_only, max_staleness))
 
-    def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False) -> AsyncMirror:
+    def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False,
+               stale_if_error: MaxAge = None) -> AsyncMirror:
         """Keeps a prefix in this process. Calls with the same prefix and bound share one copy.
 
-        With `assume_new`, the mirror treats a session without a token as `Session("new")`.
+        With `assume_new`, the mirror treats a session without a token as `Session("new")`. During an outage, it answers
+        from a copy that is up to `stale_if_error` old.
         """
-        return AsyncMirror(self._follower(prefix, max_staleness), assume_new)
+        max_age = max_age_seconds(stale_if_error)
+        return AsyncMirror(self._follower(prefix, max_staleness), assume_new, max_age)
 
     @contextlib.asynccontextmanager
     async def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,

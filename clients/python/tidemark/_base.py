@@ -66,8 +66,8 @@ class BaseHeldLock:
 
 
 class BaseMirror:
-    def __init__(self, follower: Follower, assume_new: bool) -> None:
-        self._follower, self._assume_new = follower, assume_new
+    def __init__(self, follower: Follower, assume_new: bool, max_age: float | None) -> None:
+        self._follower, self._assume_new, self._max_age = follower, assume_new, max_age
 
     def _session(self, explicit: Session | None) -> Session:
         return chosen(explicit)._or_new() if self._assume_new else chosen(explicit)
@@ -76,6 +76,11 @@ class BaseMirror:
     def hits(self) -> int:
         """How many reads were answered from the copy, perhaps after it had caught up."""
         return self._follower.hits
+
+    @property
+    def stale_hits(self) -> int:
+        """How many of the hits were older than the bound, as `stale_if_error` allows."""
+        return self._follower.stale_hits
 
     @property
     def misses(self) -> int:

@@ -13,7 +13,7 @@ import threading
 import time
 import urllib.parse
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
@@ -23,6 +23,7 @@ from ._steps import Pause, PerProcess, Steps
 from ._waiting import Semaphore
 
 Duration = float | datetime.timedelta  # a number is in seconds
+MaxAge = Duration | Literal["any"] | None
 # These codes come from the log, so they are the outcome of all tries of a write. Others speak of one try only.
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
@@ -99,6 +100,14 @@ def milliseconds(duration: Duration, name: str) -> int:
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 <= seconds < math.inf:
         raise ValueError(f"{name} must be a number of seconds or a timedelta, and not negative; it is {duration!r}")
     return math.ceil(round(seconds * 1000, 6))
+
+
+def max_age_seconds(stale_if_error: MaxAge) -> float | None:
+    if stale_if_error is None:
+        return None
+    if stale_if_error == "any" or stale_if_error == math.inf:
+        return math.inf
+    return milliseconds(stale_if_error, "stale_if_error") / 1000
 
 
 def backoff(failures: int) -> float:

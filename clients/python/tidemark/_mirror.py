@@ -4,13 +4,14 @@ import concurrent.futures
 import contextlib
 import json
 import logging
+import math
 import threading
 import time
 from collections.abc import Callable
 from typing import Any
 
 from ._calls import Reply
-from ._errors import Compacted, Error, HistoryLost
+from ._errors import Compacted, Error, HistoryLost, Unavailable
 from ._operations import Operations, Scanner, text
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, T, Wait, run
@@ -18,6 +19,7 @@ from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 _CATCH_UP_SECONDS = 0.05  # how long a read that is ahead of the copy waits before it asks a node
+_OUTAGE_SECONDS = 1  # without an answer. This is more than two election timeouts of a node with the defaults
 
 
 def _now() -> tuple[float, float]:
@@ -78,13 +80,14 @@ class _Local:
         self.next_catch_up: concurrent.futures.Future[None] | None = None  # which reads wait for; it is not sent yet
         self.is_catching_up = False
         self.catches_up_slowly = False  # so waiting for it is useless
+        self.is_cut_off = False  # the last attempt to renew the copy has found no node that could
 
 
 class Follower:
     """The part of a mirror that is the same for threads and asyncio. A thread in each process keeps the copy."""
 
     def __init__(self, operations: Operations, prefix: str, max_staleness: float) -> None:
-        self.hits = self.misses = 0
+        self.hits = self.stale_hits = self.misses = 0
         self._stop = Stop()
         self._operations, self._prefix, self._bound = operations, text(prefix, "prefix"), max_staleness
         # The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
@@ -106,18 +109,19 @@ class Follower:
                 local.is_followed = True
         return local
 
-    def get(self, key: str, default: Any, session: Session) -> Steps[Any]:
+    def get(self, key: str, default: Any, session: Session, max_age: float | None) -> Steps[Any]:
         if not text(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
-        known = yield from self._recall(session, lambda values: values.get(key, ""))
+        known = yield from self._recall(session, max_age, lambda values: values.get(key, ""))
         if known is not None:
             return json.loads(known) if known else default
         reply = yield from self._operations.read(key, self._bound, session)
         self._learn(reply)
         return reply.body if reply.found else default
 
-    def items(self, session: Session) -> Steps[dict[str, Any]]:
-        known: Any = yield from self._recall(session, lambda values: None if None in values.values() else dict(values))
+    def items(self, session: Session, max_age: float | None) -> Steps[dict[str, Any]]:
+        known: Any = yield from self._recall(
+            session, max_age, lambda values: None if None in values.values() else dict(values))
         if known is not None:
             return {key: json.loads(known[key]) for key in sorted(known)}
         scanner = self._scanner(session, self._bound)
@@ -143,26 +147,44 @@ class Follower:
             yield Pause(0.005)
 
     def _fresh(self, local: _Local) -> _Copy | None:
-        copy = local.copy
-        if self.closed or copy is None or copy.asked_at is None:
-            return None
-        age = max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
-        return copy if age < self._bound else None
+        return local.copy if self._age(local.copy) < self._bound else None
 
-    def _recall(self, session: Session, look: Callable[[dict[str, str | None]], T | None]) -> Steps[T | None]:
+    def _age(self, copy: _Copy | None) -> float:
+        """Is infinite unless the copy is a state that the cluster has had."""
+        if self.closed or copy is None or copy.asked_at is None:
+            return math.inf
+        return max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
+
+    def _recall(self, session: Session, max_age: float | None,
+                look: Callable[[dict[str, str | None]], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
         is_unsure, held, local = session._is_unsure(), session._held(), self.start()
         is_known = not is_unsure and (held or session._is_new)
         if is_known and (caught_up := self._catch_up_if_behind(local, held)):
             yield Wait(caught_up, _CATCH_UP_SECONDS)
+        if is_known and max_age and not local.is_cut_off:
+            yield from self._renew_if_stale(local, max_age)
         with local.lock:
-            copy = self._fresh(local)
-            if copy and is_known and all(map(copy.covers, held)) and (found := look(copy.values)) is not None:
+            copy = local.copy
+            age = self._age(copy)
+            is_usable = age < self._bound or (local.is_cut_off and age < (max_age or 0))
+            if copy and is_usable and is_known and all(map(copy.covers, held)) and (
+                    found := look(copy.values)) is not None:
                 session._advance(held, copy.position)
                 self.hits += 1
+                if age >= self._bound:
+                    self.stale_hits += 1
+                    session._mark_stale(age)
                 return found
             self.misses += 1
             return None
+
+    def _renew_if_stale(self, local: _Local, max_age: float) -> Steps[None]:
+        """An old copy does not prove an outage: this process may have been paused."""
+        copy = local.copy
+        if copy and self._bound <= self._age(copy) < max_age:
+            with contextlib.suppress(Error):
+                yield from self._poll(local, copy, Session(copy.position.text), self._quarter, 0, _OUTAGE_SECONDS)
 
     def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
         """A long poll does not end for a write to another prefix, so a second request passes such writes."""
@@ -218,7 +240,7 @@ class Follower:
                 time.sleep(0.05)
             except Error as error:
                 if not has_warned and not self.closed:
-                    _log.warning("the mirror of %r falls behind, so reads go to the nodes: %s", self._prefix, error)
+                    _log.warning("the mirror of %r falls behind: %s", self._prefix, error)
                 has_warned = True
                 time.sleep(0.5)
         local.copy = None
@@ -230,10 +252,17 @@ class Follower:
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
 
-    def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float) -> Steps[None]:
+    def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float,
+              timeout: float = math.inf) -> Steps[None]:
         since, asked_at = copy.position, _now()
-        reply = yield from self._operations.page(
-            "/v1/changes", session, bound, waits, prefix=self._prefix, since=since.text,
-            max_wait_ms=round(waits * 1000))
+        try:
+            reply = yield from self._operations.page(
+                "/v1/changes", session, bound, waits, timeout, prefix=self._prefix, since=since.text,
+                max_wait_ms=round(waits * 1000))
+        except Error as error:
+            # A refusal, such as that of a revoked access token, is no outage.
+            local.is_cut_off = isinstance(error, Unavailable)
+            raise
         with local.lock:
+            local.is_cut_off = False
             copy.apply(reply.body, since, asked_at)

@@ -40,6 +40,7 @@ class Session:
         self._lock = threading.Lock()
         self._is_new = token == "new"
         self._stand_in: Session | None = None
+        self._stale_age: float | None = None
         self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
         # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
         self._tokens: dict[str, Token] = {}
@@ -58,6 +59,12 @@ class Session:
             return "+".join([str(len(texts)), *texts])
         return texts[0] if texts else "new" if self._is_new else None
 
+    @property
+    def stale_age(self) -> float | None:
+        """The greatest age, in seconds, of an answer that `stale_if_error` has allowed, or None if there was none."""
+        ages = (self._stale_age, self._stand_in.stale_age if self._stand_in else None)
+        return max((age for age in ages if age is not None), default=None)
+
     def __repr__(self) -> str:
         return f"Session({self.token!r})"
 
@@ -75,6 +82,10 @@ class Session:
                 return self
             self._stand_in = self._stand_in or Session("new", on_lost=lambda _: None)
             return self._stand_in
+
+    def _mark_stale(self, age: float) -> None:
+        with self._lock:
+            self._stale_age = max(age, self._stale_age or 0)
 
     def _doubt(self) -> None:
         with self._lock:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from ._base import BaseClient, BaseHeldLock, BaseMirror
-from ._calls import Duration
+from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
@@ -53,11 +53,11 @@ class Changes(Iterator[Change]):
 class Mirror(BaseMirror):
     def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `Client.get`, but from memory if the copy covers the session and is within its bound."""
-        return run(self._follower.get(key, default, self._session(session)))
+        return run(self._follower.get(key, default, self._session(session), self._max_age))
 
     def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all keys of the prefix with their values, by the same rule."""
-        return run(self._follower.items(self._session(session)))
+        return run(self._follower.items(self._session(session), self._max_age))
 
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
@@ -148,12 +148,15 @@ class Client(BaseClient):
         run(watcher.begin())
         return Changes(watcher)
 
-    def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False) -> Mirror:
+    def mirror(self, prefix: str, *, max_staleness: Duration | None = None, assume_new: bool = False,
+               stale_if_error: MaxAge = None) -> Mirror:
         """Keeps a prefix in this process. Calls with the same prefix and bound share one copy.
 
-        With `assume_new`, the mirror treats a session without a token as `Session("new")`.
+        With `assume_new`, the mirror treats a session without a token as `Session("new")`. During an outage, it answers
+        from a copy that is up to `stale_if_error` old.
         """
-        return Mirror(self._follower(prefix, max_staleness), assume_new)
+        max_age = max_age_seconds(stale_if_error)
+        return Mirror(self._follower(prefix, max_staleness), assume_new, max_age)
 
     @contextlib.contextmanager
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
