@@ -1,5 +1,6 @@
 """One call: its session token, its write id, and its tries at the endpoints."""
 
+import dataclasses
 import datetime
 import decimal
 import functools
@@ -12,12 +13,12 @@ import ssl
 import threading
 import time
 import urllib.parse
-from collections.abc import Iterable
-from typing import Any, Literal, NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal
 
 from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
-from ._http import WRONG_PORT, Broken, Endpoint, Response
+from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps
 from ._waiting import Semaphore
@@ -29,9 +30,12 @@ _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
 _KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
+_PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]  # faster than quote itself
+_JSON = json.JSONDecoder()
 
 
-class Request(NamedTuple):
+@dataclasses.dataclass(slots=True)
+class Request:
     method: str
     target: str
     body: bytes | None = None
@@ -46,7 +50,7 @@ class Request(NamedTuple):
     def url(self, key_in_path: bool) -> str:
         if self.key is None:
             return self.target
-        key = urllib.parse.quote(self.key, safe="")
+        key = self.key.encode().decode("latin-1").translate(_PERCENT_ENCODED)
         # Proxies resolve "." and ".." in a path and merge slashes, some even if these are encoded. A query is safe.
         if key_in_path:
             return "/v1/keys/" + key.replace(".", "%2E") + self.target
@@ -57,12 +61,13 @@ class Request(NamedTuple):
 _PROBE = Request("GET", "?max_staleness_ms=0", key="")
 
 
-class Reply(NamedTuple):
+@dataclasses.dataclass(slots=True)
+class Reply:
     found: bool
-    headers: dict[str, str]
+    headers: Headers
     body: Any
     token: Token | None
-    judged: tuple[Token, ...] = ()  # the session's tokens, which `token` proves
+    judged: Sequence[Token] = ()  # the session's tokens, which `token` proves
 
 
 class _Forgotten(NoEffect):
@@ -114,9 +119,10 @@ def backoff(failures: int) -> float:
     return min(0.01 * 2 ** min(failures, 6), 0.5) * random.uniform(0.5, 1)
 
 
-def _decode(text: bytes) -> Any:
+def _decode(body: bytes) -> Any:
+    text = body.decode()
     try:
-        return json.loads(text)
+        return _JSON.decode(text)
     except ValueError:
         # Python refuses to parse longer integers, which takes quadratic time.
         return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
@@ -133,7 +139,7 @@ def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | No
     if response.status == 200:
         is_ours = not writes or (isinstance(body, dict) and "commit_index" in body)
         return Reply(True, response.headers, body, token) if is_ours else None
-    is_problem = response.headers.get("content-type", "").startswith("application/problem+json")
+    is_problem = response.headers.get("content-type").startswith("application/problem+json")
     if not is_problem or not isinstance(body, dict) or body.get("effect") not in ("none", "unknown"):
         return None
     if body.get("code") == _MISSING or body.get("reason") == "index_mismatch":
@@ -190,7 +196,7 @@ class Caller:
         while True:
             doubts, is_unsure, held = session._doubts, session._is_unsure(), session._held()
             try:
-                token = yield from self._judge(held, deadline)
+                token = (yield from self._judge(held, deadline)) if len(held) > 1 else held[0] if held else None
                 if is_unsure and not request.writes:
                     token = yield from self._probe(token, deadline)
                 text = token.text if token else "new" if session._is_new and not request.writes else None
@@ -209,17 +215,17 @@ class Caller:
                 raise
             if reply.token:
                 session._advance(held, reply.token)
-                session._settle(doubts)
+                if is_unsure:
+                    session._settle(doubts)
                 if request.writes:
                     session.wrote = True
             if not reply.found and reply.body.get("code") != _MISSING:
                 raise refusal(reply.body)
-            return reply._replace(judged=tuple(held))
+            reply.judged = held
+            return reply
 
-    def _judge(self, held: list[Token], deadline: float) -> Steps[Token | None]:
+    def _judge(self, held: list[Token], deadline: float) -> Steps[Token]:
         """Returns one token that proves all. A linearizable read exchanges each for one of the present term."""
-        if len(held) < 2:
-            return held[0] if held else None
         # The session itself takes none of these answers, which may come from a backup that is restored by mistake.
         scratch = Session()
         for token in held:
@@ -296,12 +302,14 @@ class Caller:
         timeout, failures, untrusted = min(self._timeout, request.timeout) / 5, 0, set()
         lacks_key_route = None  # the endpoint that has just said so
         why, problem = "the time was over", None
-        headers = {**self._headers, **headers, **(request.condition or {})}
+        headers = self._headers | headers | (request.condition or {})
         while time.monotonic() < deadline:
             permits = None
             # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
             if not request.waits and not request.is_urgent:
-                at, permits = yield from self._admit(at, deadline)
+                permits = self._endpoints[at].permits.get()
+                if not permits.try_acquire():
+                    at, permits = yield from self._admit(at, deadline)
                 if not permits:
                     why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"
                     break

@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import dataclasses
 import errno
 import functools
 import os
@@ -20,11 +21,27 @@ from ._waiting import Semaphore
 WRONG_PORT = "the node does not speak HTTP here: use its HTTP port (--http-listen), which is 7410 by default"
 _IDLE_SECONDS = 60  # a node waits for 120
 _MAX_HEAD_BYTES = 1 << 17
+_STATUS = re.compile(r"HTTP/1\.[01] ([0-9]{3})")
 
 
-class Response(NamedTuple):
+class Headers:
+    """Finds a header when it is asked for. Parsing all of them would be the largest part of a read's CPU time."""
+
+    __slots__ = ("_head", "_lower")
+
+    def __init__(self, head: str) -> None:
+        self._head, self._lower = head, head.lower()
+
+    def get(self, name: str) -> str:
+        """The name is in lower case. A missing header is empty."""
+        start = self._lower.rfind(f"\n{name}:")
+        return "" if start < 0 else self._head[start + len(name) + 2:].partition("\r")[0].strip()
+
+
+@dataclasses.dataclass(slots=True)
+class Response:
     status: int
-    headers: dict[str, str]  # by their names in lower case
+    headers: Headers
     body: bytes
 
 
@@ -45,7 +62,7 @@ class _Connection:
 
     def has_input(self) -> bool:
         """Between two requests, input means that the other side has closed the connection."""
-        return is_ready(Ready(self.sock, False, 0))
+        return is_ready(self.sock, False, 0)
 
     def is_at_peer_port(self) -> bool:
         return self._input.startswith(b'{"body"') and b"hello of a Tidemark node" in self._input
@@ -55,27 +72,23 @@ class _Connection:
         if left <= 0 or not (yield Ready(self.sock, to_write, left)):
             raise TimeoutError("no answer in time")
 
-    def _do(self, action: Callable[[], T], to_write: bool = False) -> Steps[T]:
-        while True:
-            try:
-                return action()
-            except BlockingIOError:
-                pass
-            yield from self.wait(to_write)
-
     def send(self, data: bytes) -> Steps[None]:
         rest = memoryview(data)
-
-        def send_some() -> int:
-            return self.sock.send(rest)
-
-        # A refusal may have come before the other side stopped to read.
-        with contextlib.suppress(ConnectionError):
-            while rest:
-                rest = rest[(yield from self._do(send_some, to_write=True)):]
+        while rest:
+            try:
+                rest = rest[self.sock.send(rest):]
+            except BlockingIOError:
+                yield from self.wait(to_write=True)
+            except ConnectionError:
+                return  # a refusal may have come before the other side stopped to read
 
     def _read(self) -> Steps[bytes]:
-        return self._do(lambda: self.sock.recv(1 << 16))
+        while True:
+            try:
+                return self.sock.recv(1 << 16)
+            except BlockingIOError:
+                pass
+            yield from self.wait(to_write=False)
 
     def _receive(self, may_end: bool = False) -> Steps[bool]:
         data = yield from self._read()
@@ -98,19 +111,21 @@ class _Connection:
             if len(self._input) > _MAX_HEAD_BYTES:
                 raise ValueError("the answer is no HTTP")
             yield from self._receive()
-        return (yield from self._take(length + len(end)))[:length].decode("latin-1")
+        text = self._input[:length].decode("latin-1")
+        del self._input[:length + len(end)]
+        return text
 
     def response(self) -> Steps[tuple[Response, bool]]:
         """Also returns whether the connection can be used again."""
         status = 100
         while status < 200:
-            first, *lines = (yield from self._until(b"\r\n\r\n")).split("\r\n")
-            if not re.match(r"HTTP/1\.[01] [0-9]{3}", first):
+            head = yield from self._until(b"\r\n\r\n")
+            if not (match := _STATUS.match(head)):
                 raise ValueError("the answer is no HTTP")
-            status = int(first[9:12])
-        headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
-        keeps = first[7] == "1" and "close" not in headers.get("connection", "").lower()
-        if "chunked" in headers.get("transfer-encoding", "").lower():
+            status = int(match[1])
+        headers = Headers(head)
+        keeps = head[7] == "1" and "close" not in headers.get("connection").lower()
+        if "chunked" in headers.get("transfer-encoding").lower():
             chunks = []
             while size := int((yield from self._until(b"\r\n")).partition(";")[0], 16):
                 chunks.append((yield from self._take(size)))
@@ -118,8 +133,8 @@ class _Connection:
             while (yield from self._until(b"\r\n")):
                 pass
             body = b"".join(chunks)
-        elif "content-length" in headers or status in (204, 304):
-            body = yield from self._take(int(headers.get("content-length", 0)))
+        elif (length := headers.get("content-length")) or status in (204, 304):
+            body = yield from self._take(int(length or 0))
         else:
             while (yield from self._receive(may_end=True)):
                 pass
@@ -163,6 +178,16 @@ class _TlsConnection(_Connection):
         return bool(self._incoming.pending or self._tls.pending()) or super().has_input()
 
 
+def _take_kept(idle: collections.deque[tuple[float, _Connection]]) -> _Connection | None:
+    while True:
+        try:
+            since, connection = idle.pop()
+        except IndexError:
+            return None
+        if time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
+            return connection
+
+
 class Endpoint:
     """A node or a load balancer, with the connections that this process keeps to it."""
 
@@ -199,12 +224,14 @@ class Endpoint:
 
     def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None,
                  deadline: float) -> Steps[Response | Broken]:
-        lines = [f"{method} {self._path}{target} HTTP/1.1", f"Host: {self._authority}"]
-        lines += [f"{name}: {value}" for name, value in headers.items()]
+        head = f"{method} {self._path}{target} HTTP/1.1\r\nHost: {self._authority}\r\n"
+        for name, value in headers.items():
+            head += f"{name}: {value}\r\n"
         if body is not None:
-            lines += ["Content-Type: application/json", f"Content-Length: {len(body)}"]
-        request = "\r\n".join([*lines, "", ""]).encode("ascii") + (body or b"")
-        connection = self._kept()
+            head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n"
+        request = head.encode("ascii") + b"\r\n" + (body or b"")
+        idle = self._idle.get()
+        connection = _take_kept(idle)
         was_kept, keeps = connection is not None, False
         try:
             connection = connection or (yield from self._connect(deadline))
@@ -219,17 +246,9 @@ class Endpoint:
         finally:
             # Also after a cancellation: the next user of the connection would get this request's answer.
             if connection and keeps:
-                self._idle.get().append((time.monotonic(), connection))
+                idle.append((time.monotonic(), connection))
             elif connection:
                 connection.sock.close()
-
-    def _kept(self) -> _Connection | None:
-        with contextlib.suppress(IndexError):
-            while True:
-                since, connection = self._idle.get().pop()
-                if time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
-                    return connection
-        return None
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
         addresses = self._addresses or (yield Resolve(self._host, self._port, deadline - time.monotonic()))

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import dataclasses
 import logging
 import math
 import os
@@ -202,7 +203,7 @@ class Lease:
         while True:
             if self._version:
                 with contextlib.suppress(ConditionFailed):
-                    bounded = request(self._version)._replace(timeout=deadline - _now(), is_urgent=True)
+                    bounded = dataclasses.replace(request(self._version), timeout=deadline - _now(), is_urgent=True)
                     return (yield from self._write(bounded, session)).found
                 self._version = None
             if self._in_doubt:

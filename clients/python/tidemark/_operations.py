@@ -116,7 +116,7 @@ def _with_milliseconds(operation: Sequence[Any]) -> Sequence[Any]:
 
 def _version(reply: Reply) -> str | None:
     # A proxy that compresses makes the ETag weak.
-    return reply.headers.get("etag", "").removeprefix("W/").strip('"') or None
+    return reply.headers.get("etag").removeprefix("W/").strip('"') or None
 
 
 def entry_of(key: str, reply: Reply) -> Entry | None:
@@ -124,7 +124,7 @@ def entry_of(key: str, reply: Reply) -> Entry | None:
         return None
     ttl, node = reply.headers.get("tidemark-ttl-ms"), reply.headers.get("tidemark-served-by")
     seconds = int(ttl) / 1000 if ttl else None
-    return Entry(key, reply.body, _version(reply), seconds, node and urllib.parse.unquote(node))
+    return Entry(key, reply.body, _version(reply), seconds, urllib.parse.unquote(node) or None)
 
 
 def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
@@ -155,7 +155,8 @@ class Operations:
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
     def read(self, key: str, max_staleness: Duration | None, session: Session) -> Steps[Reply]:
-        target = _target("", max_staleness_ms=self.bound(max_staleness))
+        bound = self.bound(max_staleness)
+        target = "" if bound is None else f"?max_staleness_ms={bound}"
         return self.caller.call(Request("GET", target, key=_key(key)), session)
 
     def get_many(self, keys: Iterable[str], max_staleness: Duration | None, session: Session) -> Steps[dict[str, Any]]:

@@ -2,6 +2,7 @@
 
 import contextlib
 import contextvars
+import functools
 import re
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -18,13 +19,15 @@ class Token(NamedTuple):
     text: str
 
     @staticmethod
+    @functools.lru_cache(maxsize=256)  # between two writes, a node gives all readers the same token
     def parse(text: str) -> "Token":
         match = _TOKEN.fullmatch(text)
         if not match:
             raise ValueError(f"{text[:100]!r} is no session token")
         cluster, index, needs, term, stamp = match.groups()
-        # One that demands a further index can be compared with no other.
-        return Token(max(int(index), -int(needs or 0)), text if needs else f"{cluster}:{term}:{stamp}", text)
+        if needs:  # one that demands a further index can be compared with no other
+            return Token(max(int(index), -int(needs)), text, text)
+        return Token(int(index), f"{cluster}:{term}:{stamp}", text)
 
 
 class Session:

@@ -4,15 +4,13 @@ import asyncio
 import concurrent.futures
 import contextlib
 import os
-import selectors
+import select
 import socket
 import time
 from collections.abc import Awaitable, Callable, Generator
 from typing import Any, Generic, NamedTuple, TypeVar
 
 T = TypeVar("T")
-# Unlike select, poll takes any descriptor, and unlike epoll it needs none of its own.
-_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
 
 
 class Ready(NamedTuple):
@@ -51,10 +49,13 @@ class Await(NamedTuple):
 Steps = Generator[Ready | Pause | Resolve | Wait | Await, Any, T]
 
 
-def is_ready(step: Ready) -> bool:
-    with _Selector() as selector:
-        selector.register(step.sock, selectors.EVENT_WRITE if step.to_write else selectors.EVENT_READ)
-        return bool(selector.select(step.seconds))
+def is_ready(sock: socket.socket, to_write: bool, seconds: float) -> bool:
+    if not hasattr(select, "poll"):  # on Windows
+        return any(select.select([] if to_write else [sock], [sock] if to_write else [], [sock], seconds))
+    # Unlike select, poll takes any descriptor, and unlike epoll it needs none of its own.
+    poll = select.poll()
+    poll.register(sock, select.POLLOUT if to_write else select.POLLIN)
+    return bool(poll.poll(seconds * 1000))
 
 
 def run(steps: Steps[T]) -> T:
@@ -63,7 +64,7 @@ def run(steps: Steps[T]) -> T:
         while True:
             step = steps.send(answer)
             if isinstance(step, Ready):
-                answer = is_ready(step)
+                answer = is_ready(*step)
             elif isinstance(step, Pause):
                 time.sleep(step.seconds)
             elif isinstance(step, Wait):

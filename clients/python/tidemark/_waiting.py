@@ -21,11 +21,17 @@ class Semaphore:
         self._permits = permits
         self._waiters: collections.deque[concurrent.futures.Future[None]] = collections.deque()
 
+    def try_acquire(self) -> bool:
+        with self._lock:
+            if not self._permits:
+                return False
+            self._permits -= 1
+            return True
+
     def acquire(self, deadline: float) -> Steps[bool]:
         """Returns whether it got a permit in time."""
         with self._lock:
-            if self._permits:
-                self._permits -= 1
+            if self.try_acquire():
                 return True
             waiter: concurrent.futures.Future[None] = concurrent.futures.Future()
             self._waiters.append(waiter)
