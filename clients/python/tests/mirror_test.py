@@ -63,6 +63,20 @@ class Mirror(Case):
         self.assertEqual(self.through.mirror(self.prefix, max_staleness=HOUR).hits, 5)
         self.assertRaises(ValueError, mirror.get, "elsewhere")
 
+    def test_items_are_sorted_once_for_each_state_and_belong_to_their_caller(self):
+        first, mirror = self.prefix + "first", self.mirror()
+        for value in {"a": [1]}, None:
+            self.db.put(first, value, session=self.user)
+            self.assertTrue(mirror.wait(100, session=self.user))
+            with unittest.mock.patch("tidemark._mirror.sorted", wraps=sorted, create=True) as sort:
+                for _ in range(3):
+                    items = mirror.items(session=self.user)
+                    self.assertEqual(list(items.items()), [(first, value), (self.key, ["old"])])
+                    items.pop(self.key).clear()
+                    if value:
+                        items[first]["a"].clear()
+            self.assertEqual((sort.call_count, mirror.misses), (1, 0))
+
     def test_who_has_seen_more_than_the_copy_is_served_by_a_node(self):
         mirror, _, _ = self.held_mirror()
         writer = Session()

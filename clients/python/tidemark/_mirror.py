@@ -2,8 +2,9 @@
 
 import concurrent.futures
 import contextlib
-import json
+import functools
 import logging
+import marshal
 import math
 import threading
 import time
@@ -27,24 +28,47 @@ def _now() -> tuple[float, float]:
     return time.monotonic(), time.time()
 
 
-def _keep(value: Any) -> str | None:
+def _keep(value: Any) -> bytes | None:
+    """Each caller gets a value of its own from these bytes, so that none changes another's."""
     try:
-        return json.dumps(value)
-    except TypeError:  # an integer that is too long for int
+        return marshal.dumps(value)
+    except ValueError:  # an integer that is too long for int
         return None
+
+
+class _Items:
+    """One state of the copy, prepared once for all calls of `items`."""
+
+    def __init__(self, values: dict[str, Any]) -> None:
+        self._values = dict(values)
+
+    @functools.cached_property
+    def _prepared(self) -> tuple[dict[str, Any], bytes]:
+        items = {key: marshal.loads(self._values[key]) for key in sorted(self._values)}
+        return items, marshal.dumps({key: value for key, value in items.items() if isinstance(value, list | dict)})
+
+    def for_caller(self) -> dict[str, Any]:
+        items, mutable = self._prepared
+        return items | marshal.loads(mutable)
 
 
 class _Copy:
     """One scan and the changes after it. All of it belongs to one history."""
 
-    def __init__(self, values: dict[str, str | None], position: Token) -> None:
-        self.values = values  # as JSON, so that no caller changes another's. None: it came without its value
+    def __init__(self, values: dict[str, bytes | None], position: Token) -> None:
+        self.values = values  # None: it came without its value
+        self._items: _Items | None = None
         self.position = position
         self.proven = {position.line: position.at}  # tokens of these lines, up to these indexes, are part of the copy
         self.asked_at: tuple[float, float] | None = None  # for the last complete reply
 
     def covers(self, token: Token) -> bool:
         return token.at <= self.proven.get(token.line, 0)
+
+    def items(self) -> _Items | None:
+        if self._items is None and None not in self.values.values():
+            self._items = _Items(self.values)
+        return self._items
 
     def apply(self, page: dict[str, Any], since: Token, asked_at: tuple[float, float]) -> None:
         position = Token.parse(page["since"])
@@ -54,6 +78,7 @@ class _Copy:
         for change in page["changes"]:
             if change["index"] <= self.position.at:
                 continue
+            self._items = None
             if change["kind"] == "write":
                 self.values[change["key"]] = _keep(change["value"]) if "value" in change else None
             else:
@@ -112,18 +137,17 @@ class Follower:
     def get(self, key: str, default: Any, session: Session, max_age: float | None) -> Steps[Any]:
         if not text(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
-        known = yield from self._recall(session, max_age, lambda values: values.get(key, ""))
+        known = yield from self._recall(session, max_age, lambda copy: copy.values.get(key, b""))
         if known is not None:
-            return json.loads(known) if known else default
+            return marshal.loads(known) if known else default
         reply = yield from self._operations.read(key, self._bound, session)
         self._learn(reply)
         return reply.body if reply.found else default
 
     def items(self, session: Session, max_age: float | None) -> Steps[dict[str, Any]]:
-        known: Any = yield from self._recall(
-            session, max_age, lambda values: None if None in values.values() else dict(values))
+        known = yield from self._recall(session, max_age, _Copy.items)
         if known is not None:
-            return {key: json.loads(known[key]) for key in sorted(known)}
+            return known.for_caller()
         scanner = self._scanner(session, self._bound)
         items: dict[str, Any] = {}
         while entry := (yield from scanner.next()):
@@ -155,8 +179,7 @@ class Follower:
             return math.inf
         return max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
 
-    def _recall(self, session: Session, max_age: float | None,
-                look: Callable[[dict[str, str | None]], T | None]) -> Steps[T | None]:
+    def _recall(self, session: Session, max_age: float | None, look: Callable[[_Copy], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
         is_unsure, held, local = session._is_unsure(), session._held(), self.start()
         is_known = not is_unsure and (held or session._is_new)
@@ -168,8 +191,7 @@ class Follower:
             copy = local.copy
             age = self._age(copy)
             is_usable = age < self._bound or (local.is_cut_off and age < (max_age or 0))
-            if copy and is_usable and is_known and all(map(copy.covers, held)) and (
-                    found := look(copy.values)) is not None:
+            if copy and is_usable and is_known and all(map(copy.covers, held)) and (found := look(copy)) is not None:
                 session._advance(held, copy.position)
                 self.hits += 1
                 if age >= self._bound:
@@ -247,7 +269,7 @@ class Follower:
 
     def _load(self, session: Session) -> Steps[_Copy]:
         scanner = self._scanner(session, self._quarter)
-        values: dict[str, str | None] = {}
+        values: dict[str, bytes | None] = {}
         while entry := (yield from scanner.next()):
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
