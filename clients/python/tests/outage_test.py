@@ -1,5 +1,6 @@
 """What stale_if_error allows, and what it does not."""
 
+import itertools
 import unittest
 from unittest import mock
 
@@ -71,6 +72,12 @@ class Mirror(Case):
     def test_without_an_outage_an_old_copy_is_renewed(self):
         with mock.patch("tidemark._mirror._OUTAGE_SECONDS", 100):
             self.assertEqual((self.get()[1], self.mirror.hits, self.mirror.stale_hits), (None, 1, 0))
+
+    def test_a_copy_that_gets_too_old_during_a_read_still_answers(self):
+        self.renewal = lambda _: STALE
+        clock = itertools.chain([(0, 0)], itertools.repeat((2 * HOUR, 0)))
+        with mock.patch("tidemark._mirror._now", clock.__next__), mock.patch("tidemark._mirror._OUTAGE_SECONDS", 0.1):
+            self.assertEqual(self.mirror.get(self.key, session=Session("new")), "old")
 
     def test_a_refusal_is_no_outage(self):
         self.renewal = lambda _: problem(401, 10, "access_denied")

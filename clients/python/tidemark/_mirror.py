@@ -182,29 +182,38 @@ class Follower:
     def _recall(self, session: Session, max_age: float | None, look: Callable[[_Copy], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
         is_unsure, held, local = session._is_unsure(), session._held(), self.start()
-        is_known = not is_unsure and (held or session._is_new)
-        if is_known and (caught_up := self._catch_up_if_behind(local, held)):
-            yield Wait(caught_up, _CATCH_UP_SECONDS)
-        if is_known and max_age and not local.is_cut_off:
-            yield from self._renew_if_stale(local, max_age)
+        found = None
+        if not is_unsure and (held or session._is_new):
+            if caught_up := self._catch_up_if_behind(local, held):
+                yield Wait(caught_up, _CATCH_UP_SECONDS)
+            found = self._answer(local, session, held, max_age, look)
+            if found is None and max_age:
+                yield from self._renew_if_stale(local, max_age)
+                found = self._answer(local, session, held, max_age, look)
+        if found is None:
+            with local.lock:
+                self.misses += 1
+        return found
+
+    def _answer(self, local: _Local, session: Session, held: list[Token], max_age: float | None,
+                look: Callable[[_Copy], T | None]) -> T | None:
         with local.lock:
             copy = local.copy
             age = self._age(copy)
             is_usable = age < self._bound or (local.is_cut_off and age < (max_age or 0))
-            if copy and is_usable and is_known and all(map(copy.covers, held)) and (found := look(copy)) is not None:
-                session._advance(held, copy.position)
-                self.hits += 1
-                if age >= self._bound:
-                    self.stale_hits += 1
-                    session._mark_stale(age)
-                return found
-            self.misses += 1
-            return None
+            if not copy or not is_usable or not all(map(copy.covers, held)) or (found := look(copy)) is None:
+                return None
+            session._advance(held, copy.position)
+            self.hits += 1
+            if age >= self._bound:
+                self.stale_hits += 1
+                session._mark_stale(age)
+            return found
 
     def _renew_if_stale(self, local: _Local, max_age: float) -> Steps[None]:
         """An old copy does not prove an outage: this process may have been paused."""
         copy = local.copy
-        if copy and self._bound <= self._age(copy) < max_age:
+        if copy and not local.is_cut_off and self._bound <= self._age(copy) < max_age:
             with contextlib.suppress(Error):
                 yield from self._poll(local, copy, Session(copy.position.text), self._quarter, 0, _OUTAGE_SECONDS)
 
