@@ -1,9 +1,13 @@
 """What stale_if_error allows, and what it does not."""
 
 import itertools
+import json
+import math
+import re
 import unittest
 from unittest import mock
 
+import loopback
 import tidemark
 from loopback import wait_for
 from support import CUT, HOUR, Case, problem, run_example
@@ -99,6 +103,69 @@ class Mirror(Case):
 
 
 class AsyncMirror(Mirror):
+    is_async = True
+
+
+class Reads(Case):
+    def read_in_each_way(self, db, token, **options):
+        """Returns the results, and the sessions' stale ages."""
+        reads = [lambda: db.get(self.key, **options), lambda: db.get(self.prefix, 1, **options),
+                 lambda: db.read(self.key, **options).value, lambda: db.get_many([self.key], **options)[self.key],
+                 lambda: next(db.scan(self.prefix, **options)).value, lambda: db.count(self.prefix, **options)]
+        results = []
+        for read in reads:
+            with tidemark.session(token) as session:
+                results.append((read(), session.stale_age))
+        return results
+
+    def test_the_option_is_sent_and_the_mark_is_shown(self):
+        self.db.put(self.key, 1, session=(user := Session()))
+        proxy = self.proxy()
+        db = self.client(proxy.endpoint)
+        for option, sent, age_ms, age in (2, "2000", 1500, 1.5), ("any", "any", None, math.inf):
+
+            def mark(request, age_ms=age_ms):
+                request.path = re.sub(r"[?&]stale_if_error_ms=\w+", "", request.path)
+                status, headers, body = request.forward()
+                if request.path.startswith("/v1/key?"):
+                    return status, headers | {"Tidemark-Stale": age_ms or "unknown"}, body
+                marks = {"stale": True} | ({"age_ms": age_ms} if age_ms else {})
+                return status, headers, json.dumps(json.loads(body) | marks).encode()
+
+            proxy.meddle, proxy.seen = mark, []
+            self.assertEqual(self.read_in_each_way(db, user.token, stale_if_error=option), [(1, age)] * 6)
+            self.assertEqual({one.path.partition("stale_if_error_ms=")[2] for one in proxy.seen}, {sent})
+            entries = db.read(self.key, stale_if_error=option), next(db.scan(self.prefix, stale_if_error=option))
+            self.assertEqual([entry.stale_age for entry in entries], [age] * 2)
+
+    def test_a_fresh_answer_has_no_mark_even_from_a_node_that_lacks_the_option(self):
+        self.db.put(self.key, 1, session=(user := Session()))
+        old = self.proxy()
+        status, headers, body = problem(400, 12)
+        refusal = status, headers, body.replace(b"made up", rb"unknown parameter \"stale_if_error_ms\"")
+        old.meddle = lambda request: refusal if "stale_if" in request.path else request.forward()
+        for db in self.db, self.client(old.endpoint):
+            self.assertEqual(self.read_in_each_way(db, user.token, stale_if_error=HOUR), [(1, None)] * 6)
+        self.db.put(self.key, {"stale": True}, session=user)
+        self.assertIsNone(self.db.read(self.key, stale_if_error=HOUR, session=user).stale_age)
+
+    def test_a_node_without_a_majority_and_a_mirror_without_any_node(self):
+        stack = self.enterContext(loopback.Stack())
+        *voters, learner = loopback.start_cluster(stack, 2, "--in-memory", "--learners", "n2")
+        db, user = self.client(learner.http, max_staleness=0.2), Session()
+        db.put(self.key, 1, session=user)
+        mirror = db.mirror(self.prefix, max_staleness=1, stale_if_error=HOUR)
+        self.assertTrue(mirror.wait(100, session=user))
+        voters[0].kill()
+        wait_for(lambda: db.read(self.key, stale_if_error=HOUR, session=user).stale_age)
+        for value, age in self.read_in_each_way(db, user.token, stale_if_error=HOUR):
+            self.assertEqual((value, 0.1 < age < HOUR), (1, True))
+        self.assertRaises(tidemark.Unavailable, self.client(learner.http, timeout=1).get, self.key, stale_if_error=HOUR)
+        learner.kill()
+        wait_for(lambda: mirror.get(self.key, session=Session("new")) == 1 and mirror.stale_hits)
+
+
+class AsyncReads(Reads):
     is_async = True
 
 

@@ -79,20 +79,21 @@ class AsyncClient(BaseClient):
     """One client serves all users, tasks, event loops and forked children of a process."""
 
     async def get(self, key: str, default: Any = None, *, max_staleness: Duration | None = None,
-                  session: Session | None = None) -> Any:
+                  stale_if_error: MaxAge = None, session: Session | None = None) -> Any:
         """Returns the value, or `default` if the key does not exist."""
-        reply = await run_async(self._operations.read(key, max_staleness, chosen(session)))
+        reply = await run_async(self._operations.read(key, max_staleness, chosen(session), stale_if_error))
         return reply.body if reply.found else default
 
-    async def read(self, key: str, *, max_staleness: Duration | None = None,
+    async def read(self, key: str, *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                    session: Session | None = None) -> Entry | None:
         """Returns the value with its version, or None if the key does not exist."""
-        return entry_of(key, await run_async(self._operations.read(key, max_staleness, chosen(session))))
+        reply = await run_async(self._operations.read(key, max_staleness, chosen(session), stale_if_error))
+        return entry_of(key, reply)
 
     async def get_many(self, keys: Iterable[str], *, max_staleness: Duration | None = None,
-                       session: Session | None = None) -> dict[str, Any]:
+                       stale_if_error: MaxAge = None, session: Session | None = None) -> dict[str, Any]:
         """Reads up to 1,000 keys from one state. Returns those that exist, with their values."""
-        return await run_async(self._operations.get_many(keys, max_staleness, chosen(session)))
+        return await run_async(self._operations.get_many(keys, max_staleness, chosen(session), stale_if_error))
 
     async def put(self, key: str, value: Any, *, ttl: Duration | None = None, if_version: str | int | None = None,
                   if_absent: bool = False, session: Session | None = None) -> Entry:
@@ -137,16 +138,17 @@ class AsyncClient(BaseClient):
         """Carries out all operations or none, and returns them with the values that were read."""
         return await run_async(self._operations.txn(operations, chosen(session)))
 
-    async def count(self, prefix: str = "", *, max_staleness: Duration | None = None,
+    async def count(self, prefix: str = "", *, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
                     session: Session | None = None) -> int:
-        return await run_async(self._operations.count(prefix, max_staleness, chosen(session)))
+        return await run_async(self._operations.count(prefix, max_staleness, chosen(session), stale_if_error))
 
     def scan(self, prefix: str | None = None, *, start: str | None = None, end: str | None = None,
              after: str | None = None, limit: int | None = None, reverse: bool = False, keys_only: bool = False,
-             page_size: int = 1000, max_staleness: Duration | None = None, session: Session | None = None) -> AsyncScan:
+             page_size: int = 1000, max_staleness: Duration | None = None, stale_if_error: MaxAge = None,
+             session: Session | None = None) -> AsyncScan:
         """Iterates over a prefix, or from `start` to before `end`. No page is older than the one before."""
         return AsyncScan(Scanner(self._operations, chosen(session), prefix, start, end, after, limit, reverse,
-                                 keys_only, page_size, max_staleness))
+                                 keys_only, page_size, max_staleness, stale_if_error))
 
     def changes(self, prefix: str | None = None, *, key: str | None = None, since: str | None = None,
                 keys_only: bool = False, max_staleness: Duration | None = None,

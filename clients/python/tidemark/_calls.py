@@ -68,6 +68,7 @@ class Reply:
     body: Any
     token: Token | None
     judged: Sequence[Token] = ()  # the session's tokens, which `token` proves
+    stale_age: float | None = None
 
 
 class _Forgotten(NoEffect):

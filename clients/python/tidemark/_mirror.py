@@ -140,7 +140,7 @@ class Follower:
         known = yield from self._recall(session, max_age, lambda copy: copy.values.get(key, b""))
         if known is not None:
             return marshal.loads(known) if known else default
-        reply = yield from self._operations.read(key, self._bound, session)
+        reply = yield from self._operations.read(key, self._bound, session, max_age)
         self._learn(reply)
         return reply.body if reply.found else default
 
@@ -148,7 +148,7 @@ class Follower:
         known = yield from self._recall(session, max_age, _Copy.items)
         if known is not None:
             return known.for_caller()
-        scanner = self._scanner(session, self._bound)
+        scanner = self._scanner(session, self._bound, max_age)
         items: dict[str, Any] = {}
         while entry := (yield from scanner.next()):
             if not items and scanner.reply:
@@ -250,8 +250,9 @@ class Follower:
             if local.copy:
                 local.copy.learn(reply)
 
-    def _scanner(self, session: Session, bound: float) -> Scanner:
-        return Scanner(self._operations, session, self._prefix, None, None, None, None, False, False, 1000, bound)
+    def _scanner(self, session: Session, bound: float, max_age: float | None = None) -> Scanner:
+        return Scanner(self._operations, session, self._prefix, None, None, None, None, False, False, 1000, bound,
+                       max_age)
 
     def _follow(self, local: _Local) -> None:
         session, has_warned = Session(), False

@@ -13,7 +13,16 @@ import urllib.parse
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from ._calls import Caller, Duration, Reply, Request, backoff, milliseconds
+from ._calls import (
+    Caller,
+    Duration,
+    MaxAge,
+    Reply,
+    Request,
+    backoff,
+    max_age_seconds,
+    milliseconds,
+)
 from ._errors import ConditionFailed, MayHaveHappened, NoEffect
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
@@ -33,6 +42,7 @@ class Entry:
     version: str | None  # None only while a cluster is upgraded from a release without versions
     ttl: float | None = None  # the seconds that remain
     served_by: str | None = None
+    stale_age: float | None = None  # in seconds, if only stale_if_error allowed this answer. Infinite if unknown
 
     @property
     def mod_index(self) -> int | None:
@@ -124,7 +134,15 @@ def entry_of(key: str, reply: Reply) -> Entry | None:
         return None
     ttl, node = reply.headers.get("tidemark-ttl-ms"), reply.headers.get("tidemark-served-by")
     seconds = int(ttl) / 1000 if ttl else None
-    return Entry(key, reply.body, _version(reply), seconds, urllib.parse.unquote(node) or None)
+    return Entry(key, reply.body, _version(reply), seconds, urllib.parse.unquote(node) or None, reply.stale_age)
+
+
+def _stale_age(request: Request, reply: Reply) -> float | None:
+    if request.key is not None:
+        age = reply.headers.get("tidemark-stale")
+        return None if not age else int(age) / 1000 if age.isdecimal() else math.inf
+    is_stale = isinstance(reply.body, dict) and reply.body.get("stale")
+    return reply.body.get("age_ms", math.inf) / 1000 if is_stale else None
 
 
 def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
@@ -154,19 +172,40 @@ class Operations:
         seconds = self.max_staleness if seconds is None else seconds
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
-    def read(self, key: str, max_staleness: Duration | None, session: Session) -> Steps[Reply]:
+    def _fetch(self, request: Request, session: Session, stale_if_error: MaxAge) -> Steps[Reply]:
+        max_age = max_age_seconds(stale_if_error)
+        return self.caller.call(request, session) if max_age is None else self._allow_stale(request, session, max_age)
+
+    def _allow_stale(self, request: Request, session: Session, max_age: float) -> Steps[Reply]:
+        option = f"stale_if_error_ms={'any' if max_age == math.inf else round(max_age * 1000)}"
+        target = f"{request.target}{'&' if '?' in request.target else '?'}{option}"
+        try:
+            reply = yield from self.caller.call(dataclasses.replace(request, target=target), session)
+        except NoEffect as error:
+            if 'unknown parameter "stale_if_error_ms"' not in str(error):
+                raise
+            return (yield from self.caller.call(request, session))  # an older node gives only fresh answers
+        reply.stale_age = _stale_age(request, reply)
+        if reply.stale_age is not None:
+            session._mark_stale(reply.stale_age)
+        return reply
+
+    def read(self, key: str, max_staleness: Duration | None, session: Session,
+             stale_if_error: MaxAge = None) -> Steps[Reply]:
         bound = self.bound(max_staleness)
         target = "" if bound is None else f"?max_staleness_ms={bound}"
-        return self.caller.call(Request("GET", target, key=_key(key)), session)
+        return self._fetch(Request("GET", target, key=_key(key)), session, stale_if_error)
 
-    def get_many(self, keys: Iterable[str], max_staleness: Duration | None, session: Session) -> Steps[dict[str, Any]]:
+    def get_many(self, keys: Iterable[str], max_staleness: Duration | None, session: Session,
+                 stale_if_error: MaxAge) -> Steps[dict[str, Any]]:
         if isinstance(keys, str):
             raise TypeError("keys must be a list of strings, not one string")
         if not (listed := [text(key, "a key") for key in keys]):
             return {}
         target = _target("/v1/batch-read", max_staleness_ms=self.bound(max_staleness))
+        request = Request("POST", target, encode({"keys": listed}))
         try:
-            page = (yield from self.caller.call(Request("POST", target, encode({"keys": listed})), session)).body
+            page = (yield from self._fetch(request, session, stale_if_error)).body
         except NoEffect as error:
             if (error.status, error.code) == (404, 10):
                 raise NoEffect(f"get_many {_TOO_OLD}", error.problem) from None
@@ -257,20 +296,22 @@ class Operations:
         return (yield from self.caller.call(Request("GET", f"/v1/{what}"), Session())).body
 
     def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
-             timeout: float = math.inf, **query: Any) -> Steps[Reply]:
+             timeout: float = math.inf, stale_if_error: MaxAge = None, **query: Any) -> Steps[Reply]:
         target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
         request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout)
-        reply = yield from self.caller.call(request, session)
+        reply = yield from self._fetch(request, session, stale_if_error)
         if not isinstance(reply.body, dict) or "since" not in reply.body:
             raise NoEffect(f"the answer to GET {path} is not a node's")
         return reply
 
-    def count(self, prefix: str, max_staleness: Duration | None, session: Session) -> Steps[int]:
+    def count(self, prefix: str, max_staleness: Duration | None, session: Session,
+              stale_if_error: MaxAge) -> Steps[int]:
         total = 0
         after: dict[str, Any] = {}
         while True:
             page = (yield from self.page(
-                "/v1/keys", session, max_staleness, prefix=text(prefix, "prefix"), count_only=True, **after)).body
+                "/v1/keys", session, max_staleness, stale_if_error=stale_if_error, prefix=text(prefix, "prefix"),
+                count_only=True, **after)).body
             total += page["count"]
             if not page["more"]:
                 return total
@@ -282,7 +323,7 @@ class Scanner:
 
     def __init__(self, operations: Operations, session: Session, prefix: str | None, start: str | None, end: str | None,
                  after: str | None, limit: int | None, reverse: bool, keys_only: bool, page_size: int,
-                 max_staleness: Duration | None) -> None:
+                 max_staleness: Duration | None, stale_if_error: MaxAge = None) -> None:
         for name, value in {"prefix": prefix, "start": start, "end": end, "after": after}.items():
             if value is not None:
                 text(value, name)
@@ -293,6 +334,7 @@ class Scanner:
         self.since: str | None = None
         self.reply: Reply | None = None  # the last one
         self._operations, self._session, self._max_staleness = operations, session, max_staleness
+        self._max_age = max_age_seconds(stale_if_error)
         self._query: dict[str, Any] = {
             "prefix": prefix, "start": start, "end": end, "reverse": reverse, "keys_only": keys_only}
         self._after: dict[str, Any] = {"after": after}
@@ -309,7 +351,7 @@ class Scanner:
     def next(self) -> Steps[Entry | None]:
         while self._more and not self._ready:
             self.reply = yield from self._operations.page(
-                "/v1/keys", self._session, self._max_staleness, meta=True,
+                "/v1/keys", self._session, self._max_staleness, stale_if_error=self._max_age, meta=True,
                 limit=min(self._page_size, self._left or self._page_size), **self._query, **self._after)
             page = self.reply.body
             self.since = self.since or page["since"]
@@ -318,7 +360,8 @@ class Scanner:
                 self._last = item["key"]
                 ttl = item["ttl_ms"] / 1000 if "ttl_ms" in item else None
                 version = f"{item['mod_index']}-{item['mod_stamp']}"
-                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by")))
+                self._ready.append(Entry(item["key"], item.get("value"), version, ttl, page.get("served_by"),
+                                         self.reply.stale_age))
             if self._left is not None:
                 self._left -= len(items)
             self._more = page["more"] and self._left != 0
