@@ -9,8 +9,10 @@ write='{"src":"c1","dest":"n1","body":{"type":"write","msg_id":2,"key":"x","valu
 
 printf '%s\n' "$init" '{"src": "n1", "dest": "c0", "body": {"type": "init_ok", "in_reply_to": 1, "msg_id": 0}}' >transcript.jsonl
 
-# --- No thread. The node starts four: one for its memory, one for its log and two for its disk ---
-for nth in 1 2 3 4; do
+# --- No thread. The node starts one for its log, two for its disk, and one more if it has jemalloc ---
+threads=3
+if grep -q '<jemalloc>' "$node"; then threads=4; fi
+for nth in $(seq $threads); do
   { echo "$init"; echo "$write"; } | strace -f -qq -o /dev/null -e trace=clone,clone3 -e "inject=clone,clone3:error=EAGAIN:when=$nth" \
     "$node" --data-dir "threads$nth" 2>errors >output
   ends $no_resources "node, thread $nth"
