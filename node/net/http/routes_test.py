@@ -209,6 +209,64 @@ class Routes(unittest.TestCase):
         self.assertEqual(last.json["items"], [{"key": [2]}])
         self.assertEqual(self.other.get(last.json["next_url"], last.session).json["items"], [{"key": 1}])
 
+    def test_a_batch_read_has_an_item_for_each_key(self):
+        written = self.leader.ask("POST", "/v1/txn", [["w", "batch/a", 1], ["w", ["batch", 2], None]])
+        index, keys = written.json["commit_index"], [["batch", 2], "batch/none", "batch/a", "batch/a"]
+        items = [{"key": keys[0], "value": None}, {"key": keys[1]}] + [{"key": "batch/a", "value": 1}] * 2
+        for body in keys, {"keys": keys}:
+            read = self.node.ask("POST", "/v1/batch-read?if_behind=wait", body, written.session)
+            self.assertEqual(read.json["items"], items)
+            self.assertEqual(read.json["served_by"], self.node.started.name)
+            self.assertEqual(read.json["since"], read.headers["Tidemark-Session"])
+        with_meta = self.other.ask("POST", "/v1/batch-read?meta", keys).json["items"]
+        self.assertEqual([item.get("mod_index") for item in with_meta], [index, None, index, index])
+
+    def test_a_batch_read_names_the_key_beyond_the_limit_for_an_answer(self):
+        self.node.put("large", "x" * 800_000)
+        refused = self.node.ask("POST", "/v1/batch-read", ["large"] * 3)
+        self.assert_problem(refused, 413, 22, "too_large", "max_answer_bytes")
+        self.assertEqual(refused.json["key"], "large")
+        self.assertEqual(len(self.node.ask("POST", "/v1/batch-read", list(range(1_000))).json["items"]), 1_000)
+
+    def test_a_transaction_counts_takes_and_sets_lifetimes(self):
+        def run(*operations):
+            return self.node.ask("POST", "/v1/txn", operations)
+
+        window = ["set_ttl_if_none", "hits", 600_000]
+        self.assertEqual(run(["add", "hits", 2], window).json["txn"], [["add", "hits", 2], window])
+        added, kept = run(["add", "hits", -5], ["set_ttl_if_none", "hits", 900_000]).json["txn"]
+        self.assertEqual(added, ["add", "hits", -3])
+        self.assertLessEqual(kept[2], 600_000)
+        run(["set_ttl", "hits", 900_000])
+        self.assertGreater(int(self.other.get("/v1/keys/hits").headers["Tidemark-Ttl-Ms"]), 600_000)
+        self.assertEqual(run(["delete", "hits"], ["delete", "hits"], ["set_ttl", "hits", 1]).json["txn"],
+                         [["delete", "hits", -3], ["delete", "hits"], ["set_ttl", "hits"]])
+        for value, reason in ("1", "not_an_integer"), (1.5, "not_an_integer"), (2**63 - 1, "overflow"):
+            self.node.put("sum", value)
+            self.assert_problem(run(["w", "hits", 1], ["add", "sum", 1]), 409, 22, reason, '"sum"')
+            self.assertEqual((self.node.get("/v1/keys/sum").json, self.node.get("/v1/keys/hits").status), (value, 404))
+
+    def test_during_an_outage_only_a_read_that_allows_it_gets_old_data_and_a_mark(self):
+        cluster = Cluster(1)
+        self.addCleanup(cluster.close)
+        session = cluster.nodes[0].put("flag", True).session
+        replica = cluster.replica()
+        wait_for(lambda: replica.get("/readyz").status == 200)
+        self.assertEqual(replica.get("/v1/status").json["role"], "replica")
+        self.assertNotIn("Tidemark-Stale", replica.get("/v1/keys/flag?stale_if_error_ms=any", session).headers)
+        cluster.nodes[0].started.kill()
+        bound = "max_staleness_ms=1&stale_if_error_ms="
+        read = wait_for(lambda: (got := replica.get(f"/v1/keys/flag?{bound}any", session)).headers["Tidemark-Stale"] and got)
+        self.assertEqual((read.status, read.json), (200, True))
+        missing = replica.get(f"/v1/key?key=none&{bound}600000", session)
+        self.assert_problem(missing, 404, 20)
+        self.assertGreater(int(missing.headers["Tidemark-Stale"]), 1)
+        for page in replica.get(f"/v1/keys?{bound}any", session), replica.ask("POST", f"/v1/batch-read?{bound}any", ["flag"], session):
+            self.assertEqual((page.json["items"], page.json["stale"]), ([{"key": "flag", "value": True}], True))
+            self.assertEqual(page.json["age_ms"], int(page.headers["Tidemark-Stale"]))
+        for target in "/v1/keys/flag?max_staleness_ms=1", f"/v1/keys/flag?{bound}2", f"/v1/changes?{bound}any":
+            self.assert_problem(replica.get(target + "&if_behind=fail", session), 503, 11, "stale")
+
     def test_ranges_and_counts(self):
         index = self.node.ask("POST", "/v1/txn", [["w", f"r {i}", i] for i in range(5)]).json["commit_index"]
         items = self.node.get("/v1/keys?start=r+1&end=r+3&meta=1").json["items"]
@@ -327,6 +385,14 @@ class Routes(unittest.TestCase):
                 ("If-Match", "POST", "/v1/txn", [["w", "bad", 1]], {"If-Match": "*"}),
                 ('"ttl_ms"', "POST", "/v1/txn", {"txn": [["w", "bad", 1]], "ttl_ms": 1}, {}),
                 ("txn[1]", "POST", "/v1/txn", [["w", "bad", 1], ["x", 1, 1]], {}),
+                *(("txn[1]", "POST", "/v1/txn", [["w", "bad", 1], wrong], {})
+                  for wrong in (["add", "bad", "1"], ["add", "bad", 0.5], ["add", "bad", 2**63], ["add", "bad"],
+                                ["set_ttl", "bad", 0], ["set_ttl_if_none", "bad", -1], ["delete"])),
+                *(("keys", "POST", "/v1/batch-read", wrong, {}) for wrong in ([], {}, "bad", {"keys": "bad"}, ["bad"] * 1_001)),
+                ('"meta"', "POST", "/v1/batch-read", {"keys": ["bad"], "meta": True}, {}),
+                ("If-Match", "POST", "/v1/batch-read", ["bad"], {"If-Match": "*"}),
+                ("Tidemark-Once", "POST", "/v1/batch-read", ["bad"], {"Tidemark-Once": "1:1:" + "0" * 16}),
+                *(("stale_if_error_ms: ", "GET", f"{key}?stale_if_error_ms={ms}", None, {}) for ms in ("", "-1", "1s", "all")),
                 ("no body", "DELETE", key, 1, {}),
                 ("limit: ", "GET", "/v1/keys?limit=0", None, {}),
                 ("end: ", "GET", "/v1/keys?start=b&end=a", None, {}),

@@ -123,6 +123,7 @@ class Node(Server):
     def __init__(self, started: loopback.Node):
         super().__init__(started.http_port)
         self.process = started.process
+        self.started = started
 
 
 class Cluster(loopback.Stack):
@@ -162,6 +163,17 @@ class Cluster(loopback.Stack):
             wait_for(node.load_description)
         for node in self.nodes:
             wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
+
+    def replica(self, *flags: object) -> Node:
+        """Starts a read replica of a cluster without TLS. It may have no copy yet."""
+        started = loopback.Node(self, "replica")
+        upstreams = ",".join(node.started.client for node in self.nodes)
+        command = [loopback.NODE, "replica", "--from", upstreams, "--client-listen", started.client,
+                   "--http-listen", started.http, *flags]
+        started.process = self.start(command, started.http_port)
+        replica = Node(started)
+        wait_for(replica.load_description)
+        return replica
 
     def tls(self, role: str | None = None) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=self.dir / "certs/client-ca.pem")
