@@ -117,7 +117,7 @@ class Commands(unittest.TestCase):
 
     def test_the_reference_has_every_flag_and_no_other(self):
         helps = [help_of("client_cli/client_cli", []), client_commands()]
-        helps += [help_of("node/node", [command]) for command in ("", "serve", "check", "dump", "upgrade", "restore", "check-backup")]
+        helps += [help_of("node/node", [command]) for command in ("", "serve", "replica", "check", "dump", "upgrade", "restore", "check-backup")]
         commands_of_users = set(re.findall(r"^  ([a-z]+)  ", help_of("harness/harness", []), re.M)) - {"simulate", "explore"}
         helps += [help_of("harness/harness", [command]) for command in commands_of_users]
         self.assertEqual(flags_in(reference()), flags_in("".join(helps)) - {"--help-all", "--flag"})  # the second is an example
