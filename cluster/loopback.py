@@ -1,4 +1,4 @@
-"""Runs `node serve` on the loopback interface, with relays that can delay, throttle or hold its traffic.
+"""Runs nodes and read replicas on the loopback interface, with relays that can delay, throttle or hold their traffic.
 
 Tests, benchmarks and examples in Python share this module.
 """
@@ -162,7 +162,8 @@ class Node:
         self.name, self.host = name, host
         self.http_port, self.client_port, peer_port = (stack.port(port, host) for port in ports)
         self.http, self.client, self.peer = (f"{host}:{port}" for port in (self.http_port, self.client_port, peer_port))
-        self._listen = ["--client-listen", self.client, "--peer-listen", self.peer]
+        self._listen = ["--client-listen", self.client]
+        self._listen_for_peers = ["--peer-listen", self.peer]
         if http:
             self._listen += ["--http-listen", self.http]
         if relayed:
@@ -176,9 +177,16 @@ class Node:
         """Returns when the node listens. `program` may begin with a wrapper. The options are those of Stack.start."""
         self.run([*program, "serve", "--id", self.name, *flags], **options)
 
+    def start_replica(self, upstreams: Iterable[str], *flags: object, program: Sequence[object] = (NODE,),
+                      **options: Any) -> None:
+        """Like `start`, but as a read replica of these addresses. It may have no copy yet."""
+        command = [*program, "replica", "--id", self.name, "--from", ",".join(upstreams), *flags, *self._listen]
+        self.process = self._stack.start(command, self._opened_last, self.host, **options)
+
     def run(self, command: Sequence[object], **options: Any) -> None:
         """Like `start`, with a command that lacks only the addresses to listen on."""
-        self.process = self._stack.start([*command, *self._listen], self._opened_last, self.host, **options)
+        command = [*command, *self._listen, *self._listen_for_peers]
+        self.process = self._stack.start(command, self._opened_last, self.host, **options)
 
     def kill(self) -> None:
         self.process.kill()

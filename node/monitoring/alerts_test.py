@@ -114,7 +114,7 @@ class Alerts(unittest.TestCase):
 
     def test_each_rule_has_its_section_and_names_only_metrics_of_the_manual(self):
         manual = pathlib.Path("docs/monitor.md").read_text()
-        self.assertEqual(re.findall(r"^### (\w+)", manual, re.MULTILINE), ALERTS)
+        self.assertEqual(re.findall(r"^### (Tidemark\w+)", manual, re.MULTILINE), ALERTS)
         self.assertEqual(re.findall(r"monitor\.md#(\w+)", RULES.read_text()), [alert.lower() for alert in ALERTS])
         for name in re.findall(r"tidemark_(\w+)", RULES.read_text()):
             self.assertIn(f"`{name.removesuffix('_bucket')}`", manual)

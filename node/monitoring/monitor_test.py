@@ -43,6 +43,21 @@ class Health(unittest.TestCase):
         follower.relay.flows.set()
         wait_for(follower.is_ready)
 
+    def test_a_replica_is_not_ready_while_its_upstream_is_cut_off(self):
+        cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True, tokens=True))
+        follower = cluster.nodes[1]
+        (cluster.dir / "token").write_text(cluster.token)
+        replica = cluster.replica(follower, f"--token-file={cluster.dir}/token", f"--tokens={cluster.dir}/tokens", "--insecure-network")
+        wait_for(lambda: json.loads(ask(replica.url + "/readyz")[1]) == {"status": "ready", "node": "replica"})
+        self.assertEqual((ask(replica.url + "/metrics")[0], replica.get("/metrics")[0]), (401, 200))
+        follower.relay.flows.clear()
+        problem = wait_for(lambda: why_not_ready(replica))
+        self.assertEqual((problem["code"], problem["reason"]), (11, "stale"))
+        wait_for(lambda: follower.client in why_not_ready(replica)["detail"])
+        self.assertEqual(json.loads(ask(replica.url + "/livez")[1]), {"status": "alive", "node": "replica"})
+        follower.relay.flows.set()
+        wait_for(replica.is_ready)
+
     def test_a_removed_node_says_so(self):
         leader, _, removed = self.enterContext(Cluster(one_voter=True)).nodes
         self.assertEqual(leader.send({"type": "remove_member", "node": "n3"})["type"], "remove_member_ok")
@@ -231,15 +246,46 @@ class Metrics(unittest.TestCase):
             self.assertGreaterEqual(metrics["disk_size_bytes"], metrics["disk_free_bytes"], name)
 
     def test_the_manual_has_every_metric_and_promtool_accepts_them(self):
-        leader, _ = self.enterContext(Cluster(['n"1\\', "n2"], one_voter=True)).nodes
-        text = leader.get("/metrics")[1]
-        self.assertIn(r'node="n\"1\\"', text)
-        table = "".join(re.findall(r"^\| (`.*?) \|", MANUAL[MANUAL.index("## Metrics"):], re.MULTILINE)[1:])
-        self.assertEqual({*re.findall(r"^# TYPE tidemark_(\w+)", text, re.MULTILINE), "disk_free_bytes", "disk_size_bytes"},
-                         set(re.findall(r"`(\w+)`", table)))
+        cluster = self.enterContext(Cluster(['n"1\\', "n2"], one_voter=True))
+        of_node, of_replica = (one.get("/metrics")[1] for one in (cluster.nodes[0], cluster.replica(cluster.nodes[1])))
+        self.assertIn(r'node="n\"1\\"', of_node)
+
+        def exposed(text):
+            return set(re.findall(r"^# TYPE tidemark_(\w+)", text, re.MULTILINE))
+
+        def listed(section):
+            return set(re.findall(r"`(\w+)`", "".join(re.findall(r"^\| (`.*?) \|", section, re.MULTILINE))))
+
+        _, for_nodes, for_replicas = re.split(r"(?m)^#+ Metrics.*", MANUAL)
+        self.assertEqual({*exposed(of_node), "disk_free_bytes", "disk_size_bytes"}, listed(for_nodes))
+        self.assertEqual(exposed(of_replica) - exposed(of_node), listed(for_replicas))
         if not shutil.which("promtool"):
             self.skipTest("promtool is not installed")
-        subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
+        for text in of_node, of_replica:
+            subprocess.run(["promtool", "check", "metrics"], input=text, text=True, check=True)
+
+    def test_a_replica_counts_its_hits_and_forwards_and_its_upstream_counts_it(self):
+        cluster = self.enterContext(Cluster(["n1"]))
+        (node,) = cluster.nodes
+        session = node.put("a/1", 1)[2]["Tidemark-Session"]
+        self.assertEqual(node.metrics()["subscribers"], 0)
+        replica = cluster.replica(node, "--prefix=a/", "--http-max-staleness-ms=600000")
+        for key in "a/1", "a/2", "b/1":
+            replica.get(f"/v1/keys/{key}", Tidemark_Session=session)
+        replica.put("b/1", 1)
+        wait_for(lambda: replica.metrics()["applied_index"] == node.metrics()["applied_index"])
+        metrics = replica.metrics()
+        for name, value in {'session_reads_total{served="at_once"}': 2, 'session_reads_total{served="redirected"}': 1,
+                            'replica_forwards_total{kind="read"}': 1, 'replica_forwards_total{kind="write"}': 1,
+                            f'replica_upstream{{upstream="{node.client}"}}': 1, 'role{role="replica"}': 1, "keys": 1,
+                            "replica_has_copy": 1, "replica_loading": 0, "replica_loads_total": 1,
+                            "replica_lag_entries": 0, "subscribers": 0}.items():
+            self.assertEqual(metrics[name], value, name)
+        self.assertEqual(node.metrics()["subscribers"], 1)
+        node.kill()
+        wait_for(lambda: replica.metrics()["replica_age_seconds"] > metrics["replica_age_seconds"] + 1)
+        self.assertEqual([name for name in replica.metrics() if name.startswith("replica_upstream{")], [])
+        self.assertGreater(replica.metrics()["replica_upstream_changes_total"], 0)
 
     def test_a_follower_collects_those_of_all_members(self):
         leader, follower, silent = self.enterContext(Cluster(one_voter=True)).nodes

@@ -104,6 +104,14 @@ class Cluster(loopback.Stack):
                 wait_for(node.is_ready if "--bootstrap" in flags else lambda node=node: node.get("/livez")[0])
             until_started.pop_all()
 
+    def replica(self, upstream: Node, *flags: str) -> Node:
+        """Starts a read replica, and returns it when it is ready."""
+        replica = Node(self, "replica", self.dir / os.urandom(8).hex())
+        replica.headers = upstream.headers
+        replica.start_replica([upstream.client], *flags)
+        wait_for(replica.is_ready)
+        return replica
+
     def ends(self, process: subprocess.Popen) -> None:
         self.callback(process.wait)
         self.callback(process.kill)
