@@ -20,6 +20,7 @@ filegroup(
     ),
     visibility = [
         "//examples/web:__pkg__",
+        "//node/net/replica/tests:__pkg__",
         "//packaging:__pkg__",
         "//testdata/released:__pkg__",
     ],

@@ -1,0 +1,154 @@
+"""TLS and access tokens on both sides of a read replica, and upstreams that it must not use."""
+import json
+import ssl
+import subprocess
+import unittest
+
+from fleet import NEW, FleetTest, Process
+from loopback import NODE, wait_for
+
+
+class ReplicaTest(FleetTest):
+    def guarded_node(self, *flags):
+        token = self.new_token("tokens", "admin", "admin")
+        (node,) = self.cluster(f"--tokens={self.dir}/tokens", "--insecure-network", *flags)
+        node.token = token
+        return node
+
+    def token_flag(self, access):
+        self.new_token("tokens", "replica", access)
+        return f"--token-file={self.dir}/replica.token"
+
+    def assert_useless(self, replica, message):
+        """The probe, the log and the errors say what is wrong, and no request gets data."""
+        wait_for(lambda: message in replica.why_not_ready(), f"{message!r} from /readyz")
+        wait_for(lambda: message in replica.log(), f"{message!r} in the log")
+        for request in {"type": "ryw_read", "session": {}}, {"type": "read"}, {"type": "write", "value": 0}:
+            reply = replica.ask(key="a/x", **request)
+            self.assertEqual(reply.get("code"), 11, reply)
+            self.assertIn(message, reply["text"])
+        self.assertEqual(replica.metrics()["replica_has_copy"], 0)
+
+
+class Access(ReplicaTest):
+    def test_tls_towards_the_clients_and_the_upstream(self):
+        certs = self.dir / "certs"
+        subprocess.run([NODE, "certs", certs, "n1", "r1"], check=True, capture_output=True)
+
+        def serving(name):
+            return [f"--client-cert={certs}/{name}-client.pem", f"--client-key={certs}/{name}-client.key", f"--client-ca={certs}/client-ca.pem"]
+
+        def showing(access):
+            return [f"--ca={certs}/client-ca.pem", f"--cert={certs}/{access}.pem", f"--key={certs}/{access}.key"]
+
+        (node,) = self.cluster(*serving("n1"))
+        upper = self.replica([node], *showing("write"), *serving("r1"), ready=False)
+        upper.web.tls = ssl.create_default_context(cafile=certs / "client-ca.pem")
+        wait_for(upper.is_ready)
+        self.assertEqual(upper.web.get("/v1/keys/x", NEW).status, 401)
+        upper.web.tls.load_cert_chain(certs / "write.pem", certs / "write.key")
+        written = upper.web.put("x", 1)
+        sidecar = self.replica([upper], *showing("read"))
+        for one in upper, sidecar:
+            response = one.web.get("/v1/keys/x?if_behind=wait", written.session)
+            self.assertEqual((response.json, response.headers["Tidemark-Served-By"]), (1, one.name))
+        self.assertEqual(sidecar.web.put("x", 2).status, 403)
+
+        for flags, message in ([], "TLS"), ([f"--ca={certs}/peer-ca.pem"], "certificate"):
+            replica = self.replica([node], *flags, ready=False)
+            wait_for(lambda replica=replica, message=message: message in replica.why_not_ready())
+
+    def test_a_caller_gets_what_both_tokens_allow(self):
+        flags = {access: f"--token-file={self.dir}/{access}.token" for access in ("read", "admin")}
+        self.new_token("tokens", "read", "read")
+        node = self.guarded_node()
+        session = node.write("x", 1)
+        callers = {access: self.new_token("own", "caller-" + access, access) for access in ("read", "admin")}
+        weak, strong = (self.replica([node], flag, f"--tokens={self.dir}/own", "--insecure-network") for flag in flags.values())
+        for token in None, node.token:  # the cluster's tokens are not in the replica's file
+            strong.token = token
+            self.assertEqual(strong.ask(type="ryw_read", key="x", session={})["reason"], "access_denied")
+        for replica, caller in (weak, "admin"), (strong, "read"):
+            replica.token = callers[caller]
+            self.assertEqual(replica.ask(type="write", key="x", value=2).get("reason"), "access_denied")
+            self.assertEqual(replica.web.put("x", 2, {"Authorization": f"Bearer {replica.token}"}).status, 403)
+            self.assertEqual(replica.read("x", session), (1, replica.name))
+        strong.token = callers["admin"]
+        for request in [{"type": "set_limit", "max_data_bytes": 1}, {"type": "add_member", "node": "n2"},
+                        {"type": "transfer_leader"}, {"type": "backup"}]:
+            self.assertIn("ask a node of the cluster", strong.ask(**request)["text"])
+        self.assertEqual(node.read("x", strong.write("x", 3)), (3, "n1"))
+        self.assertEqual(len(node.ask(type="members")["members"]), 1)
+
+    def test_a_revoked_token_drops_the_copy_and_a_new_one_needs_no_restart(self):
+        flag = self.token_flag("read")
+        node = self.guarded_node()
+        session = node.write("a/x", 1)
+        replica = self.replica([node], flag, "--stale-if-error-ms=any")
+        subprocess.run([NODE, "token", self.dir / "tokens", "replica", "read"], check=True, capture_output=True)
+        self.assert_useless(replica, "refuses the access token of this replica")
+        self.token_flag("read")
+        wait_for(replica.is_ready)
+        self.assertEqual(replica.read("a/x", session), (1, "r1"))
+
+
+class WrongUpstreams(ReplicaTest):
+    def test_a_missing_access_token(self):
+        self.assert_useless(self.replica([self.guarded_node()], ready=False), "access token")
+
+    def test_a_needless_access_token_does_no_harm(self):
+        (node,) = self.cluster()
+        self.assertEqual(self.replica([node], self.token_flag("read")).read("x", node.write("x", 1)), (1, "r1"))
+
+    def test_a_prefix_beyond_that_of_the_upstream(self):
+        (node,) = self.cluster()
+        narrow = self.replica([node], "--prefix=a/b/")
+        for flags in ["--prefix=a/"], []:
+            replica = self.replica([narrow], *flags, ready=False)
+            wait_for(lambda replica=replica: 'r1 only has the keys with the prefix "a/b/"' in replica.why_not_ready())
+            self.assertEqual(replica.metrics()["replica_has_copy"], 0)
+
+    def test_an_older_release(self):
+        (node,) = self.cluster()
+        status = node.ask(type="status", meta=True) | {"knows_level": 2, "level": 2}
+        asked = set()
+
+        def older_node(connection):
+            for line in connection.rfile:
+                request = json.loads(line)
+                request = request.get("body", request)
+                asked.add(request["type"])
+                connection.wfile.write(json.dumps({"body": status | {"in_reply_to": request["msg_id"]}}).encode() + b"\n")
+
+        address = self.fake_upstream(older_node)
+        self.assert_useless(self.replica([address], ready=False), "upgrade it to 0.4")
+        self.assertEqual(self.replica([address, node]).read("x", node.write("x", 1)), (1, "r2"))
+        self.assertEqual(asked, {"status"})
+
+    def test_nodes_of_two_clusters(self):
+        upstreams = [*self.cluster(), *self.cluster()]
+        for node in upstreams:
+            node.write("a/x", 1)
+        self.assert_useless(self.replica(upstreams, ready=False), "name upstreams of one cluster")
+
+    def test_itself(self):
+        replica = Process(self.stack, "r")
+        replica.start_replica([f"localhost:{replica.client_port}"])
+        self.assert_useless(replica, "is this replica itself")
+
+    def test_one_list_for_all_replicas_may_include_itself(self):
+        (node,) = self.cluster()
+        replica = Process(self.stack, "r")
+        replica.start_replica([replica.client, node.client])
+        wait_for(replica.is_ready)
+        self.assertEqual(replica.read("x", replica.write("x", 1)), (1, "r"))
+
+    def test_another_port_of_a_node(self):
+        (node,) = self.cluster()
+        for address in node.http, node.peer:
+            replica = self.replica([address], ready=False)
+            wait_for(lambda replica=replica: str(node.client_port) in replica.why_not_ready())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,133 @@
+"""`node replica` as a program: its options, its signals, and Tidemark's clients in front of it."""
+import concurrent.futures
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+
+from fleet import CLIENT, NEW, FleetTest, Process
+from loopback import NODE, TIMEOUT, wait_for
+
+sys.path.insert(0, "clients/python")
+import tidemark
+
+JAVASCRIPT = """
+const { Client, Session } = require("./clients/js");
+(async () => {
+  const db = new Client();
+  const session = new Session();
+  const flags = db.mirror("flags/");
+  await session.run(async () => {
+    await db.put("flags/beta", true);
+    await db.increment("count");
+    console.log(JSON.stringify([await flags.get("flags/beta"), ...await Promise.all([db.get("count"), db.get("flags/beta")])]));
+  });
+  flags.close();
+})();
+"""
+
+
+def run(*command, **variables):
+    return subprocess.run(command, env={"PATH": os.environ["PATH"], **variables}, capture_output=True, text=True,
+                          errors="replace", timeout=TIMEOUT, check=False)
+
+
+class Options(FleetTest):
+    def test_they_come_from_a_file_the_environment_and_flags(self):
+        (node,) = self.cluster()
+        session = node.write("b/x", 1)
+        replica = Process(self.stack, "unused")
+        (self.dir / "replica.toml").write_text(f'from = ["{node.client}"]\nid = "file"\nprefix = "a/"\nhttp-listen = "{replica.http}"\n')
+        command = [NODE, "replica", "--config", self.dir / "replica.toml", "--id=flag", "--client-listen", replica.client]
+        variables = {"TIDEMARK_ID": "variable", "TIDEMARK_PREFIX": "b/"}
+        self.assertIn('prefix = "b/"  # TIDEMARK_PREFIX\n', run(*command, "--print-config", **variables).stdout)
+        self.stack.start(command, replica.http_port, env=variables)
+        wait_for(replica.is_ready)
+        self.assertEqual(replica.read("b/x", session), (1, "flag"))
+        self.assertNotIn("unknown", replica.log())
+
+    def test_wrong_ones_end_it_with_a_message(self):
+        (self.dir / "two").write_text("a.b\nc.d\n")
+        (self.dir / "node.toml").write_text('data-dir = "/var/lib/tidemark"\n')
+        own = Process(self.stack, "r")
+        self.assertIn("--from is missing", run(NODE, "replica").stderr)
+        for flag, message in [("--from=127.0.0.1:99999", "--from: "), ("--from=http://127.0.0.1", "--from: "),
+                              (b"--prefix=\xff", "--prefix is not valid UTF-8"),
+                              ("--id=a\nb", "--id must"), ("--stale-if-error-ms=1h", "--stale-if-error-ms: "),
+                              (f"--token-file={self.dir}/none", "--token-file: "), (f"--token-file={self.dir}/two", "one line"),
+                              (f"--ca={self.dir}/two", f"{self.dir}/two"), (f"--cert={self.dir}/two", "--cert and --key"),
+                              (f"--tokens={self.dir}/two", "without TLS"), (f"--config={self.dir}/node.toml", "data-dir"),
+                              ("--data-dir=here", "--data-dir")]:
+            with self.subTest(flag):
+                done = run(NODE, "replica", "--from", own.peer, "--client-listen", own.client, flag)
+                self.assertEqual(done.returncode, 2, done.stderr)
+                self.assertIn(message, done.stderr)
+
+
+class Signals(FleetTest):
+    def test_sigterm_answers_the_watchers_and_sends_the_subscribers_elsewhere(self):
+        (node,) = self.cluster()
+        upper = self.replica([node])
+        lower = self.replica([upper, node])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            watcher = pool.submit(upper.ask, type="changes", session={}, max_wait_ms=60_000)
+            wait_for(lambda: upper.metrics()["open_requests"] == 1)
+            upper.process.terminate()
+            self.assertEqual((watcher.result()["changes"], upper.process.wait()), ([], 0))
+        self.assertEqual(lower.read("x", node.write("x", 1)), (1, "r2"))
+
+    def test_sighup_reloads_the_tokens_and_keeps_the_copy(self):
+        (node,) = self.cluster()
+        old = self.new_token("own", "app", "read")
+        replica = self.replica([node], f"--tokens={self.dir}/own", "--insecure-network")
+        replica.token = self.new_token("own", "app", "read")
+        replica.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: "were reloaded" in replica.log())
+        self.assertEqual(replica.web.get("/v1/keys/x", NEW | {"Authorization": f"Bearer {old}"}).status, 401)
+        self.assertEqual(replica.metrics()["replica_loads_total"], 1)
+
+
+class Clients(FleetTest):
+    def setUp(self):
+        super().setUp()
+        (self.node,) = self.cluster()
+        self.sidecar = self.replica([self.node])
+
+    def assert_it_has_served_reads(self):
+        metrics = self.sidecar.metrics()
+        self.assertGreater(sum(metrics[f'session_reads_total{{served="{how}"}}'] for how in ("at_once", "waited")), 0)
+
+    def test_the_command_line(self):
+        script = "write a/x 1; get a/x --if-behind wait; read a/x; count a/; status"
+        done = run(CLIENT, "--connect", self.sidecar.client, "--json", "--stop-on-error", "-c", script)
+        self.assertEqual(done.returncode, 0, done)
+        _, got, read, counted, status = map(json.loads, done.stdout.splitlines())
+        self.assertEqual((got["value"], got["served_by"], read["value"], counted["count"]), (1, "r1", 1, 1))
+        self.assertIn("replica", json.dumps(status))
+        done = run(CLIENT, "--connect", self.sidecar.client, "backup", self.dir / "backup")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("ask a node of the cluster", done.stdout + done.stderr)
+
+    def test_python(self):
+        db = tidemark.Client(self.sidecar.http, timeout=TIMEOUT)
+        self.addCleanup(db.close)
+        flags = db.mirror("flags/")
+        with tidemark.session():
+            db.put("flags/beta", True)
+            self.assertEqual((db.increment("count"), flags.get("flags/beta")), (1, True))
+            self.sidecar.read("count", self.node.write("other", 0))
+            self.assertEqual((db.get("count"), db.count(prefix="flags/")), (1, 1))
+        self.assert_it_has_served_reads()
+
+    @unittest.skipUnless(shutil.which("node"), "Node.js is not installed")
+    def test_javascript(self):
+        done = run("node", "-e", JAVASCRIPT, TIDEMARK_URL=self.sidecar.http)
+        self.assertEqual(done.stdout, "[true,1,true]\n", done.stderr)
+        self.assert_it_has_served_reads()
+
+
+if __name__ == "__main__":
+    unittest.main()
