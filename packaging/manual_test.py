@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the blocks of docs/install.md and docs/monitor.md, and the service's recipes in members.md, upgrading.md and backup.md.
+"""Runs the blocks of docs/install.md, monitor.md and growing.md, and the service's recipes in members.md, upgrading.md and backup.md.
 
 Folders and loopback addresses are the machines. The package, its postinst, its unit's command and the programs are real.
 sudo, apt, systemctl and the user tidemark have stand-ins, and tools/package is given the programs that Bazel has built.
@@ -42,7 +42,7 @@ install() {
   done
   command install "${words[@]}"
 }
-systemctl() { [[ $* =~ ^(enable\ --now|restart)\ tidemark$ ]] && echo '<start>' && read -r; }
+systemctl() { [[ $* =~ ^(enable\ --now|restart)\ (tidemark(-replica)?)$ ]] && echo "<start>${BASH_REMATCH[3]}" && read -r; }
 tidemark() { [ "$*" != health ] || set -- --timeout-ms 30000 health; command tidemark "$@"; } # for a busy machine
 tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
 """
@@ -64,7 +64,7 @@ class Manual(unittest.TestCase):
     def at(self, machine, text):
         """Returns the text with the addresses of this test, and the paths of the machine."""
         text = re.sub(r"(?<![\w.])/(etc|usr|run|var)/", lambda found: f"{self.dir}/{machine}{found[0]}", text)
-        return text.replace("10.0.0.", self.network + ".")
+        return text.replace("127.0.0.1", "10.0.0.100").replace("10.0.0.", self.network + ".")
 
     def start(self, *command, **variables):
         process = subprocess.Popen(command, cwd=self.dir, env={"PATH": PATH, **variables})
@@ -78,13 +78,13 @@ class Manual(unittest.TestCase):
             process.terminate()
             self.assertEqual(process.wait(), 0)
 
-    def start_service(self, machine):
+    def start_service(self, machine, suffix=""):
         self.stop_service(machine)
         root = self.dir / machine
-        unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / "usr/lib/systemd/system/tidemark.service").read_text()), re.MULTILINE))
-        file = pathlib.Path(unit["EnvironmentFile"].lstrip("-"))
+        unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / f"usr/lib/systemd/system/tidemark{suffix}.service").read_text()), re.MULTILINE))
+        file = pathlib.Path(unit.get("EnvironmentFile", os.devnull).lstrip("-"))
         variables = dict(line.split("=") for line in file.read_text().split()) if file.exists() else {}
-        (root / "var/lib" / unit["StateDirectory"]).mkdir(parents=True, exist_ok=True)
+        (root / "var/lib" / unit.get("StateDirectory", "")).mkdir(parents=True, exist_ok=True)
         self.assertEqual(unit["Type"], "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("")
@@ -103,8 +103,8 @@ class Manual(unittest.TestCase):
                               stdout=subprocess.PIPE) as shell:
             for line in shell.stdout:
                 said += line
-                if line == "<start>\n":
-                    self.start_service(machine)
+                if line.startswith("<start>"):
+                    self.start_service(machine, line.removeprefix("<start>").strip())
                     print(file=shell.stdin, flush=True)
         self.assertEqual(shell.returncode, status, block + said)
         return said
@@ -118,6 +118,49 @@ class Manual(unittest.TestCase):
         self.type("n4", start)
         self.assertRegex(self.type("own", add), r"(?s)n4 +voter +ready.*\nhealthy")
         self.assertEqual(self.type("own", "tidemark --connect 10.0.0.4 get x"), '"new"\n')
+
+    def add_replicas(self, install):
+        first, use, token, sidecar, write, certificate, service, tier, flags = (text for _, text in blocks("growing.md"))
+        exports, self.exports = self.exports, ""
+
+        def run(command):
+            """Returns when the process is ready. `command` is one that stays in the foreground."""
+            words = shlex.split(self.at("own", command.replace("\\\n", "")))
+            process = self.start(self.dir / "own/usr/bin" / words[0], *words[1:], TIDEMARK_CLIENT_LISTEN=self.at("own", "127.0.0.1"))
+            address = words[words.index("--http-listen") + 1]
+            url = f"http://{address}{'' if ':' in address else ':7410'}"
+            wait_for(lambda: process.poll() is not None or ask(url + "/readyz")[0] == 200)
+            self.assertIsNone(process.poll(), command)
+            return process, url
+
+        def from_copy(url):
+            status, body, headers = ask(url + "/v1/keys/flags/beta", headers={"Tidemark-Session": "new"})
+            return (status, body.strip()) == (200, "true") and headers["Tidemark-Served-By"].startswith(socket.gethostname())
+
+        node, _ = run("tidemark-node serve --id n1 --cluster n1=127.0.0.1 --bootstrap --in-memory " +
+                      " ".join(f"--{port}-listen 127.0.0.1" for port in ("client", "peer", "http")))
+        replica, _ = run(first)
+        self.assertEqual(self.type("own", use), '"dark"\n')
+        for process in replica, node:
+            process.terminate()
+            self.assertEqual(process.wait(), 0)
+
+        self.type("own", token)
+        for machine in "n1", "n2", "n3":
+            self.type(machine, "sudo install -m 640 -g tidemark -t /etc/tidemark tokens")
+        urls = [run(sidecar)[1]]
+        self.assertIn("commit_index", self.type("own", write))
+        self.type("own", certificate)
+        self.type("r1", install)
+        example = self.dir / "r1/usr/share/tidemark/replica.toml"
+        example.write_text(self.at("r1", example.read_text()))
+        self.type("r1", service)
+        wait_for(lambda: "ready" in self.type("own", "curl -s --cacert certs/client-ca.pem https://10.0.0.21:7410/readyz").split('"'))
+        urls += [run(tier)[1], run(flags)[1]]
+        for url in urls:
+            wait_for(lambda url=url: from_copy(url))
+        self.exports = exports
+        self.assertEqual(self.type("own", "tidemark --connect 10.0.0.21 get x"), '"new"\n')
 
     def upgrade(self):
         (recipe,) = (text for language, text in blocks("upgrading.md") if language == "sh")
@@ -174,6 +217,7 @@ class Manual(unittest.TestCase):
 
         wait_for(lambda: keys() == ["1", "1", "1"])
 
+        self.add_replicas(install)
         self.add_a_fourth_node(install)
         self.upgrade()
 

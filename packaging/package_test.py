@@ -76,7 +76,8 @@ class Packages(unittest.TestCase):
             self.assertEqual(re.findall(r".*(?:client_cli|tools/|(?:\(ga|^)(?:node|harness) ).*", page, re.MULTILINE), [])
 
     def test_the_man_pages_have_every_flag(self):
-        for name, *words in [["tidemark"], ["tidemark-node"], ["tidemark-node", "serve"], ["tidemark-harness", "replay"]]:
+        for name, *words in [["tidemark"], ["tidemark-node"], ["tidemark-node", "serve"], ["tidemark-node", "replica"],
+                             ["tidemark-harness", "replay"]]:
             page = (self.prefix / f"share/man/man1/{name}.1").read_text().replace("\\-", "-")
             flags = re.findall(r"^  (--[a-z-]+)", self.call(name, *words, "--help"), re.MULTILINE)
             self.assertGreater(len(flags), 10)
@@ -115,11 +116,12 @@ class Packages(unittest.TestCase):
             said = self.call("fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", file, line)
             self.assertLessEqual(set(offered), {offer.split("\t")[0] for offer in said.splitlines()}, line)
 
-    def test_systemd_accepts_the_unit_and_finds_it_hardened(self):
+    def test_systemd_accepts_the_units_and_finds_them_hardened(self):
         self.need("systemd-analyze")
-        unit = self.prefix / "lib/systemd/system/tidemark.service"
-        self.assertNotIn("tidemark.service", self.call("systemd-analyze", "verify", unit))
-        self.call("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+        for name in "tidemark.service", "tidemark-replica.service":
+            unit = self.prefix / "lib/systemd/system" / name
+            self.assertNotIn(name, self.call("systemd-analyze", "verify", unit))
+            self.call("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 
     def test_the_archive_has_what_is_installed(self):
         (archive,) = self.dir.glob("dist/*.tar.gz")

@@ -51,7 +51,7 @@ stage() {
   copy_program tidemark-node node "$tree/bin"
   copy_program tidemark-harness harness "$tree/bin"
   python3 "$root/packaging/manuals.py" "$tree/bin" "$tree/share"
-  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,alerts.yml,nginx.conf}
+  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,replica.toml,alerts.yml,nginx.conf}
   install -D -m 644 "$root/packaging/tidemark.sysusers" "$tree/lib/sysusers.d/tidemark.conf"
   python3 "$root/packaging/pages.py" "$tree/share"
   # The programs contain these libraries, whose licences ask that their notices go along.
@@ -61,11 +61,13 @@ stage() {
   done
 }
 
-# write_unit TREE PREFIX: PREFIX is where the tree will be.
-write_unit() {
-  local unit program=${2//%/%%}/bin/tidemark-node
+# write_units TREE PREFIX: PREFIX is where the tree will be.
+write_units() {
+  local name unit program=${2//%/%%}/bin/tidemark-node
   [[ $program != *[[:space:]]* ]] || program=\"$program\"
-  unit=$(<"$root/packaging/tidemark.service")
   mkdir -p "$1/lib/systemd/system"
-  printf '%s\n' "${unit//\/usr\/bin\/tidemark-node/"$program"}" >"$1/lib/systemd/system/tidemark.service"
+  for name in tidemark.service tidemark-replica.service; do
+    unit=$(<"$root/packaging/$name")
+    printf '%s\n' "${unit//\/usr\/bin\/tidemark-node/"$program"}" >"$1/lib/systemd/system/$name"
+  done
 }
