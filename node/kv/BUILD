@@ -171,7 +171,10 @@ bundled_library(
 cc_library(
     name = "reference_model",
     testonly = True,
-    srcs = ["testing/reference_model.cc"],
+    srcs = [
+        "testing/reference_model.cc",
+        "testing/reference_model_keys.cc",
+    ],
     hdrs = ["testing/reference_model.h"],
     visibility = ["//visibility:private"],
     deps = [

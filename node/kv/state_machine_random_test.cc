@@ -49,9 +49,9 @@ class ResultCounts {
   void Add(Change::Kind kind) { ++counts_["change " + std::to_string(static_cast<int>(kind))]; }
 
   void ExpectAllOften() const {
-    // 3 verdicts (without kHolds), 4 kinds of fates, 11 reasons, with or without a session, 3
+    // 3 verdicts (without kHolds), 4 kinds of fates, 13 reasons, with or without a session, 3
     // changes.
-    const size_t all = std::variant_size_v<Result> + 3 + 4 + 11 + 2 + 3;
+    const size_t all = std::variant_size_v<Result> + 3 + 4 + 13 + 2 + 3;
     EXPECT_EQ(counts_.size(), all) << "everything that can come must have come";
     for (const auto& [name, count] : counts_) EXPECT_GT(count, 50) << name;
   }

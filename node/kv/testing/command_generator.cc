@@ -44,10 +44,10 @@ Step CommandGenerator::Draw(LogIndex index) {
   }
   if (OneIn(80)) {
     cluster_ = static_cast<uint32_t>(Below(3));
-    if (!OneIn(4)) level_ = 2;
+    if (!OneIn(4)) level_ = 3;
     return Configured{cluster_, SomeLimits(), SomeMembers(), OneIn(3), level_};
   }
-  if (level_ == 2 && OneIn(8)) return Command{{}, Tick{Below(12)}};
+  if (level_ > 1 && OneIn(8)) return Command{{}, Tick{Below(12)}};
   if (!sent_.empty() && OneIn(5)) return Again(index);
   sent_.push_back(ACommand(index));
   return sent_.back();
@@ -90,16 +90,17 @@ Operation CommandGenerator::AnOperation(LogIndex index, const WriteId& own) {
   if (OneIn(10)) return OpenClient{Bits(index)};
   if (OneIn(4)) return Fate{AName(own)};
   if (OneIn(12)) return AMemberChange(index);
-  if (level_ == 2 && OneIn(7))
+  if (level_ > 1 && OneIn(7))
     return SetLimit{OneIn(5) ? 0 : Below(keys_) / 2 * (kDataBytesPerKey + 4) + 1};
-  return level_ == 2 && OneIn(2) ? OnVersions(index) : OnData();
+  return level_ > 1 && OneIn(2) ? OnVersions(index) : OnData();
 }
 
 Operation CommandGenerator::OnVersions(LogIndex index) {
   const std::string key = Key();
   if (OneIn(6)) return Delete{key, ACondition(key)};
+  if (OneIn(3)) return ATxnOfLevel3();
   if (OneIn(5)) {
-    Txn txn = ATxn();
+    Txn txn = OneIn(2) ? ATxn() : ATxnOfLevel3();
     const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
     txn.ops.insert(txn.ops.begin() + at,
                    {TxnOp::Kind::kIfIndex, key, std::to_string(OneIn(3) ? 0 : written_[key])});
@@ -226,6 +227,28 @@ Txn CommandGenerator::ATxn() {
     op.key = Key();
     if (op.kind != TxnOp::Kind::kRead) op.value = AValue();
     txn.ops.push_back(op);
+  }
+  return txn;
+}
+
+// Its operations often have the same key, because each must see what the earlier ones have done.
+Txn CommandGenerator::ATxnOfLevel3() {
+  static const char* const kAdded[] = {
+      "1", "-1", "0", "99", "9223372036854775807", "-9223372036854775808"};
+  Txn txn = OneIn(2) ? ATxn() : Txn();
+  const std::string usual = Key();
+  for (uint64_t n = Below(4) + 1; n > 0; --n) {
+    const std::string key = OneIn(3) ? Key() : usual;
+    const TxnOp ops[] = {
+        {TxnOp::Kind::kAdd, key, kAdded[Below(6)]},
+        {TxnOp::Kind::kAdd, key, kAdded[Below(6)]},
+        {TxnOp::Kind::kDelete, key, ""},
+        {TxnOp::Kind::kSetTtl, key, std::to_string(Below(10) + 1)},
+        {TxnOp::Kind::kSetTtlIfNone, key, std::to_string(Below(10) + 1)},
+        {TxnOp::Kind::kWrite, key, kAdded[Below(6)]},
+    };
+    const auto at = static_cast<std::ptrdiff_t>(Below(txn.ops.size() + 1));
+    txn.ops.insert(txn.ops.begin() + at, ops[Below(6)]);
   }
   return txn;
 }

@@ -67,7 +67,8 @@ class CommandGenerator {
   std::string Key() { return std::to_string(Below(keys_)); }
   std::string AValue();
   protocol::Txn ATxn();
-  // An operation with a condition or a lifetime.
+  protocol::Txn ATxnOfLevel3();
+  // An operation of level 2 or 3.
   protocol::Operation OnVersions(protocol::LogIndex index);
   protocol::Condition ACondition(const std::string& key);
 

@@ -8,25 +8,20 @@
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "node/kv/outcomes.h"
-#include "node/kv/quote.h"
 
 namespace tidemark::kv {
 
+using protocol::AddRefused;
 using protocol::ApplyResult;
 using protocol::Cancelled;
-using protocol::Cas;
 using protocol::CasMismatch;
-using protocol::Change;
 using protocol::ChangeMember;
 using protocol::Command;
-using protocol::Condition;
 using protocol::DataFull;
-using protocol::Delete;
 using protocol::Done;
 using protocol::Fate;
 using protocol::Fated;
 using protocol::IndexMismatch;
-using protocol::KeyMeta;
 using protocol::KeyMissing;
 using protocol::LogIndex;
 using protocol::MemberRefused;
@@ -35,7 +30,6 @@ using protocol::OpenClient;
 using protocol::Opened;
 using protocol::OpeningVoid;
 using protocol::OpenWriter;
-using protocol::Operation;
 using protocol::Outcome;
 using protocol::OutcomeForgotten;
 using protocol::ReadsForgotten;
@@ -48,108 +42,14 @@ using protocol::TaggedWriteName;
 using protocol::TagOf;
 using protocol::Tick;
 using protocol::TooLarge;
-using protocol::Txn;
 using protocol::TxnDone;
 using protocol::TxnOp;
 using protocol::Verdict;
-using protocol::Write;
 using protocol::WriteId;
 using protocol::WriteName;
 using protocol::WriterClosed;
 
 namespace {
-
-using Data = std::map<std::string, std::string>;
-
-std::optional<Result> TooLargeToPut(const std::string& key, const std::string& value,
-                                    const Limits& limits) {
-  if (key.size() > limits.key) return TooLarge{Limit::kKey, limits.key};
-  if (value.size() > limits.value) return TooLarge{Limit::kValue, limits.value};
-  return std::nullopt;
-}
-
-Result Do(const Write& write, const Limits& limits, Data* data) {
-  if (auto too_large = TooLargeToPut(write.key, write.value, limits)) return *too_large;
-  (*data)[write.key] = write.value;
-  return Done{};
-}
-
-Result Do(const Cas& cas, const Limits& limits, Data* data) {
-  if (auto too_large = TooLargeToPut(cas.key, cas.to, limits)) return *too_large;
-  if (data->count(cas.key) == 0 && !cas.create_if_not_exists) return KeyMissing{};
-  if (data->count(cas.key) > 0 && data->at(cas.key) != cas.from) {
-    return CasMismatch{Quote(data->at(cas.key))};
-  }
-  (*data)[cas.key] = cas.to;
-  return Done{};
-}
-
-Result Do(const Delete& deletion, Data* data) {
-  if (data->erase(deletion.key) == 0) return KeyMissing{};
-  return Done{};
-}
-
-bool Writes(const TxnOp& op) {
-  return op.kind == TxnOp::Kind::kWrite || op.kind == TxnOp::Kind::kAppend;
-}
-
-Result Do(const Txn& txn, const Limits& limits, Data* data) {
-  TxnDone done{txn.ops};
-  uint64_t answer = 0;
-  for (TxnOp& op : done.ops) {
-    const bool exists = data->count(op.key) > 0;
-    if (Writes(op) && op.key.size() > limits.key) {
-      return TooLarge{Limit::kKey, limits.key};
-    }
-    if (op.kind == TxnOp::Kind::kRead) op.value = exists ? data->at(op.key) : "null";
-    if (op.kind == TxnOp::Kind::kWrite) (*data)[op.key] = op.value;
-    if (op.kind == TxnOp::Kind::kAppend) {
-      const std::string list = exists ? data->at(op.key) : "[]";
-      if (list.front() != '[') return NotAList{Quote(op.key)};
-      const std::string inner = list.substr(1, list.size() - 2);
-      (*data)[op.key] = "[" + inner + (inner.empty() ? "" : ",") + op.value + "]";
-    }
-    if (Writes(op) && data->at(op.key).size() > limits.value) {
-      return TooLarge{Limit::kValue, limits.value};
-    }
-    answer += AnswerBytesOf(op.key.size(), op.value.size());
-    if (answer > limits.answer) return TooLarge{Limit::kAnswer, limits.answer};
-  }
-  return done;
-}
-
-uint64_t DataBytes(const Data& data) {
-  uint64_t sum = 0;
-  for (const auto& [key, value] : data) sum += kDataBytesPerKey + key.size() + value.size();
-  return sum;
-}
-
-Result DoAllOrNothing(const Operation& operation, const Limits& limits, uint64_t max_data_bytes,
-                      Data* data) {
-  Data copy = *data;
-  const auto elsewhere = []() -> Result {
-    TM_ASSERT(false && "an opening and a fate change no data");
-    return Done{};
-  };
-  Result result = std::visit(
-      Overloaded{[&](const Write& one) { return Do(one, limits, &copy); },
-                 [&](const Cas& one) { return Do(one, limits, &copy); },
-                 [&](const Delete& one) { return Do(one, &copy); },
-                 [&](const Txn& one) { return Do(one, limits, &copy); },
-                 [&](const OpenWriter&) { return elsewhere(); },
-                 [&](const OpenClient&) { return elsewhere(); },
-                 [&](const Fate&) { return elsewhere(); }, [&](const Tick&) { return elsewhere(); },
-                 [&](const SetLimit&) { return elsewhere(); },
-                 [&](const ChangeMember&) { return elsewhere(); }},
-      operation);
-  const bool all =
-      !std::holds_alternative<NotAList>(result) && !std::holds_alternative<TooLarge>(result);
-  if (all && max_data_bytes != 0 && DataBytes(copy) > std::max(max_data_bytes, DataBytes(*data))) {
-    return DataFull{max_data_bytes};
-  }
-  if (all) *data = copy;
-  return result;
-}
 
 Fated::Refusal WhyRefused(Verdict verdict) {
   switch (verdict) {
@@ -182,6 +82,10 @@ Fated Emit(const Outcome& outcome) {
                  [&](const CasMismatch&) { return refused(Fated::Refusal::kCasMismatch); },
                  [&](const IndexMismatch&) { return refused(Fated::Refusal::kIndexMismatch); },
                  [&](const NotAList&) { return refused(Fated::Refusal::kNotAList); },
+                 [&](const AddRefused& one) {
+                   return refused(one.overflows ? Fated::Refusal::kOverflow
+                                                : Fated::Refusal::kNotAnInteger);
+                 },
                  [&](const TooLarge&) { return refused(Fated::Refusal::kTooLarge); },
                  [&](const DataFull&) { return refused(Fated::Refusal::kDataFull); },
                  [&](const MemberRefused&) { return refused(Fated::Refusal::kMembership); },
@@ -232,90 +136,6 @@ void ReferenceModel::ConfigureMembers(LogIndex index, const std::vector<WantedMe
     if (configured.count(node) == 0 && configured.count(member.replaced_by) > 0) {
       members_.erase(node);
     }
-  }
-}
-
-void ReferenceModel::ReachLevel(uint32_t level) {
-  if (level < 2 || has_versions_) return;
-  has_versions_ = true;
-  for (const auto& [key, value] : data_) versions_[key] = {places_.size() - 1, {}, {}};
-}
-
-std::optional<KeyMeta> ReferenceModel::MetaOf(const std::string& key) const {
-  if (versions_.count(key) == 0) return std::nullopt;
-  const Version& version = versions_.at(key);
-  KeyMeta meta{version.mod_index, places_[version.mod_index].stamp, version.ttl_ms};
-  if (version.fixed_at_ms) {
-    const uint64_t passed = clock_ms_ - *version.fixed_at_ms;
-    meta.ttl_ms = passed < *version.ttl_ms ? *version.ttl_ms - passed : 1;
-  }
-  return meta;
-}
-
-std::optional<IndexMismatch> ReferenceModel::Mismatch(const Operation& operation) const {
-  std::vector<std::pair<std::string, Condition>> conditions;
-  if (const auto* one = std::get_if<Write>(&operation)) conditions = {{one->key, one->condition}};
-  if (const auto* one = std::get_if<Delete>(&operation)) conditions = {{one->key, one->condition}};
-  if (const auto* txn = std::get_if<Txn>(&operation)) {
-    for (const TxnOp& op : txn->ops) {
-      conditions.emplace_back(op.key, Condition());
-      if (op.kind == TxnOp::Kind::kIfIndex) conditions.back().second.index = std::stoull(op.value);
-    }
-  }
-  for (uint32_t at = 0; at < conditions.size(); ++at) {
-    const auto& [key, condition] = conditions[at];
-    const std::optional<KeyMeta> meta = MetaOf(key);
-    const IndexMismatch mismatch{meta ? meta->mod_index : 0, at};
-    if (condition.exists && !meta) return mismatch;
-    if (condition.index && *condition.index != mismatch.mod_index) return mismatch;
-    if (condition.stamp && *condition.stamp != meta->mod_stamp) return mismatch;
-  }
-  return std::nullopt;
-}
-
-Result ReferenceModel::ChangeKeys(LogIndex index, const Operation& operation) {
-  const auto* write = std::get_if<Write>(&operation);
-  const bool too_large =
-      write != nullptr && TooLargeToPut(write->key, write->value, cluster_limits_);
-  if (const auto mismatch = Mismatch(operation); mismatch && !too_large) return *mismatch;
-  const Result result = DoAllOrNothing(operation, cluster_limits_, max_data_bytes_, &data_);
-  if (const auto* done = std::get_if<TxnDone>(&result)) {
-    for (const TxnOp& op : done->ops) {
-      if (Writes(op)) Changed(op.key, Change::Kind::kWrite, {index, {}, {}});
-    }
-  }
-  if (!std::holds_alternative<Done>(result)) return result;
-  if (write != nullptr) Changed(write->key, Change::Kind::kWrite, {index, write->ttl_ms, {}});
-  if (const auto* cas = std::get_if<Cas>(&operation))
-    Changed(cas->key, Change::Kind::kWrite, {index, {}, {}});
-  if (const auto* one = std::get_if<Delete>(&operation))
-    Changed(one->key, Change::Kind::kDelete, {});
-  return result;
-}
-
-void ReferenceModel::Changed(const std::string& key, Change::Kind kind, const Version& version) {
-  if (!has_versions_) return;
-  versions_[key] = version;
-  if (kind != Change::Kind::kWrite) versions_.erase(key);
-  if (std::count(changed_.begin(), changed_.end(), std::pair(key, kind)) == 0)
-    changed_.emplace_back(key, kind);
-}
-
-// For keys that are digits, and fewer than a tick may deal with.
-void ReferenceModel::Pass(uint64_t ms) {
-  if (has_versions_) clock_ms_ += ms;
-  std::vector<std::pair<uint64_t, std::string>> due;
-  for (auto& [key, version] : versions_) {
-    if (!version.ttl_ms) continue;
-    if (!version.fixed_at_ms) version.fixed_at_ms = clock_ms_;
-    const uint64_t deadline = *version.fixed_at_ms + *version.ttl_ms;
-    if (deadline < clock_ms_) due.emplace_back(deadline, key);
-  }
-  std::sort(due.begin(), due.end());
-  due.resize(std::min(due.size(), std::max<size_t>(1, cluster_limits_.answer / 161)));
-  for (const auto& [deadline, key] : due) {
-    data_.erase(key);
-    Changed(key, Change::Kind::kExpire, {});
   }
 }
 
@@ -457,7 +277,7 @@ Result ReferenceModel::Execute(LogIndex index, const Command& command) {
     if (has_versions_) max_data_bytes_ = limit->max_data_bytes;
     return Done{};
   }
-  return ChangeKeys(index, command.operation);
+  return ChangeKeys(command.operation);
 }
 
 Fated ReferenceModel::Decide(LogIndex index, const WriteName& own, const TaggedWriteName& told) {
@@ -548,8 +368,10 @@ void ReferenceModel::Forget(LogIndex index) {
 bool ReferenceModel::HasRead(const Kept& kept) {
   const auto* txn = std::get_if<TxnDone>(&kept.outcome.result);
   if (txn == nullptr) return false;
-  return std::any_of(txn->ops.begin(), txn->ops.end(),
-                     [](const TxnOp& op) { return op.kind == TxnOp::Kind::kRead; });
+  return std::any_of(txn->ops.begin(), txn->ops.end(), [](const TxnOp& op) {
+    using Kind = TxnOp::Kind;
+    return op.kind != Kind::kWrite && op.kind != Kind::kAppend && op.kind != Kind::kIfIndex;
+  });
 }
 
 bool ReferenceModel::ModelWriter::Gone(uint64_t seq) const {

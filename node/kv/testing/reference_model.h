@@ -65,7 +65,7 @@ class ReferenceModel {
   struct Version {
     protocol::LogIndex mod_index = 0;
     std::optional<uint64_t> ttl_ms;
-    std::optional<uint64_t> fixed_at_ms;  // the clock after the first tick after mod_index
+    std::optional<uint64_t> fixed_at_ms;  // the clock after the first tick since it got ttl_ms
   };
 
   void Reach(protocol::LogIndex index);
@@ -79,9 +79,15 @@ class ReferenceModel {
                                          const protocol::Command& command);
   protocol::Result Execute(protocol::LogIndex index, const protocol::Command& command);
   protocol::Result ChangeMembers(protocol::LogIndex index, const protocol::ChangeMember& change);
-  protocol::Result ChangeKeys(protocol::LogIndex index, const protocol::Operation& operation);
+  protocol::Result ChangeKeys(const protocol::Operation& operation);
+  protocol::Result Do(const protocol::Operation& operation);
+  // These two return the refusal, if there is one. `op` receives its result.
+  std::optional<protocol::Result> Do(protocol::TxnOp* op);
+  std::optional<protocol::Result> Put(const std::string& key, const std::string& value,
+                                      const Version& lifetime);
+  void Erase(const std::string& key, protocol::Change::Kind kind);
   std::optional<protocol::IndexMismatch> Mismatch(const protocol::Operation& operation) const;
-  void Changed(const std::string& key, protocol::Change::Kind kind, const Version& version);
+  void Changed(const std::string& key, protocol::Change::Kind kind, const Version& lifetime);
   void Pass(uint64_t ms);
   protocol::Fated Decide(protocol::LogIndex index, const protocol::WriteName& own,
                          const protocol::TaggedWriteName& told);
