@@ -45,7 +45,7 @@ void Subscription::UpstreamChanged() {
   port_.Close(&feed_);
   freshness_.Use(0);
   probe_ = 0;
-  credits_ = received_ = 0;
+  credits_ = received_ = acknowledged_ = 0;
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   if (upstreams_.connection() != 0) Probe();
 }
@@ -221,7 +221,11 @@ void Subscription::SendCredits() {
   const auto under_way =
       static_cast<uint64_t>(freshness_.round_trip().us / protocol::kFeedInterval.us);
   const uint64_t window = std::min(under_way + kSpareCredits, protocol::kMaxFeedCredits);
-  for (; credits_ < received_ + window; ++credits_) {
+  // Only a credit acknowledges pages. So one is also sent while the window shrinks: otherwise the
+  // upstream could wait for ever, however many credits it has left.
+  const bool acknowledges = std::exchange(acknowledged_, received_) < received_;
+  const uint64_t due = std::max(received_ + window, credits_ + (acknowledges ? 1 : 0));
+  for (; credits_ < due; ++credits_) {
     port_.Send(feed_, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
                                            .prefix = options_.prefix,
                                            .received = received_}});

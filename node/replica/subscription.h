@@ -85,6 +85,7 @@ class Subscription {
   ConnectionId feed_ = 0;
   uint64_t credits_ = 0;  // that were sent
   uint64_t received_ = 0;
+  uint64_t acknowledged_ = 0;  // what the last credit has said of `received_`
   Time progress_at_;
 };
 
