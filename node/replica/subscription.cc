@@ -233,10 +233,13 @@ void Subscription::SendCredits() {
 }
 
 Time Subscription::GiveUpAt() const {
-  if (probe_ != 0) return progress_at_ + kProbeTimeout;
+  const Duration timeout = kRenewalTimeout * upstreams_.patience();
+  if (probe_ != 0) return progress_at_ + std::max(kProbeTimeout, timeout);
   if (feed_ == 0) return Time::Never();
-  return std::max(freshness_.unrenewed_since(), progress_at_) + kRenewalTimeout +
-         freshness_.round_trip() * 4;
+  // An upstream that is fresh and sends no first page waits for a position that was lost.
+  const Time since =
+      receives() ? std::max(freshness_.unrenewed_since(), progress_at_) : progress_at_;
+  return since + timeout + freshness_.round_trip() * 4;
 }
 
 Time Subscription::deadline() const {

@@ -18,6 +18,7 @@ constexpr Duration kSurveyTimeout = Duration::Millis(300);
 constexpr Duration kShortestPause = Duration::Millis(20);
 constexpr Duration kSpreadPause = Duration::Millis(300);
 constexpr uint64_t kMaxDoublings = 5;
+constexpr uint64_t kMaxDoublingsOfPatience = 2;
 
 std::string ClusterText(ClusterId cluster) {
   std::string text;
@@ -83,6 +84,7 @@ bool Upstreams::Handle(const UpstreamReply& input) {
   upstream.is_node = status->role != protocol::Role::kReplica;
   // What is left of a cluster that was restored or forced has no leader, and does not count.
   if (!status->leader.empty()) upstream.cluster = status->cluster;
+  if (upstream.cluster != status->cluster) upstream.cluster = ClusterId();
   if (*from != at_) {
     port_.Close(&upstream.asked_on);
     return true;
@@ -182,6 +184,10 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, bool spread) {
     longest = longest * (1 << std::min(failures_ / all_.size(), kMaxDoublings));
   if (spread) longest = std::max(longest, kSpreadPause);
   deadline_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
+}
+
+int64_t Upstreams::patience() const {
+  return int64_t{1} << std::min(failures_ / all_.size(), kMaxDoublingsOfPatience);
 }
 
 void Upstreams::Succeeded() {

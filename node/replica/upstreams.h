@@ -44,6 +44,8 @@ class Upstreams {
   // The upstream has refused the access token.
   void Denied(const std::string& why);
 
+  // A factor for timeouts. It grows while all upstreams fail, because they may only be slow.
+  int64_t patience() const;
   // How often an upstream was left.
   uint64_t attempts() const { return attempts_; }
   // Why the last one was, or empty if one has succeeded since.
