@@ -70,7 +70,8 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
             return holds_alternative<protocol::MembersOk>(reply);
           },
           [&](const protocol::ScanRequest& scan) {
-            return scanned != nullptr && scanned->is_batch == scan.scan.is_batch();
+            return scanned != nullptr && scanned->is_batch == scan.scan.is_batch() &&
+                   (!scanned->is_batch || scanned->page.items.size() == scan.scan.keys.size());
           },
           [&](const protocol::ChangesRequest& changes) {
             const auto has_since = [](const protocol::Change& change) {
@@ -142,6 +143,15 @@ std::vector<OpenRequest> Forwards::Use(ConnectionId connection) {
       again.push_back(Remove(here));
   }
   return again;
+}
+
+std::vector<OpenRequest> Forwards::TakeWatches() {
+  std::vector<OpenRequest> watches;
+  for (auto at = open_.begin(); at != open_.end();) {
+    const auto here = at++;
+    if (IsWatch(here->second.request)) watches.push_back(Remove(here));
+  }
+  return watches;
 }
 
 // The reply never changes the copy or its history, because a proof by token may be forged.

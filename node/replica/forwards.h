@@ -35,6 +35,8 @@ class Forwards {
   // and the reads that are under way, which are to be decided again. The former connection stays
   // open until its writes are answered.
   std::vector<OpenRequest> Use(ConnectionId connection);
+  // Returns the requests for changes, whose replies are ignored from now on.
+  std::vector<OpenRequest> TakeWatches();
   void Handle(UpstreamReply&& input);
   void Handle(const ConnectionLost& lost);
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.

@@ -74,7 +74,7 @@ Reads::Reads(const Options* options, const server::StoreView* store,
       forwards_(*forwards) {}
 
 void Reads::Add(OpenRequest&& open) {
-  Read read{std::move(open), store_.now()};
+  Read read{std::move(open), store_.now(), store_.applied()};
   if (const std::optional<Wait> wait = Decide(&read)) Enter(next_number_++, std::move(read), *wait);
 }
 
@@ -90,8 +90,7 @@ std::optional<Reads::Wait> Reads::Decide(Read* read) {
   if (!bound) return Serve(read, *demand, *need, *demand->bounds);
 
   freshness_.Expect(*bound);
-  // The bound of changes counts back from the reply.
-  const Time required = (demand->watch ? store_.now() : read->arrived) - server::OnOwnClock(*bound);
+  const Time required = read->arrived - server::OnOwnClock(*bound);
   if (freshness_.IsFreshAsOf(required)) return Serve(read, *demand, *need, *demand->bounds);
   if (store_.now() >= freshness_.outage_at()) {
     const auto stale = server::StaleBounds(*demand->bounds, freshness_.FreshAsOf(), store_.now());
@@ -137,9 +136,9 @@ std::optional<Reads::Wait> Reads::DecideUnconfirmed(Read* read, const Demand& de
   const ReadBounds& bounds = *demand.bounds;
   Time until = read->arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
                freshness_.round_trip() * 2;
-  if (bounds.stale_if_error)
-    until =
-        std::max(until, std::min(freshness_.outage_at(), read->arrived + options_.outage_after));
+  // An outage counts from a question, which may have left after the read has arrived.
+  const Time longest = read->arrived + options_.outage_after * 2;
+  if (bounds.stale_if_error) until = std::max(until, std::min(freshness_.outage_at(), longest));
   until = std::min(until, read->expires);
   const bool may_forward = !bounds.if_behind || bounds.if_behind == IfBehind::kRedirect;
   const Time forward_at =
@@ -203,11 +202,10 @@ std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index 
 std::optional<Reads::Wait> Reads::ServeChanges(Read* read, Index need, protocol::Served&& served) {
   auto& request = std::get<ChangesRequest>(read->request.body);
   protocol::Watch& watch = request.watch;
+  const std::optional<Duration>& bound = request.bounds.max_staleness;
   if (!watch.since && !watch.from_start) {
-    const protocol::LogIndex now =
-        read->arrived == store_.now()
-            ? store_.applied().value()
-            : std::max({need.value(), freshness_.index(), changes_.horizon()});
+    const protocol::LogIndex now = std::max({need.value(), read->applied_at_first.value(),
+                                             bound ? freshness_.index() : 0, changes_.horizon()});
     watch.since = store_.keyspace().history().At(now);
   }
   const protocol::LogIndex after = std::max(watch.since ? watch.since->index : 0, read->quiet_to);
@@ -219,11 +217,14 @@ std::optional<Reads::Wait> Reads::ServeChanges(Read* read, Index need, protocol:
   port.Spend(kWorkPerWatch + visited * kWorkPerVisit);
   if (Time until = WatchEnds(*read);
       page.changes.empty() && page.complete && store_.now() < until) {
-    if (const std::optional<Duration>& bound = request.bounds.max_staleness) {
+    if (bound) {
       until = std::min(until, store_.now() + std::clamp(*bound, kSoonestCheck, kLatestCheck));
     }
     return Wait{Wait::For::kChange, until};
   }
+  // The bound of a complete reply counts back from when it is sent.
+  if (bound && !freshness_.IsFreshAsOf(store_.now() - server::OnOwnClock(*bound)))
+    page.complete = false;
   port.Reply(std::move(read->request.from),
              protocol::ChangesOk{std::move(page), std::move(served), request.bounds},
              store_.session());
@@ -348,7 +349,10 @@ void Reads::Advance() {
 }
 
 void Reads::Drain() {
-  if (!std::exchange(draining_, true)) DecideAll();
+  if (std::exchange(draining_, true)) return;
+  std::vector<OpenRequest> forwarded = forwards_.TakeWatches();
+  DecideAll();
+  for (OpenRequest& open : forwarded) Add(std::move(open));
 }
 
 void Reads::Stop() {

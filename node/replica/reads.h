@@ -61,6 +61,7 @@ class Reads {
   };
   struct Read : OpenRequest {
     Time arrived;  // for a request for changes: when it last stopped waiting for one
+    Index applied_at_first;
     // Of a request for changes: nothing that it selects has changed from its `since` to here.
     protocol::LogIndex quiet_to = 0;
     Wait wait{};
