@@ -208,9 +208,10 @@ void Feeds::AddKeys(FeedRequest* wants, FeedOk* page) const {
   const kv::Keyspace& keyspace = store_.keyspace();
   const std::vector<const kv::Item*> items =
       keyspace.data().Select({.prefix = wants->prefix, .after = wants->after}, kKeysPerLoad + 1);
+  const uint64_t max_bytes = std::min<uint64_t>(kBytesPerLoad, keyspace.limits().answer);
   size_t bytes = 0;
   for (const kv::Item* const item : items) {
-    if (page->keys.size() == kKeysPerLoad || bytes >= kBytesPerLoad) break;
+    if (page->keys.size() == kKeysPerLoad || bytes > max_bytes) break;
     const kv::KeyVersion version = item->version();
     page->keys.push_back({keyspace.MetaOf(*item)->mod_index, protocol::Change::Kind::kWrite,
                           std::string(item->key()), std::string(item->text()), version.ttl_ms,
