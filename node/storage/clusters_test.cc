@@ -213,7 +213,7 @@ TEST_F(Clusters, OfALevelThatThisProgramDoesNotKnowAreLeftAlone) {
   storage_ = {};
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-  EXPECT_NE(refused.message().find("cannot be used: its cluster has reached level 3"),
+  EXPECT_NE(refused.message().find("cannot be used: its cluster has reached level 4"),
             std::string::npos)
       << refused;
 }

@@ -127,10 +127,21 @@ class RollingUpgrade(InFolder):
 
     def expect_new_requests_refused(self, cluster, name):
         status = cluster.ask(name, type="status", meta=True)
-        self.assertEqual((status["level"], status["knows_level"]), (1, 2))
+        self.assertEqual((status["level"], status["knows_level"]), (1, 3))
         for request in ({"type": "write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 5},
                         {"type": "read", "key": "old", "meta": True}, {"type": "scan"}):
             self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
+
+    def expect_level_3_refused(self, cluster, name):
+        for request in ({"type": "txn", "txn": [["add", "counter", 1]]}, {"type": "batch_read", "keys": ["old"]}):
+            self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
+
+    def expect_level_3_served(self, cluster):
+        wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == 3 for name in THREE), "level 3")
+        for number, name in enumerate(THREE, 1):
+            self.assertEqual(cluster.call(name, type="txn", txn=[["add", "counter", 1]])["txn"][0][2], number)
+        self.assertEqual(cluster.call("n3", type="batch_read", keys=["counter"])["items"],
+                         [{"key": "counter", "value": 3}])
 
     def expect_new_requests_served(self, cluster):
         # The nodes have loaded their snapshots at different moments, and must agree all the same.
@@ -175,12 +186,14 @@ class RollingUpgrade(InFolder):
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
                         self.let_clients_work(clients)
+                        self.expect_level_3_refused(cluster, name)
                         if HAS_VERSIONS:
                             self.expect_new_requests_served(cluster)
                             cluster.call("n1", type="write", key="old", value=1)
                         else:
                             self.expect_new_requests_refused(cluster, name)
             self.expect_new_requests_served(cluster)
+            self.expect_level_3_served(cluster)
             self.let_clients_work(clients)
             for client in clients:
                 client.stops.set()
@@ -188,9 +201,8 @@ class RollingUpgrade(InFolder):
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.assertEqual(cluster.stop("n1"), 0)
-            if not HAS_VERSIONS:
-                said = self.run_program(released, "check", "data/n1", status=3)
-                self.assertIn("cannot be used", said)
+            said = self.run_program(released, "check", "data/n1", status=3)
+            self.assertIn("cannot be used", said)
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
 

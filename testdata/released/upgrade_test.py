@@ -50,7 +50,7 @@ class Upgrade(InFolder):
         with Piped(NODE, self.folder, names, *flags) as cluster:
             cluster.start_all()
             self.assertTrue(cluster.read(names[-1], [key[0] for key in keys]) == keys)
-            self.assertEqual(cluster.ask(names[-1], type="status", meta=True)["level"], 2)
+            self.assertEqual(cluster.ask(names[-1], type="status", meta=True)["level"], 3)
 
 
 class OfASingleNode(Upgrade):

@@ -192,20 +192,21 @@ TEST(Frame, HasTheseNumbersForGood) {
             "1 max_line_bytes, 2 max_key_bytes, 3 max_value_bytes, 4 max_answer_bytes");
   EXPECT_EQ(NumbersOf(protocol::kVerdicts),
             "2 token_other_cluster, 3 token_lost_history, 4 token_from_future");
-  EXPECT_EQ(NumbersOf(protocol::kTxnOpKinds), "1 r, 2 w, 3 append, 4 if_index");
+  EXPECT_EQ(NumbersOf(protocol::kTxnOpKinds),
+            "1 r, 2 w, 3 append, 4 if_index, 5 add, 6 delete, 7 set_ttl, 8 set_ttl_if_none");
   EXPECT_EQ(NumbersOf(protocol::kMemberChanges), "1 add, 2 remove, 3 replace, 4 promote, 5 demote");
   EXPECT_EQ(NumbersOf(protocol::kFates), "1 committed, 2 refused, 3 cancelled, 4 unknown");
   EXPECT_EQ(NumbersOf(protocol::kRefusals),
             "2 key_missing, 3 cas_mismatch, 4 not_a_list, 5 token_other_cluster, "
             "6 token_lost_history, 7 token_from_future, 8 too_large, 9 membership_refused, "
-            "10 index_mismatch, 11 data_full");
+            "10 index_mismatch, 11 data_full, 12 not_an_integer, 13 overflow");
   EXPECT_EQ(NumbersOf(protocol::kMemberRefusals),
             "1 is_member, 2 no_member, 3 last_voter, 4 changed_since, 5 too_many");
   EXPECT_EQ(NumbersOf(protocol::kResults),
             "1 done, 2 txn_done, 3 key_missing, 4 cas_mismatch, 5 not_a_list, 6 opened, "
             "7 opening_void, 8 writer_closed, 9 outcome_forgotten, 10 seq_reused, 11 cancelled, "
             "12 session_refused, 13 fated, 14 too_large, 15 member_refused, 16 reads_forgotten, "
-            "17 index_mismatch, 18 data_full");
+            "17 index_mismatch, 18 data_full, 19 add_refused");
 }
 
 // --- Errors -------------------------------------------------------------------------------------
