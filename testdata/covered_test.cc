@@ -83,7 +83,9 @@ TEST(Transcripts, ExpectEveryReasonAndErrorCode) {
   // Only connections have access, and protocol/tcp_test.py expects this one.
   ASSERT_EQ(std::erase(reasons, "access_denied"), 1u);
   EXPECT_EQ(Missing(AllSaid().by_nodes, Fields("reason", reasons)), Words());
-  const Words fields = wire::ReplyFields();
+  Words fields = wire::ReplyFields();
+  // A read replica has no stdin mode. Its own tests expect this one.
+  ASSERT_EQ(std::erase(fields, "\"role\": \"replica\""), 1u);
   ASSERT_EQ(fields.front(), "\"code\": 10");
   EXPECT_EQ(Missing(AllSaid().by_nodes, fields), Words());
 }

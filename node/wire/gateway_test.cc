@@ -245,7 +245,7 @@ TEST(ClientLineTest, IsNoMessageOfANodeAndNoInit) {
               Concat("unknown request type \"", type, "\"; known: echo, status, read, write, cas, ",
                      "delete, txn, ryw_read, open, fate, members, add_member, remove_member, "
                      "replace_member, promote, demote, transfer_leader, scan, changes, backup, "
-                     "set_limit, auth"));
+                     "set_limit, batch_read, feed, auth"));
   }
 }
 

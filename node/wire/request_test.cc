@@ -257,7 +257,7 @@ TEST(UnknownRequest, IsError10WithWhatIsKnown) {
   const std::string kKnown =
       "; known: init, echo, status, read, write, cas, delete, txn, ryw_read, open, fate, members, "
       "add_member, remove_member, replace_member, promote, demote, transfer_leader, scan, changes, "
-      "backup, set_limit";
+      "backup, set_limit, batch_read, feed";
   for (std::string_view type : {"Open", "fates", "Write", "write_ok", "error"}) {
     protocol::Error error = RequestRefusal(Concat(R"("type": ")", type, "\""));
     EXPECT_EQ(error.code, ErrorCode::kNotSupported);
@@ -553,7 +553,8 @@ TEST(Request, IsRefusedForTheFirstFieldThatIsWrong) {
           {R"("type": "txn", "txn": [["r", 1, 2, 3]])",
            "body.txn[0]: expected 2 to 3 items, got 4"},
           {R"("type": "txn", "txn": [["x", 1, 2]])",
-           R"(body.txn[0][0]: expected "r" or "w" or "append" or "if_index", got "x")"},
+           R"(body.txn[0][0]: expected "r" or "w" or "append" or "if_index" or "add" or )"
+           R"("delete" or "set_ttl" or "set_ttl_if_none", got "x")"},
           {R"("type": "txn", "txn": [["w", 1]])", "body.txn[0][2]: expected a value, got nothing"},
           {R"("type": "txn", "txn": [["append", 1]])",
            "body.txn[0][2]: expected a value, got nothing"},

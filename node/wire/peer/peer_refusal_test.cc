@@ -78,7 +78,7 @@ TEST(PeerMessage, IsRefusedForTheFirstFieldThatIsWrong) {
            R"(, "boot_id": "00000000000000a1", "number": 1, "index": 1, "result": "done?")",
            R"(body.result: expected "done" or "txn_done" or "key_missing" or "cas_mismatch" or "not_a_list" or )"
            R"("opened" or "opening_void" or "writer_closed" or "outcome_forgotten" or "seq_reused" or "cancelled" or )"
-           R"("session_refused" or "fated" or "too_large" or "member_refused" or "reads_forgotten" or "index_mismatch" or "data_full", got "done?")"},
+           R"("session_refused" or "fated" or "too_large" or "member_refused" or "reads_forgotten" or "index_mismatch" or "data_full" or "add_refused", got "done?")"},
           {"not_leader", R"(, "boot_id": "00000000000000a1", "number": 1)",
            "body.leader: expected a string that is not empty, got nothing"},
           {"forward_write", R"(, "boot_id": "00000000000000a1", "number": 1)",
@@ -119,7 +119,7 @@ TEST(PeerMessage, IsRefusedWhereItSaysWhatNoNodeMeans) {
       outcome(R"("fated", "outcome": "refused", "refusal": "none")"),
       R"(body.refusal: expected "key_missing" or "cas_mismatch" or "not_a_list" or )"
       R"("token_other_cluster" or "token_lost_history" or "token_from_future" or "too_large" or )"
-      R"("membership_refused" or "index_mismatch" or "data_full", )"
+      R"("membership_refused" or "index_mismatch" or "data_full" or "not_an_integer" or "overflow", )"
       R"(got "none")");
   EXPECT_EQ(outcome(R"("done", "session": {})"),
             "body.session: expected cluster, index, term and stamp; missing: cluster, index, term, "
