@@ -312,15 +312,23 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "terminal_input",
-    srcs = ["terminal/terminal_input.cc"],
-    hdrs = ["terminal/terminal_input.h"],
+    srcs = [
+        "terminal/libedit.cc",
+        "terminal/plain_prompt.cc",
+        "terminal/terminal_input.cc",
+    ],
+    hdrs = [
+        "terminal/libedit.h",
+        "terminal/plain_prompt.h",
+        "terminal/terminal_input.h",
+    ],
     deps = [
         ":calls",
         ":language",
         "//common/base",
-        "//third_party:libedit",
+        "//third_party:libedit_headers",
     ],
 )
 

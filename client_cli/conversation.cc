@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "client/token.h"
+#include "client_cli/terminal/libedit.h"
+#include "client_cli/terminal/plain_prompt.h"
 #include "client_cli/terminal/terminal_input.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -114,8 +116,11 @@ int Conversation::RunCommand(Shell* shell) {
 
 int Conversation::RunInput(Shell* shell) {
   std::unique_ptr<LineSource> input;
-  if (interactive_) {
+  if (interactive_ && LoadLibedit()) {
     input = std::make_unique<TerminalInput>(&pump_, HistoryFile());
+  } else if (interactive_) {
+    if (!flags_.json) std::puts("Install libedit for line editing, history and completion.");
+    input = std::make_unique<PlainPrompt>(&pump_);
   } else if (!flags_.scripts.empty()) {
     input = std::make_unique<PlainInput>(LinesOf(flags_.scripts));
   } else {

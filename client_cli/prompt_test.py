@@ -1,9 +1,11 @@
 """Types at the prompt on a pseudo-terminal, with the keys of several terminals."""
 
 import os
+import pathlib
 import pty
 import re
 import select
+import signal
 import socket
 import subprocess
 import tempfile
@@ -109,6 +111,20 @@ class Prompt(unittest.TestCase):
         os.write(self.terminal, b"write k value\x1b[1;")
         self.until("value")
         self.writes("5Da", "avalue")
+
+    def test_without_libedit_the_prompt_reads_plain_lines(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        for name in "libedit.so.0", "libedit.so.2":    # the loader finds these first, and gives up
+            pathlib.Path(folder.name, name).touch()
+        self.assertIn("Install libedit", self.start(NO_COLOR="1", LD_LIBRARY_PATH=folder.name))
+        self.writes("write k olx\x7fd", "old")
+        self.assertIn("nothing was done", self.enter("write k " + "x" * 5000))
+        self.client.send_signal(signal.SIGINT)
+        self.until(PROMPT)
+        self.assertEqual(self.enter("get k --raw"), "old\n")
+        os.write(self.terminal, b"\x04")
+        self.assertEqual(self.client.wait(), 0)
 
     def test_colours(self) -> None:
         self.start()

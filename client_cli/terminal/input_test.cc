@@ -63,6 +63,7 @@ void TypeALateCtrlC(Arguments... arguments) {
 }
 
 TEST(Input, CtrlCIsNoticedIfItDiscardsWhatWasAboutToBeRead) {
+  ASSERT_TRUE(LoadLibedit());
   EXPECT_EXIT(TypeALateCtrlC<TerminalInput>(""), ::testing::ExitedWithCode(0), "");
   EXPECT_EXIT(TypeALateCtrlC<PlainInput>(), ::testing::ExitedWithCode(0), "");
 }

@@ -2,12 +2,11 @@
 #ifndef TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 #define TIDEMARK_CLIENT_CLI_TERMINAL_TERMINAL_INPUT_H_
 
-#include <histedit.h>
-
 #include <memory>
 #include <string>
 
 #include "client_cli/terminal/input.h"
+#include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/pump.h"
 
 namespace tidemark::cli {
@@ -15,7 +14,7 @@ namespace tidemark::cli {
 class TerminalInput final : public LineSource, private TypeAhead {
  public:
   // Reads the history from `history_file` if the file exists, and adds each line to it. If the name
-  // is empty, no history is kept.
+  // is empty, no history is kept. REQUIRES: LoadLibedit has succeeded.
   TerminalInput(Pump* pump, std::string history_file);
   ~TerminalInput() override;
 

@@ -1,0 +1,73 @@
+#include "client_cli/terminal/plain_prompt.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <string_view>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cli {
+namespace {
+
+// Linux silently drops the rest of a longer line, except for its newline.
+constexpr size_t kTerminalLineBytes = 4096;
+
+void ShowNow(std::string_view text) {
+  std::fwrite(text.data(), 1, text.size(), stdout);
+  std::fflush(stdout);
+}
+
+}  // namespace
+
+Input PlainPrompt::Next(Host* host) {
+  line_.clear();
+  ShowNow(OneLine(host->Prompt()));
+  while (true) {
+    switch (pump_->Wait(STDIN_FILENO, Time::Never())) {
+      case Pump::Woken::kReadable:
+        if (std::optional<Input> input = Read()) return *std::move(input);
+        break;
+      case Pump::Woken::kBackground:
+        for (const std::string& news : host->TakeNodeEvents()) {
+          ShowNow(Concat("\n", OneLine(news), "\n", OneLine(host->Prompt())));
+        }
+        break;
+      case Pump::Woken::kInterrupted:
+        ShowNow("\n");
+        return {Input::Kind::kDropped, ""};
+      case Pump::Woken::kEnding:
+        ShowNow("\n");
+        return {};
+      case Pump::Woken::kResumed:
+      case Pump::Woken::kDeadline:
+        break;
+    }
+  }
+}
+
+// A terminal gives at most one line for each read.
+std::optional<Input> PlainPrompt::Read() {
+  char bytes[kTerminalLineBytes];
+  const ssize_t got = ReadStdinNow(bytes, sizeof bytes);
+  if (got < 0 && (errno == EINTR || errno == EAGAIN)) return std::nullopt;
+  if (got <= 0) {
+    ShowNow("\n");
+    return Input{};
+  }
+  if (static_cast<size_t>(got) == sizeof bytes) {
+    ShowNow(
+        "nothing was done, because the terminal cuts a line of this length: install libedit, or "
+        "use `write KEY --file FILE`\n");
+    return Input{Input::Kind::kDropped, ""};
+  }
+  line_.append(bytes, static_cast<size_t>(got));
+  if (!line_.ends_with('\n')) return std::nullopt;
+  line_.pop_back();
+  return Input{Input::Kind::kLine, std::move(line_)};
+}
+
+}  // namespace tidemark::cli
