@@ -56,6 +56,7 @@ MUST_STOP = {
     "node/log_messages/raft_notices.cc": ["ProbeRaftEvent"],
     "node/log_messages/server_notices.cc": ["ProbeEvent"],
     "node/kv/result_hash.cc": ["ProbeResult"],
+    "node/net/clients/authorize.cc": ["ProbeOperation", "ProbeRequest"],
     "node/raft/levels.cc": ["ProbeEntry"],
     "node/raft/terms.cc": ["ProbeMessage"],
     "node/recorder/codec.cc": ["ProbeRequest"],

@@ -41,9 +41,11 @@ Commands::Commands(CLI::App* app)
       ->required()
       ->check(ProblemWithPath);
   token_->add_option("ID", id_, "a name for its holder")->required();
-  token_->add_option("ACCESS", access_, "what its holder may do")
-      ->required()
-      ->check(CLI::IsMember({"read", "write", "admin"}));
+  token_
+      ->add_option("ACCESS", access_,
+                   "what its holder may do: read, write or admin for all keys, or a list of "
+                   "prefixes such as write:shop/,read:flags/")
+      ->required();
 }
 
 std::optional<int> Commands::Run() const {

@@ -67,6 +67,28 @@ class Credentials(unittest.TestCase):
             (["certs", "~/c", "n1"], "~"),
             (["token", "tokens", "a.b", "read"], "no id for a token"),
             (["token", "tokens", "a", "root"], "read,write,admin"),
+            (["token", "tokens", "a", "none"], "allows nothing"),
+            *((["token", "tokens", "a", access], complaint) for access, complaint in [
+                ("", "is no access"),
+                ("write:", "has no prefix"),
+                ("write:a/,", "is no access"),
+                ("write:a/,b/", '"b/" is no access'),
+                ("read,write:a/", '"read" is no access'),
+                ("admin:a/", "is no access"),
+                ("none:a/", "is no access"),
+                ("write:a/*", "%2A"),
+                ("write:a b", "%20"),
+                ("write:a\u00a0b", "%C2%A0"),
+                ('write:"a/"', "%22"),
+                ("write:a/;read:b/", "%3B"),
+                ("write:a\nb admin", "control character"),
+                ("write:100%", "%25"),
+                ("write:%4", "%25"),
+                ("write:%-1", "%25"),
+                ("write:%C3", "not UTF-8"),
+                ("write:a/,read:a/b/", "cannot narrow"),
+                ("read:a/,write:*", "cannot narrow"),
+            ]),
             (["token", "other/notes", "a", "read"], "other/notes, line 1"),
         ]:
             with self.subTest(words=words):
@@ -79,6 +101,14 @@ class Credentials(unittest.TestCase):
         before = self.files()
         self.assertIn("belongs to another key", self.node("certs", "c", "n1", status=2))
         self.assertEqual(self.files(), before)
+
+    def test_a_malformed_line_of_rights_is_refused_with_its_number(self):
+        digest = "a" * 64
+        for line in ("a write: HASH", "a write: a/ HASH", "a write :a/ HASH", "a write:a/, read:b/ HASH", "a write:a/ read:b/ HASH",
+                     "a write a/ HASH", "a write HASH write:a/", "a Write:a/ HASH", "a write=a/ HASH", "a write:a/", "a write:\xfc HASH"):
+            with self.subTest(line=line):
+                (self.dir / "tokens").write_bytes(f"# rights\nb read:b/ HASH note: kept\n{line}\n".replace("HASH", digest).encode("latin-1"))
+                self.assertIn("tokens, line 3: ", self.node("token", "tokens", "c", "read", status=2))
 
     def test_the_file_gets_only_the_hash_of_a_token(self):
         file = self.dir / "tokens"

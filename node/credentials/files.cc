@@ -188,6 +188,11 @@ absl::StatusOr<std::string> AddToken(const std::string& file, const std::string&
   if (!ConsistsOf(id, "-_@+")) {
     return Refusal(id, "is no id for a token: use letters, digits and -_@+");
   }
+  const absl::StatusOr<net::Rights> rights = net::Rights::Parse(access);
+  if (!rights.ok()) return rights.status();
+  if (rights->access() == net::Access::kNone) {
+    return Refusal(access, "allows nothing: to revoke a token, remove its line");
+  }
   std::string line;
   if (Exists(file)) {
     const absl::StatusOr<std::string> text = ReadWholeFile(file);

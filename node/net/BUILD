@@ -6,17 +6,28 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 package(default_visibility = ["//:node_users"])
 
 # What clients may do.
-cc_library(
+bundled_library(
     name = "roles",
-    srcs = ["clients/access.cc"],
-    hdrs = ["clients/access.h"],
+    srcs = [
+        "clients/access.cc",
+        "clients/authorize.cc",
+        "clients/rights.cc",
+    ],
+    hdrs = [
+        "clients/access.h",
+        "clients/authorize.h",
+        "clients/rights.h",
+    ],
     deps = [
         "//common/base",
+        "//common/json",
+        "//common/text",
         "//protocol",
+        "//third_party:absl",
     ],
 )
 
-# Which role an access token gives.
+# Which rights an access token gives.
 cc_library(
     name = "access",
     srcs = ["clients/tokens.cc"],
@@ -24,6 +35,7 @@ cc_library(
     deps = [
         ":roles",
         "//common/base",
+        "//common/base:status_text",
         "//common/text:text_file",
         "//common/tls",
         "//third_party:absl",

@@ -234,6 +234,7 @@ bool AcceptsTokens(std::string_view input) {
 std::vector<std::string> ValidTokens() {
   const std::string hash(64, 'a');
   return {Concat("reader read ", hash, "\n"),
+          Concat("shop write:my%20shop/,read:%C3%BC:,read:* ", hash, "\n"),
           Concat("# comment\n\nw write ", hash, "\n a\tadmin\t", hash, " the rest is ignored")};
 }
 

@@ -5,11 +5,13 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_join.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/json/parse.h"
 #include "common/net/clock.h"
+#include "node/net/clients/authorize.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
 #include "protocol/reply_codec.h"
@@ -48,7 +50,7 @@ Protocol LineProtocol() {
 ClientConnection::ClientConnection(NewConnection accepted)
     : ServedConnection(std::move(accepted)), lines_(owner()->limits().max_line_bytes()) {}
 
-void ClientConnection::OnOpen() { access_ = AccessWithoutToken(); }
+void ClientConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
 
 // The node limits the requests that wait for changes. Here they would hold up all others.
 bool ClientConnection::MustWait() const {
@@ -127,17 +129,18 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     std::string text = wire::Misdirected(node, dest);
     return Refuse({request->from, ErrorOf(protocol::ErrorCode::kMalformed, text), text});
   }
-  if (const Access required = RequiredFor(request->body); access_ < required) {
-    std::string text = Concat("this request needs the access \"", NameOf(required),
-                              "\", and this connection has \"", NameOf(access_),
-                              "\": authenticate with a token or a certificate that has it");
-    return Refuse({request->from, Denied(text), text});
+  const Permission permission = Authorize(rights_, &request->body);
+  if (!permission.allowed()) {
+    Refuse({request->from, permission.error(), permission.refusal});
+    if (!rights_.Allows(Access::kRead, "") && rights_.is_restricted()) AddPrefixes();
+    return;
   }
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
   const bool waits = (changes != nullptr && changes->max_wait > Duration()) ||
                      std::holds_alternative<protocol::FeedRequest>(request->body);
-  const size_t place = requests_.Add({std::move(request->from.client), request->from.request,
-                                      line.size(), bare_, waits, CountedTypeOf(request->body)});
+  const size_t place =
+      requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
+                     waits, CountedTypeOf(request->body), permission.hides_value});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
@@ -148,8 +151,9 @@ void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
   }
   if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
     holder_ = std::move(holder);
-    access_ = holder_->access;
-    protocol::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(access_), out());
+    SetRights(holder_->rights);
+    protocol::AppendAuthOk(options.node, TakeMsgId(bare_), auth.from, NameOf(rights_.access()),
+                           out());
     return out()->push_back('\n');
   }
   constexpr std::string_view kText = "the token is not valid";
@@ -161,10 +165,26 @@ void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
 
 void ClientConnection::RecheckAccess() {
   if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-  if (holder_) access_ = owner()->options().tokens->AccessOf(*holder_);
+  if (holder_) SetRights(owner()->options().tokens->RightsOf(*holder_));
   const bool revoked =
-      (holder_ && access_ == Access::kNone) || !transport().CertificateStillValid();
-  if (revoked) Disconnect(Revoked());
+      (holder_ && rights_.access() == Access::kNone) || !transport().CertificateStillValid();
+  if (!revoked) return Flush();
+  SetRights(Rights());
+  Disconnect(Revoked());
+}
+
+void ClientConnection::SetRights(Rights rights) {
+  const Rights former = std::exchange(rights_, std::move(rights));
+  if (rights_.ReadsAllOf(former)) return;
+  const protocol::Error error =
+      rights_.access() == Access::kNone
+          ? Revoked()
+          : Denied("the rights of this connection were narrowed while the request waited");
+  for (const RequestTable::Request& request : requests_.EndWaiting()) {
+    protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare),
+                          {{request.src, request.msg_id}, error}, /*stock=*/false, out());
+    out()->push_back('\n');
+  }
 }
 
 void ClientConnection::Refuse(const wire::Refused& refused) {
@@ -178,12 +198,22 @@ void ClientConnection::Refuse(const wire::Refused& refused) {
   out()->push_back('\n');
 }
 
+// Only the connection knows them, so they are no part of protocol::Error.
+void ClientConnection::AddPrefixes() {
+  using std::string_view_literals::operator""sv;
+  const size_t end_of_body = out()->size() - (bare_ ? "}\n"sv : "}}\n"sv).size();
+  out()->insert(end_of_body, Concat(R"(, "prefixes": [)",
+                                    absl::StrJoin(rights_.Prefixes(Access::kRead), ", "), "]"));
+}
+
 std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
   return bare ? std::nullopt : std::optional(next_msg_id_++);
 }
 
 void ClientConnection::AddReply(protocol::Reply reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
+  if (request.ended) return;
+  if (request.hides_value) HideValue(&reply.body);
   owner()->answered()->Add(request.type, reply.body);
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
@@ -226,7 +256,7 @@ void ClientConnection::OnEndOfInput() {
 }
 
 void ClientConnection::CloseIfDone() {
-  const bool answered = requests_.count() == 0 && waiting_lines_.empty();
+  const bool answered = requests_.unanswered() == 0 && waiting_lines_.empty();
   if (!answered || !(input_ended_ || disconnects() || owner()->finishing())) return;
   if (const auto last = std::exchange(fatal_message_, std::nullopt)) AppendFatalMessage(*last);
   CloseWhenSent();

@@ -13,8 +13,8 @@
 
 #include "common/base/time.h"
 #include "common/text/line_splitter.h"
-#include "node/net/clients/access.h"
 #include "node/net/clients/request_table.h"
+#include "node/net/clients/rights.h"
 #include "node/net/clients/served_connection.h"
 #include "node/net/clients/tokens.h"
 #include "node/wire/gateway.h"
@@ -50,7 +50,11 @@ class ClientConnection final : public ServedConnection {
   void HandleRequest(std::string_view line, const std::string& dest,
                      protocol::ClientRequest* request);
   void Authenticate(const protocol::AuthRequest& auth);
+  // Ends the requests that wait for changes if the client may read less than before.
+  void SetRights(Rights rights);
   void Refuse(const wire::Refused& refused);
+  // Adds the field `prefixes` to the error that was appended last.
+  void AddPrefixes();
   // Returns the msg_id of the next reply; nullopt for a bare one.
   std::optional<int64_t> TakeMsgId(bool bare);
   // Whether the next lines have to wait.
@@ -72,7 +76,7 @@ class ClientConnection final : public ServedConnection {
   bool has_sent_ = false;    // the client has sent something
   bool bare_ = false;        // the last line that showed its form was a bare body
   bool input_ended_ = false;
-  Access access_ = Access::kNone;
+  Rights rights_;
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
   int failed_authentications_ = 0;
   bool waits_after_failure_ = false;              // until the next CheckTimeouts

@@ -24,6 +24,8 @@ class RequestTable {
     bool bare = false;
     bool waits = false;  // for a change, which may take a minute
     RequestType type = RequestType::kEcho;
+    bool hides_value = false;  // see Permission
+    bool ended = false;        // the client has got an error, and the node's reply is to be dropped
   };
 
   // Returns the request's number. It may be used again after Remove.
@@ -45,6 +47,8 @@ class RequestTable {
   Request Remove(size_t number) {
     TM_ASSERT(number < requests_.size() && count_ > 0);
     Request request = std::move(requests_[number]);
+    requests_[number].waits = false;
+    ended_ -= request.ended ? 1 : 0;
     bytes_ -= request.bytes;
     --count_;
     waiting_ -= request.waits ? 1 : 0;
@@ -53,7 +57,19 @@ class RequestTable {
     return request;
   }
 
+  // Ends the requests that wait for changes, and returns them. They keep their numbers until
+  // Remove, because the node still has them.
+  std::vector<Request> EndWaiting() {
+    std::vector<Request> ended;
+    for (Request& request : requests_) {
+      if (request.waits && !std::exchange(request.ended, true)) ended.push_back(request);
+    }
+    ended_ += ended.size();
+    return ended;
+  }
+
   size_t count() const { return count_; }
+  size_t unanswered() const { return count_ - ended_; }
   size_t waiting() const { return waiting_; }
   size_t bytes() const { return bytes_; }  // of all lines
 
@@ -68,6 +84,7 @@ class RequestTable {
   std::vector<size_t> free_numbers_;
   size_t count_ = 0;
   size_t waiting_ = 0;
+  size_t ended_ = 0;
   size_t bytes_ = 0;
 };
 

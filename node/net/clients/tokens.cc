@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/text/text_file.h"
 #include "common/tls/sha256.h"
 
@@ -43,16 +44,25 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
     std::string id;
     std::string access;
     std::string hash;
-    words >> id >> access >> hash;
+    std::string comment;
+    words >> id >> access >> hash >> comment;
     if (id.empty() || id.starts_with('#')) continue;
-    const std::optional<Access> named = AccessNamed(access);
-    if (!named || !IsHash(hash) || id.find('.') != std::string::npos) {
-      return absl::InvalidArgumentError(
-          Concat(path, ", line ", line.number,
-                 ": expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
-                 "lower-case hexadecimal digits"));
+    const auto malformed = [&](std::string_view why) {
+      return absl::InvalidArgumentError(Concat(path, ", line ", line.number, ": ", why));
+    };
+    if (!IsHash(hash) || id.find('.') != std::string::npos) {
+      return malformed(
+          "expected ID read|write|admin HASH, where HASH is the SHA-256 of the secret in "
+          "lower-case hexadecimal digits. In place of the access there may be a list without "
+          "spaces, such as write:shop/,read:flags/");
     }
-    table[id] = {*named, hash};
+    absl::StatusOr<Rights> rights = Rights::Parse(access);
+    if (!rights.ok()) return malformed(MessageOf(rights.status()));
+    // Other words after the hash are ignored. With these, the token would get more than was meant.
+    if (comment.find(':') != std::string::npos && Rights::Parse(comment).ok()) {
+      return malformed("prefixes belong before the hash, in place of the access");
+    }
+    table[id] = {*std::move(rights), hash};
   }
   return table;
 }
@@ -64,14 +74,14 @@ std::optional<Tokens::Holder> Tokens::Check(std::string_view token) const {
   const std::lock_guard lock(mutex_);
   const auto found = table_->find(token.substr(0, dot));
   if (found == table_->end() || found->second.hash != hash) return std::nullopt;
-  return Holder{found->first, hash, found->second.access};
+  return Holder{found->first, hash, found->second.rights};
 }
 
-Access Tokens::AccessOf(const Holder& holder) const {
+Rights Tokens::RightsOf(const Holder& holder) const {
   const std::lock_guard lock(mutex_);
   const auto found = table_->find(holder.id);
   const bool valid = found != table_->end() && found->second.hash == holder.hash;
-  return valid ? found->second.access : Access::kNone;
+  return valid ? found->second.rights : Rights();
 }
 
 }  // namespace tidemark::net

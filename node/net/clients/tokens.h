@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/net/clients/access.h"
+#include "node/net/clients/rights.h"
 
 namespace tidemark::net {
 
@@ -25,11 +25,11 @@ class Tokens {
   struct Holder {
     std::string id;    // the token's
     std::string hash;  // of its secret
-    Access access = Access::kNone;
+    Rights rights;
   };
 
   struct Token {
-    Access access = Access::kNone;
+    Rights rights;
     std::string hash;  // hexadecimal
   };
   using Table = std::map<std::string, Token, std::less<>>;  // by id
@@ -49,7 +49,7 @@ class Tokens {
   std::optional<Holder> Check(std::string_view token) const;
   // Returns what the holder may do now: nothing if the token was removed, or if another one has its
   // id.
-  Access AccessOf(const Holder& holder) const;
+  Rights RightsOf(const Holder& holder) const;
 
  private:
   explicit Tokens(std::string path) : path_(std::move(path)) {}

@@ -102,13 +102,13 @@ cc_library(
     data = [
         name + ".py",
         "//:tools/certs",
-        "//:tools/token",
         "//cluster:loopback.py",
         "//node",
         "//node/net/http/testing:nodes.py",
     ],
 ) for name in [
     "connections_test",
+    "rights_test",
     "routes_test",
 ]]
 
@@ -120,7 +120,6 @@ sh_test(
     data = [
         "proxies_test.py",
         "//:tools/certs",
-        "//:tools/token",
         "//cluster:loopback.py",
         "//docs:manual",
         "//node",

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/clients/authorize.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/headers.h"
 #include "node/net/http/url.h"
@@ -125,6 +126,7 @@ size_t Conversation::buffered_bytes() const {
 void Conversation::Answer(protocol::Reply&& reply) {
   if (exchange_.state_ != State::kAsked) return;  // the exchange was broken off
   exchange_.state_ = State::kInStep;
+  if (exchange_.hides_value_) net::HideValue(&reply.body);
   std::exchange(exchange_.on_reply_, nullptr)(std::move(reply), &exchange_);
 }
 
@@ -298,27 +300,31 @@ void Conversation::RefuseRoute(std::string_view path) {
 }
 
 bool Conversation::CheckAccess(const Route& route) {
-  if (route.access == net::Access::kNone) return true;
+  if (route.access == net::Access::kNone) {
+    exchange_.rights_ = net::Rights(net::Access::kAdmin);
+    return true;
+  }
   const Request& request = parser_.request();
   const std::optional<std::string_view> authorization = request.Find(Header::kAuthorization);
-  const std::optional<net::Access> access = channel_->AccessWith(authorization);
+  std::optional<net::Rights> rights = channel_->RightsWith(authorization);
   // Such a page cannot read the response, but it could tell 200 from 404.
   const std::string_view site = request.Find(Header::kSecFetchSite).value_or("none");
   Problem problem;
   if (site != "none" && site != "same-origin") {
     problem = Denied(403, "a page of another site must not use a node");
-  } else if (!access) {
+  } else if (!rights) {
     exchange_.closes_ = true;  // so each guess costs a handshake
     std::string_view credentials = authorization.value_or("");
     problem =
         Denied(401, "the access token is not valid; it is sent as Authorization: Bearer TOKEN",
                SameWord(TakeUntil(' ', &credentials), "Bearer") ? "invalid_token" : "");
-  } else if (*access >= route.access) {
+  } else if (rights->access() >= route.access) {
+    exchange_.rights_ = *std::move(rights);
     return true;
   } else {
-    problem = Denied(*access == net::Access::kNone && !authorization ? 401 : 403,
+    problem = Denied(rights->access() == net::Access::kNone && !authorization ? 401 : 403,
                      Concat("this request needs the access \"", NameOf(route.access),
-                            "\", and has \"", NameOf(*access),
+                            "\", and has \"", NameOf(rights->access()),
                             "\": send Authorization: Bearer TOKEN, or a certificate that has it"),
                      authorization ? "insufficient_scope" : "");
   }

@@ -24,12 +24,15 @@ constexpr size_t kKeptBytes = 400;
 constexpr size_t kShortestKey = kKeptBytes + 100;
 constexpr uint64_t kKeysPerSearch = 100;
 
+uint64_t HashOfKey(std::string_view key) { return SipHash24(SipKey(), key); }
+
 // Its text is HASH.LENGTH.BEGINNING.
 struct Cursor {
   uint64_t hash = 0;
   size_t length = 0;      // of the key's canonical text
   std::string beginning;  // of a string key, as a canonical text; empty for other keys
 
+  bool Names(std::string_view key) const { return key.size() == length && HashOfKey(key) == hash; }
   // The keys of which this is true are adjacent (protocol/key_order.h).
   bool IsAlike(std::string_view key) const {
     return beginning.empty() ? !protocol::IsStringKey(key) && key.size() == length
@@ -40,8 +43,6 @@ struct Cursor {
     return beginning.empty() ? Concat("-0.", std::string(length - 3, '0')) : beginning;
   }
 };
-
-uint64_t HashOfKey(std::string_view key) { return SipHash24(SipKey(), key); }
 
 std::optional<Cursor> ParseCursor(std::string_view text, uint64_t max_length) {
   const auto take = [&text](auto* number) {
@@ -65,7 +66,9 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
       : cursor_(std::move(cursor)), request_(std::move(request)), then_(std::move(then)) {}
 
   void Start(Exchange* exchange) {
-    Search({.start = cursor_.FirstAlike(), .limit = kKeysPerSearch, .keys_only = true}, exchange);
+    std::string first = cursor_.FirstAlike();
+    if (cursor_.Names(first)) return ContinueAfter(std::move(first), exchange);
+    Search(std::move(first), exchange);
   }
 
  private:
@@ -73,9 +76,16 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
     return std::get<protocol::ScanRequest>(request->body).scan;
   }
 
-  void Search(protocol::Scan scan, Exchange* exchange) {
+  // It stays within the range of the request, which may be all that the client may read.
+  void Search(std::string after, Exchange* exchange) {
     protocol::ClientRequest search = request_;
-    ScanOf(&search) = std::move(scan);
+    const protocol::Scan& range = ScanOf(&request_);
+    ScanOf(&search) = {.prefix = range.prefix,
+                       .start = range.start,
+                       .end = range.end,
+                       .after = std::move(after),
+                       .limit = kKeysPerSearch,
+                       .keys_only = true};
     exchange->Ask(std::move(search),
                   [self = shared_from_this()](protocol::Reply&& reply, Exchange* again) {
                     self->Examine(std::move(reply), again);
@@ -87,12 +97,10 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
     protocol::Page& page = std::get<protocol::ScanOk>(reply.body).page;
     for (protocol::PageItem& item : page.items) {
       if (!cursor_.IsAlike(item.key)) return ContinueWithAllAlike(std::move(item.key), exchange);
-      if (item.key.size() == cursor_.length && HashOfKey(item.key) == cursor_.hash) {
-        return ContinueAfter(std::move(item.key), exchange);
-      }
+      if (cursor_.Names(item.key)) return ContinueAfter(std::move(item.key), exchange);
     }
     if (page.next.empty()) return ContinueWithAllAlike("", exchange);
-    Search({.after = std::move(page.next), .limit = kKeysPerSearch, .keys_only = true}, exchange);
+    Search(std::move(page.next), exchange);
   }
 
   // `above` is the first key above those that are alike; empty if there is none.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/net/clients/authorize.h"
 
 namespace tidemark::http {
 
@@ -94,6 +95,12 @@ void Exchange::Fail(const Problem& problem) {
 }
 
 void Exchange::Ask(protocol::ClientRequest request, OnReply then) {
+  const net::Permission permission = net::Authorize(rights_, &request.body);
+  if (!permission.allowed()) {
+    channel_->Report(permission.refusal);
+    return Fail({403, permission.error(), "insufficient_scope"});
+  }
+  hides_value_ = permission.hides_value;
   Leave(State::kAsked);
   on_reply_ = std::move(then);
   channel_->Submit(std::move(request), request_->target.size() + request_->body.size());

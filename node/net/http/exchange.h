@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/net/clients/access.h"
+#include "node/net/clients/rights.h"
 #include "node/net/http/problem.h"
 #include "node/net/http/request.h"
 #include "node/net/http/routes.h"
@@ -38,7 +38,7 @@ class Channel {
   // The present time, as the header Date has it.
   virtual std::string_view Date() const = 0;
   // Returns what a request with this Authorization may do; nullopt if that is not valid.
-  virtual std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) = 0;
+  virtual std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
   // `bytes` is about what the request holds. The reply goes to Conversation::Answer.
   virtual void Submit(protocol::ClientRequest request, size_t bytes) = 0;
   // Its step goes to Conversation::Run.
@@ -81,7 +81,8 @@ class Exchange {
   // does a stream that has not begun, if the problem is temporary.
   void Fail(const Problem& problem);
 
-  // Gives a request to the node, whatever the client's access is: the route's has been checked.
+  // Gives a request to the node, or fails if the client's rights do not allow it. A route that
+  // needs no access may ask anything.
   void Ask(protocol::ClientRequest request, OnReply then);
   // Runs `then` when the client has read most of what it was sent.
   void WhenSent(Step then);
@@ -124,6 +125,8 @@ class Exchange {
   const Request* const request_;
   Channel* const channel_;
   State state_ = State::kIdle;
+  net::Rights rights_;
+  bool hides_value_ = false;  // of the reply that is awaited
   std::string key_;
   std::vector<Parameter> parameters_;
   std::string headers_;

@@ -90,8 +90,12 @@ class HttpConnection final : public net::ServedConnection, private Channel {
 
   void RecheckAccess() override {
     if (!open() || !handshake_done() || !owner()->options().authenticates()) return;
-    const bool changed =
-        holder_ && owner()->options().tokens->AccessOf(*holder_) != holder_->access;
+    bool changed = false;
+    if (holder_) {
+      const net::Rights now = owner()->options().tokens->RightsOf(*holder_);
+      const net::Rights former = std::exchange(holder_->rights, now);
+      changed = now.access() != former.access() || !now.ReadsAllOf(former);
+    }
     if (changed) holder_.reset();
     const bool is_valid = transport().CertificateStillValid();
     // The next request shows its access token anew, but a body that is under way does not.
@@ -160,11 +164,11 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   uint64_t MaxBodyBytes() const override { return owner()->limits().max_line_bytes(); }
   std::string_view Date() const override { return CurrentDate(); }
 
-  std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
+  std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
     const net::Tokens* const tokens = owner()->options().tokens;
     if (tokens == nullptr || !authorization) {
       holder_.reset();
-      return own_access_;
+      return net::Rights(own_access_);
     }
     if (!holder_ || !SameSecret(*authorization, authorization_)) {
       std::string_view token = *authorization;
@@ -173,7 +177,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
       if (!holder_) return std::nullopt;
       authorization_ = *authorization;
     }
-    return holder_->access;
+    return holder_->rights;
   }
 
   void Submit(protocol::ClientRequest request, size_t bytes) override {

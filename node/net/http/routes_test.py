@@ -210,8 +210,8 @@ class Routes(unittest.TestCase):
         self.assertEqual(self.other.get(last.json["next_url"], last.session).json["items"], [{"key": 1}])
 
     def test_a_batch_read_has_an_item_for_each_key(self):
-        written = self.leader.ask("POST", "/v1/txn", [["w", "batch/a", 1], ["w", ["batch", 2], None]])
-        index, keys = written.json["commit_index"], [["batch", 2], "batch/none", "batch/a", "batch/a"]
+        written = self.leader.ask("POST", "/v1/txn", [["w", "batch/a", 1], ["w", 0, None]])
+        index, keys = written.json["commit_index"], [0, "batch/none", "batch/a", "batch/a"]
         items = [{"key": keys[0], "value": None}, {"key": keys[1]}] + [{"key": "batch/a", "value": 1}] * 2
         for body in keys, {"keys": keys}:
             read = self.node.ask("POST", "/v1/batch-read?if_behind=wait", body, written.session)

@@ -40,8 +40,9 @@ class FakeChannel final : public Channel {
   uint64_t MaxBodyBytes() const override { return max_body_bytes; }
   std::string_view Date() const override { return "Sun, 06 Nov 1994 08:49:37 GMT"; }
   // The name of a role is its access token.
-  std::optional<net::Access> AccessWith(std::optional<std::string_view> authorization) override {
-    return net::AccessNamed(authorization.value_or("admin"));
+  std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) override {
+    const absl::StatusOr<net::Rights> rights = net::Rights::Parse(authorization.value_or("admin"));
+    return rights.ok() ? std::optional(*rights) : std::nullopt;
   }
   void Submit(protocol::ClientRequest request, size_t /*bytes*/) override {
     asked.push_back(std::move(request));

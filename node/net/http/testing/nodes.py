@@ -132,29 +132,31 @@ class Cluster(loopback.Stack):
     def __init__(self, size: int, *flags: str, secure: bool = False):
         super().__init__()
         self.nodes: list[Node] = []
+        self.tokens: dict[str, dict[str, str]] = {}
         try:
             self.serve([f"n{i + 1}" for i in range(size)], list(flags), secure)
         except BaseException:
             self.close()
             raise
 
+    def add_token(self, name: str, access: str) -> None:
+        """Also writes the token to `dir`/NAME.token."""
+        token = subprocess.check_output([loopback.NODE, "token", self.dir / "tokens", name, access], text=True)
+        (self.dir / f"{name}.token").write_text(token)
+        self.tokens[name] = {"Authorization": "Bearer " + token.strip()}
+
     def serve(self, names: list[str], flags: list[str], secure: bool) -> None:
         members = [loopback.Node(self, name) for name in names]
-        self.tokens = {}
         if secure:
             subprocess.run(["tools/certs", self.dir / "certs", *names], check=True, capture_output=True)
             for role in "read", "write", "admin":
-                token = subprocess.check_output(["tools/token", self.dir / "tokens", role, role], text=True)
-                self.tokens[role] = {"Authorization": "Bearer " + token.strip()}
+                self.add_token(role, role)
         for member in members:
-            name = member.name
             command = ["--cluster", loopback.members(members), "--bootstrap", "--in-memory", *flags]
             if len(names) > 1:  # a busy machine is not to change the leader
                 command += ["--election-timeout-ms", "2000", "4000", "--request-timeout-ms", "60000"]
             if secure:
-                certs = f"{self.dir}/certs"
-                command += ["--client-cert", f"{certs}/{name}-client.pem", "--client-key", f"{certs}/{name}-client.key",
-                            "--client-ca", f"{certs}/client-ca.pem", "--tokens", f"{self.dir}/tokens"]
+                command += self.security_flags(member.name)
             member.start(*command)
             self.nodes.append(Node(member))
         for node in self.nodes:
@@ -164,14 +166,23 @@ class Cluster(loopback.Stack):
         for node in self.nodes:
             wait_for(lambda node=node: node.get("/v1/keys/none", self.tokens.get("read")).status == 404)
 
-    def replica(self, *flags: object) -> Node:
-        """Starts a read replica of a cluster without TLS. It may have no copy yet."""
+    def security_flags(self, name: str) -> list[str]:
+        certs = f"{self.dir}/certs"
+        return ["--client-cert", f"{certs}/{name}-client.pem", "--client-key", f"{certs}/{name}-client.key",
+                "--client-ca", f"{certs}/client-ca.pem", "--tokens", f"{self.dir}/tokens"]
+
+    def replica(self, *flags: object, token: str | None = None) -> Node:
+        """Starts a read replica, which may have no copy yet. That of a secure cluster needs the id of its `token`."""
         started = loopback.Node(self, "replica")
         upstreams = ",".join(node.started.client for node in self.nodes)
         command = [loopback.NODE, "replica", "--from", upstreams, "--client-listen", started.client,
                    "--http-listen", started.http, *flags]
+        if token:
+            command += [*self.security_flags("n1"), "--ca", self.dir / "certs/client-ca.pem",
+                        "--token-file", self.dir / f"{token}.token"]
         started.process = self.start(command, started.http_port)
         replica = Node(started)
+        replica.tls = self.nodes[0].tls
         wait_for(replica.load_description)
         return replica
 

@@ -1,0 +1,165 @@
+#include "node/net/clients/authorize.h"
+
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_join.h"
+#include "common/base/concat.h"
+#include "common/json/excerpt.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr std::string_view kEmptyKey = R"("")";
+
+bool IsProbe(const protocol::ScanRequest& request) {
+  return request.bounds.max_staleness == Duration() &&
+         request.scan ==
+             protocol::Scan{.prefix = std::string(kEmptyKey), .limit = 1, .keys_only = true};
+}
+
+Access AccessFor(protocol::TxnOp::Kind kind) {
+  using Kind = protocol::TxnOp::Kind;
+  switch (kind) {
+    case Kind::kRead:
+    case Kind::kIfIndex:
+      return Access::kRead;
+    case Kind::kWrite:
+    case Kind::kAppend:
+    case Kind::kAdd:
+    case Kind::kDelete:
+    case Kind::kSetTtl:
+    case Kind::kSetTtlIfNone:
+      break;
+  }
+  return Access::kWrite;
+}
+
+// For rights that are restricted, and whose access is high enough for the type of the request.
+class KeyCheck {
+ public:
+  explicit KeyCheck(const Rights* rights) : rights_(*rights) {}
+
+  Permission operator()(const protocol::ReadRequest& read) const { return Read(read.key); }
+  Permission operator()(const protocol::RywReadRequest& read) const { return Read(read.key); }
+  Permission operator()(protocol::ScanRequest& request) const {
+    protocol::Scan& scan = request.scan;
+    for (const std::string& key : scan.keys) {
+      if (!rights_.Allows(Access::kRead, key)) return Key(Access::kRead, key, "keys: ");
+    }
+    if (scan.is_batch()) return {};
+    if (IsProbe(request) && !rights_.Allows(Access::kRead, scan.prefix)) {
+      scan.start = scan.end = std::exchange(scan.prefix, "");
+    }
+    // `after` only narrows the range.
+    if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
+    if (rights_.AllowsRange(scan.start, scan.end)) return {};
+    return Outside(Access::kRead, rights_.Allows(Access::kRead, scan.start)
+                                      ? "end: the range reaches"
+                                      : "start: the range begins");
+  }
+  Permission operator()(const protocol::ChangesRequest& request) const {
+    const protocol::Watch& watch = request.watch;
+    return watch.key.empty() ? Prefix(watch.prefix) : Key(Access::kRead, watch.key);
+  }
+  // The core compares the prefix of a credit with that of its subscription.
+  Permission operator()(const protocol::FeedRequest& feed) const {
+    Permission permission = Prefix(feed.prefix);
+    if (!permission.allowed()) permission.refusal += ". A replica needs a --prefix within these";
+    return permission;
+  }
+  Permission operator()(const protocol::WriteRequest& write) const {
+    return std::visit(*this, write.operation);
+  }
+  // These show indexes and totals, but no key.
+  Permission operator()(const protocol::StatusRequest&) const { return {}; }
+  Permission operator()(const protocol::EchoRequest&) const { return {}; }
+  Permission operator()(const protocol::MembersRequest&) const { return {}; }
+  Permission operator()(const protocol::TransferRequest&) const { return AllKeys(); }
+  Permission operator()(const protocol::BackupRequest&) const { return AllKeys(); }
+
+  // A repeated `once` gets a stored result only for the same operation, so its keys decide.
+  Permission operator()(const protocol::Write& one) const { return Key(Access::kWrite, one.key); }
+  Permission operator()(const protocol::Cas& one) const { return Key(Access::kWrite, one.key); }
+  Permission operator()(const protocol::Delete& one) const { return Key(Access::kWrite, one.key); }
+  Permission operator()(const protocol::Txn& txn) const {
+    for (size_t i = 0; i < txn.ops.size(); ++i) {
+      const protocol::TxnOp& op = txn.ops[i];
+      const Access access = AccessFor(op.kind);
+      if (!rights_.Allows(access, op.key)) return Key(access, op.key, Concat("txn[", i, "]: "));
+    }
+    return {};
+  }
+  Permission operator()(const protocol::OpenClient&) const { return {}; }
+  // It needs a secret that only the sender of the write has, and shows neither a key nor a value.
+  Permission operator()(const protocol::Fate&) const { return {}; }
+  Permission operator()(const protocol::ChangeMember&) const { return AllKeys(); }
+  Permission operator()(const protocol::SetLimit&) const { return AllKeys(); }
+  Permission operator()(const protocol::OpenWriter&) const { return AllKeys(); }
+  Permission operator()(const protocol::Tick&) const { return AllKeys(); }
+
+ private:
+  Permission Read(const std::string& key) const {
+    if (key == kEmptyKey) return {.hides_value = !rights_.Allows(Access::kRead, key)};
+    return Key(Access::kRead, key);
+  }
+
+  Permission Key(Access access, const std::string& key, std::string_view field = "") const {
+    if (rights_.Allows(access, key)) return {};
+    Permission refused = Outside(access, Concat(field, "key ", json::Shortened(key, 64), " is"));
+    refused.key = key;
+    return refused;
+  }
+
+  Permission Prefix(const std::string& prefix) const {
+    if (rights_.Allows(Access::kRead, prefix)) return {};
+    return Outside(Access::kRead,
+                   prefix.empty() ? "prefix: a request without one reaches"
+                                  : Concat("prefix: ", json::Shortened(prefix, 64), " reaches"));
+  }
+
+  static Permission AllKeys() { return {"this request needs an access token without prefixes"}; }
+
+  Permission Outside(Access access, std::string_view what) const {
+    return {Concat(what, " outside the prefixes that the access token may ", NameOf(access), ": ",
+                   json::Shortened(absl::StrJoin(rights_.Prefixes(access), ", "), 200))};
+  }
+
+  const Rights& rights_;
+};
+
+}  // namespace
+
+protocol::Error Permission::error() const {
+  return {.code = protocol::ErrorCode::kNotSupported,
+          .text = refusal,
+          .reason = protocol::Reason::kAccessDenied,
+          .key = key};
+}
+
+Permission Authorize(const Rights& rights, protocol::RequestBody* request) {
+  if (const Access required = RequiredFor(*request); rights.access() < required) {
+    return {Concat("this request needs the access \"", NameOf(required),
+                   "\", and this connection has \"", NameOf(rights.access()),
+                   "\": authenticate with a token or a certificate that has it")};
+  }
+  return rights.is_restricted() ? std::visit(KeyCheck(&rights), *request) : Permission();
+}
+
+void HideValue(protocol::ReplyBody* reply) {
+  protocol::Error missing{.code = protocol::ErrorCode::kKeyMissing,
+                          .text = Concat("key ", kEmptyKey, " does not exist")};
+  if (const auto* const read = std::get_if<protocol::ReadOk>(reply)) {
+    if (read->meta) missing.mod_index = 0;
+  } else if (const auto* const ryw = std::get_if<protocol::RywReadOk>(reply)) {
+    if (ryw->meta) missing.mod_index = 0;
+    missing.served = ryw->served;
+    missing.bounds = ryw->bounds;
+  } else {
+    return;
+  }
+  *reply = std::move(missing);
+}
+
+}  // namespace tidemark::net

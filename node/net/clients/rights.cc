@@ -1,0 +1,155 @@
+#include "node/net/clients/rights.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/text/one_line.h"
+#include "protocol/key_order.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr std::string_view kAllKeys = "*";
+
+absl::Status WrongRight(std::string_view right, std::string_view why) {
+  return absl::InvalidArgumentError(Concat("\"", OneLine(right, 100), "\" ", why));
+}
+
+std::string KeyText(std::string_view text) {
+  std::string quoted;
+  json::AppendQuoted(text, &quoted);
+  return quoted;
+}
+
+// Who types one of these hardly means it as a part of the keys.
+absl::Status CheckSpelling(std::string_view right, std::string_view prefix) {
+  if (prefix.empty()) return WrongRight(right, "has no prefix; write * for all keys");
+  if (OneLine(prefix) != prefix) {
+    return WrongRight(right, "has a control character or is not UTF-8; write such bytes as %XX");
+  }
+  if (prefix.find('*') != std::string_view::npos) {
+    return WrongRight(right, "has a *, but a prefix needs no wildcard; write an asterisk as %2A");
+  }
+  constexpr std::pair<std::string_view, std::string_view> kEscaped[] = {
+      {" ", "%20"}, {"\u00A0", "%C2%A0"}, {"\"", "%22"}, {"'", "%27"}, {";", "%3B"}};
+  for (const auto& [plain, escaped] : kEscaped) {
+    if (prefix.find(plain) == std::string_view::npos) continue;
+    return WrongRight(right, Concat("has the character (", plain,
+                                    "); if it is a part of the prefix, write it as ", escaped));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> DecodePrefix(std::string_view right, std::string_view prefix) {
+  if (absl::Status status = CheckSpelling(right, prefix); !status.ok()) return status;
+  std::string text;
+  for (size_t i = 0; i < prefix.size(); ++i) {
+    auto byte = static_cast<uint8_t>(prefix[i]);
+    if (byte == '%') {
+      const char* const digits = prefix.data() + i + 1;
+      i += 2;
+      if (i >= prefix.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
+        return WrongRight(right, "has a % without two hexadecimal digits; write a % as %25");
+      }
+    }
+    text.push_back(static_cast<char>(byte));
+  }
+  if (!json::ParseJson(KeyText(text)).ok()) return WrongRight(right, "is not UTF-8");
+  return text;
+}
+
+}  // namespace
+
+// A list has no bare access. Otherwise "read,write:shop/" would let its holder read all keys.
+absl::StatusOr<Rights> Rights::Parse(std::string_view text) {
+  if (const std::optional<Access> access = AccessNamed(text)) return Rights(*access);
+  struct Named {
+    std::string right;
+    Grant grant;  // without a prefix for all keys
+  };
+  std::vector<Named> all;
+  for (std::string right : std::vector<std::string>(absl::StrSplit(std::string(text), ','))) {
+    const size_t colon = right.find(':');
+    const std::optional<Access> access = AccessNamed(right.substr(0, colon));
+    if (colon == std::string::npos || (access != Access::kRead && access != Access::kWrite)) {
+      return WrongRight(right,
+                        "is no access: expected one of {read,write,admin}, or a list of "
+                        "read:PREFIX and write:PREFIX as in write:shop/,read:flags/");
+    }
+    Grant grant{*access};
+    if (const std::string spelled = right.substr(colon + 1); spelled != kAllKeys) {
+      absl::StatusOr<std::string> prefix = DecodePrefix(right, spelled);
+      if (!prefix.ok()) return prefix.status();
+      grant.prefix = KeyText(*prefix);
+      ++prefix->back();
+      grant.end = KeyText(*prefix);
+    }
+    all.push_back({std::move(right), std::move(grant)});
+  }
+  Rights rights;
+  std::vector<Grant> grants;
+  for (const auto& [right, grant] : all) {
+    // In other systems the longest prefix decides, so its author may take this for an exception.
+    for (const Named& wider : all) {
+      const std::string& prefix = wider.grant.prefix;
+      if (wider.grant.access <= grant.access) continue;
+      if (!prefix.empty() && !protocol::HasKeyPrefix(grant.prefix, prefix)) continue;
+      return WrongRight(right, Concat("lies within \"", OneLine(wider.right, 100),
+                                      "\", and one right cannot narrow another"));
+    }
+    rights.access_ = std::max(rights.access_, grant.access);
+    if (grant.prefix.empty()) {
+      rights.of_all_keys_ = grant.access;
+    } else {
+      grants.push_back(grant);
+    }
+  }
+  std::ranges::sort(grants, protocol::KeyLess, &Grant::prefix);
+  rights.grants_ = std::make_shared<const std::vector<Grant>>(std::move(grants));
+  return rights;
+}
+
+const std::vector<Rights::Grant>& Rights::grants() const {
+  static const auto* const kNone = new std::vector<Grant>();
+  return grants_ != nullptr ? *grants_ : *kNone;
+}
+
+bool Rights::GrantsAllow(Access access, std::string_view key) const {
+  return std::ranges::any_of(grants(), [&](const Grant& grant) {
+    return grant.access >= access && protocol::HasKeyPrefix(key, grant.prefix);
+  });
+}
+
+// The keys with a prefix are adjacent, so the two ends decide.
+bool Rights::AllowsRange(std::string_view start, std::string_view end) const {
+  if (of_all_keys_ >= Access::kRead || (!start.empty() && start == end)) return true;
+  return std::ranges::any_of(grants(), [&](const Grant& grant) {
+    return protocol::HasKeyPrefix(start, grant.prefix) &&
+           (protocol::HasKeyPrefix(end, grant.prefix) || end == grant.end);
+  });
+}
+
+bool Rights::ReadsAllOf(const Rights& other) const {
+  if (other.of_all_keys_ >= Access::kRead) return of_all_keys_ >= Access::kRead;
+  return std::ranges::all_of(
+      other.grants(), [this](const Grant& grant) { return Allows(Access::kRead, grant.prefix); });
+}
+
+std::vector<std::string> Rights::Prefixes(Access access) const {
+  std::vector<std::string> prefixes;
+  for (const Grant& grant : grants()) {
+    const bool is_inner =
+        !prefixes.empty() && protocol::HasKeyPrefix(grant.prefix, prefixes.back());
+    if (grant.access >= access && !is_inner) prefixes.push_back(grant.prefix);
+  }
+  return prefixes;
+}
+
+}  // namespace tidemark::net
