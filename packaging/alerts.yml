@@ -108,3 +108,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reload its certificates or access tokens, and still uses the old ones"
           manual: docs/monitor.md#tidemarkreloadfailed
+
+      # A replica has no age while it has no copy, or has never been fresh.
+      - alert: TidemarkReplicaIsStale
+        expr: tidemark_replica_has_copy unless tidemark_replica_age_seconds < 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The read replica {{ $labels.instance }} has no fresh copy"
+          manual: docs/monitor.md#tidemarkreplicaisstale
+
+      - alert: TidemarkReplicaReloads
+        expr: round(increase(tidemark_replica_loads_total[1h])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: 'The read replica {{ $labels.instance }} has loaded its keys {{ printf "%.0f" $value }} times in an hour'
+          manual: docs/monitor.md#tidemarkreplicareloads

@@ -41,6 +41,10 @@ WELL = {
     'tidemark_requests_total,type="probe",outcome="unavailable"': "0+30x40",
     'tidemark_certificate_remaining_seconds,port="peers"': "2000000x40",
     "tidemark_reload_failed": "0x10 1 0x28",
+    # And of a read replica that has lost its copy once.
+    "tidemark_replica_has_copy": "1x10 0 1x28",
+    "tidemark_replica_age_seconds": "0.3x10 stale 0.3x28",
+    "tidemark_replica_loads_total": "1x11 2x28",
 }
 FAULTS = [
     (None, {}),
@@ -62,6 +66,9 @@ FAULTS = [
     ("TidemarkRequestsFail", {'tidemark_requests_total,type="write",outcome="unavailable"': "0+20x40"}),
     ("TidemarkCertificateExpires", {'tidemark_certificate_remaining_seconds,port="peers"': "1000000x40"}),
     ("TidemarkReloadFailed", {"tidemark_reload_failed": "0x30 1x9"}),
+    ("TidemarkReplicaIsStale", {"tidemark_replica_age_seconds": "0.3x25 15+15x14"}),
+    ("TidemarkReplicaIsStale", {"tidemark_replica_has_copy": "1x25 0x14", "tidemark_replica_age_seconds": "0.3x25 stale"}),
+    ("TidemarkReplicaReloads", {"tidemark_replica_loads_total": "1x30 2+1x9"}),
 ]
 # The same for twenty minutes with a value each minute, which is Prometheus' default.
 SLOW_SCRAPES = [

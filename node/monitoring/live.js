@@ -1,8 +1,9 @@
 // Shows the metrics of all members, which the node that serves this page collects (monitor.h).
+// A read replica sends only its own.
 // Text from a node only ever becomes textContent.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
-/** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean}} Member */
+/** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean, not_ready?: string}} Member */
 
 const POLL_MS = 1000;
 const SILENT_MS = 2500; // a round trip may take a second
@@ -137,6 +138,7 @@ let token = "";
 function whyNotReady(member, metrics) {
   if (member.silent_ms >= SILENT_MS) return `No answer for ${Math.round(member.silent_ms / 1000)} s`;
   if (!metrics) return "";
+  if (metrics.role === "replica") return member.not_ready ?? "";
   if (metrics.sum("removed")) return "It was removed from the cluster";
   if (metrics.sum("diverged")) return "Its state may differ, so it serves nothing";
   if (!metrics.all("info")[0]?.labels.cluster_id) return "It has no cluster yet. A new one needs --bootstrap at all nodes";
@@ -175,18 +177,32 @@ function drawVerdict(all) {
 }
 
 /**
+ * Says what /readyz does.
+ * @param {Member} member
+ * @param {Metrics} metrics
+ */
+function drawReplica(member, metrics) {
+  const upstream = metrics.all("replica_upstream")[0]?.labels.upstream;
+  const [age] = metrics.all("replica_age_seconds");
+  find("#verdict").dataset.state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
+  say("#verdict", `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
+  say("#age", age ? `${number(age.value)} s` : "unknown");
+}
+
+/**
  * @param {HTMLElement} card
  * @param {Recent} recent
  */
 function drawShares(card, recent) {
-  const shares = Object.entries(SERVED).map(([served, text]) => ({
+  const isReplica = recent.last?.role === "replica";
+  const shares = Object.entries(isReplica ? { ...SERVED, redirected: "its upstream" } : SERVED).map(([served, text]) => ({
     served,
     text,
     count: recent.rise((metrics) => metrics.sum("session_reads_total", { served })),
   }));
   const inSession = total(shares.map(({ count }) => count));
   const linearizable = recent.rise((metrics) => metrics.sum("requests_total", { ...READS, type: "read" }));
-  shares.push({ served: "linearizable", text: "itself, confirmed by a majority", count: linearizable });
+  shares.push({ served: "linearizable", text: isReplica ? "its upstream, linearizably" : "itself, confirmed by a majority", count: linearizable });
   find(".bar", card).replaceChildren();
   find(".shares", card).replaceChildren();
   for (const { served, text, count } of shares.filter((share) => share.count > 0)) {
@@ -216,7 +232,11 @@ function drawNode(member, { recent, card }, leader) {
   say(".trouble", troubleOf(member, metrics), card);
   say(".term", metrics ? number(metrics.sum("term")) : "–", card);
   say(".applied", metrics ? number(metrics.sum("applied_index")) : "–", card);
-  say(".lag", isKnown ? number(ofPeer("peer_lag_entries")?.value ?? 0) : "–", card);
+  say(".loads", number(metrics?.sum("replica_loads_total") ?? 0), card);
+  if (metrics?.all("replica_upstream").length) say(".lag", number(metrics.sum("replica_lag_entries")), card);
+  else say(".lag", isKnown ? number(ofPeer("peer_lag_entries")?.value ?? 0) : "–", card);
+  const subscribers = metrics?.sum("subscribers") ?? 0;
+  say(".subscribers", subscribers ? `Feeds ${number(subscribers)} read replica${subscribers === 1 ? "" : "s"}` : "", card);
   for (const [field, requests] of Object.entries({ reads: READS, writes: WRITES, errors: ERRORS })) {
     say(`.${field}`, recent.seen.length > 1 ? number(recent.rate(requests)) : "–", card);
   }
@@ -258,8 +278,10 @@ function draw({ node: self, members }) {
     find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
   drawTotals(shown.map(({ node }) => node.recent));
-  drawVerdict(shown.map(({ member, node }) => ({ member, metrics: node.recent.last })));
   const own = nodes.get(self)?.recent.last;
+  find("main").classList.toggle("replica", own?.role === "replica");
+  if (own?.role === "replica") drawReplica(members[0], own);
+  else drawVerdict(shown.map(({ member, node }) => ({ member, metrics: node.recent.last })));
   const { cluster_id: cluster = "", version = "" } = own?.all("info")[0]?.labels ?? {};
   say("#about", `${cluster ? `cluster ${cluster}` : "no cluster"}, seen from ${self}, release ${version}`);
   say("#keys", number((leader ?? own)?.sum("keys") ?? 0));

@@ -9,7 +9,6 @@
 #include "common/net/clock.h"
 #include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
-#include "node/monitoring/page_files.h"
 #include "node/monitoring/probes.h"
 #include "node/net/clients/request_counts.h"
 #include "node/net/http/problem.h"
@@ -49,30 +48,15 @@ void ServeReadiness(http::Exchange* exchange) {
   });
 }
 
-http::Route FileRoute(std::string_view path, std::string_view type, std::string_view text) {
-  return {"GET", path, net::Access::kNone, {}, [type, text](http::Exchange* exchange) {
-            exchange->headers()->append(
-                "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
-                "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
-                "frame-ancestors 'none'\r\n");
-            exchange->Respond(200, type, text);
-          }};
-}
-
 }  // namespace
 
 Monitor::Monitor(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()) {}
 
 void Monitor::AddRoutes(std::vector<http::Route>* routes) {
-  using net::Access;
   const auto metrics = [this] { return MetricsOfCore(Exposition::Form::kFull); };
-  AddProbeRoutes({parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics}, routes);
-  routes->insert(
-      routes->end(),
-      {{"GET", "/live.json", Access::kRead, {}, [this](http::Exchange* one) { ServeCluster(one); }},
-       FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
-       FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),
-       FileRoute("/live.js", "text/javascript; charset=utf-8", kLiveJs)});
+  const auto page = [this](http::Exchange* exchange) { ServeCluster(exchange); };
+  AddProbeRoutes({parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics, page},
+                 routes);
 }
 
 // It answers with what it has, so a distant or silent member delays nothing.

@@ -134,6 +134,24 @@ class Page(unittest.TestCase):
         second.process.kill()
         wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
 
+    def test_a_node_shows_its_subscribers_and_a_replica_shows_itself(self):
+        cluster = self.enterContext(Cluster(["n1"]))
+        (node,) = cluster.nodes
+        replica = cluster.replica(node, "--prefix=a")
+        self.open(node)
+        wait_for(lambda: self.texts(".subscribers") == ["Feeds 1 read replica"])
+        self.assertEqual(self.texts("#age, .loads"), ["", ""])
+        self.open(replica)
+        wait_for(lambda: self.texts("#verdict") == [f"ready: fed by {node.client}"])
+        self.assertEqual(self.texts("#prevented, .role, .term, .loads, .lag, .subscribers"), ["", "replica", "", "1", "0", ""])
+        self.assertRegex(self.texts("#age")[0], r"^[\d.]+ s$")
+        wait_for(lambda: replica.get("/v1/keys/b", Tidemark_Session="new") and self.texts(".shares") == ["100 % its upstream"])
+        if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
+            self.browser.save_screenshot(str(pathlib.Path(outputs) / "live_replica.png"))
+        node.kill()
+        wait_for(lambda: self.texts("#verdict") == ["not ready: no upstream feeds this replica"])
+        self.assertIn(node.client, self.texts(".trouble")[0])
+
     def test_it_asks_for_an_access_token(self):
         cluster = self.enterContext(Cluster(["n1"], tokens=True))
         self.open(cluster.nodes[0])

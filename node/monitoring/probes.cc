@@ -3,9 +3,23 @@
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "node/monitoring/metrics.h"
+#include "node/monitoring/page_files.h"
 #include "node/net/http/problem.h"
 
 namespace tidemark::monitoring {
+namespace {
+
+http::Route FileRoute(std::string_view path, std::string_view type, std::string_view text) {
+  return {"GET", path, net::Access::kNone, {}, [type, text](http::Exchange* exchange) {
+            exchange->headers()->append(
+                "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+                "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
+                "frame-ancestors 'none'\r\n");
+            exchange->Respond(200, type, text);
+          }};
+}
+
+}  // namespace
 
 std::string JsonString(std::string_view text) {
   std::string quoted;
@@ -47,7 +61,11 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
                   {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
                   {"OPTIONS", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
                   {"OPTIONS", "/", Access::kNone, {}, probes.serve_readiness, kReadiness},
-                  {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}}});
+                  {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
+                  {"GET", "/live.json", Access::kRead, {}, probes.serve_page_data},
+                  FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
+                  FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),
+                  FileRoute("/live.js", "text/javascript; charset=utf-8", kLiveJs)});
 }
 
 }  // namespace tidemark::monitoring

@@ -1,4 +1,4 @@
-// The routes for health and metrics, which nodes and read replicas have alike.
+// The routes for health, metrics and the live page, which nodes and read replicas have alike.
 #ifndef TIDEMARK_NODE_MONITORING_PROBES_H_
 #define TIDEMARK_NODE_MONITORING_PROBES_H_
 
@@ -20,6 +20,7 @@ struct Probes {
   std::string directory;  // empty: there is none
   std::function<void(http::Exchange*)> serve_readiness;
   std::function<std::string()> metrics_of_core;  // is called between two steps
+  std::function<void(http::Exchange*)> serve_page_data;
 };
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);

@@ -3,7 +3,9 @@
 #include <optional>
 #include <string>
 
+#include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
 #include "node/net/http/problem.h"
@@ -44,11 +46,23 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
       .Add(all.subscribers);
 }
 
+std::string MetricsOfReplica(const ReplicaParts& parts, Time started_at, Exposition::Form form) {
+  const Time now = net::Now();
+  Exposition out(form);
+  ExposeUptime(now - started_at, &out);
+  ExposeReplica(parts, now, &out);
+  ExposeClients(*parts.clients, &out);
+  ExposeSecurity(*parts.security, &out);
+  return out.Take();
+}
+
+protocol::ReadBounds DefaultBounds(const http::Site& site) {
+  return {.max_staleness = site.max_staleness, .stale_if_error = site.stale_if_error};
+}
+
 // The probe is never forwarded. Otherwise a replica that only passes requests on would be ready.
 void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange) {
-  const http::Site& site = exchange->site();
-  const protocol::ReadBounds bounds{.max_staleness = site.max_staleness,
-                                    .stale_if_error = site.stale_if_error};
+  const protocol::ReadBounds bounds = DefaultBounds(exchange->site());
   parts.core->Put([replica = parts.replica, bounds, resume = exchange->Suspend()] {
     resume([why = replica->WhyNotReady(bounds, net::Now())](http::Exchange* resumed) {
       if (!why) return RespondWith("ready", resumed);
@@ -60,22 +74,36 @@ void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange) 
   });
 }
 
+// The page shows the replica as its only member, because a replica knows nothing of the others.
+void ServeReplicaPage(const ReplicaParts& parts, Time started_at, http::Exchange* exchange) {
+  const protocol::ReadBounds bounds = DefaultBounds(exchange->site());
+  parts.core->Put([parts, started_at, bounds, resume = exchange->Suspend()] {
+    const std::string name = JsonString(parts.name);
+    const std::string why = parts.replica->WhyNotReady(bounds, net::Now()).value_or("");
+    const std::string metrics = MetricsOfReplica(parts, started_at, Exposition::Form::kTerse);
+    resume([json = Concat(R"({"node": )", name, R"(, "members": [{"node": )", name,
+                          R"(, "silent_ms": 0, "metrics": )", JsonString(metrics),
+                          R"(, "voter": false, "not_ready": )", JsonString(OneLine(why, 1'000)),
+                          "}]}\n")](http::Exchange* resumed) {
+      resumed->Respond(200, http::kJson, json);
+    });
+  });
+}
+
 }  // namespace
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes) {
   const auto readiness = [parts](http::Exchange* exchange) {
     ServeReplicaReadiness(parts, exchange);
   };
-  const auto metrics = [parts, started_at = net::Now()] {
-    const Time now = net::Now();
-    Exposition out(Exposition::Form::kFull);
-    ExposeUptime(now - started_at, &out);
-    ExposeReplica(parts, now, &out);
-    ExposeClients(*parts.clients, &out);
-    ExposeSecurity(*parts.security, &out);
-    return out.Take();
+  const Time started_at = net::Now();
+  const auto metrics = [parts, started_at] {
+    return MetricsOfReplica(parts, started_at, Exposition::Form::kFull);
   };
-  AddProbeRoutes({parts.core, parts.security, "", readiness, metrics}, routes);
+  const auto page = [parts, started_at](http::Exchange* exchange) {
+    ServeReplicaPage(parts, started_at, exchange);
+  };
+  AddProbeRoutes({parts.core, parts.security, "", readiness, metrics, page}, routes);
 }
 
 }  // namespace tidemark::monitoring

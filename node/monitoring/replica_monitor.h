@@ -1,4 +1,4 @@
-// The health checks and metrics of a read replica.
+// The health checks, metrics and live page of a read replica.
 #ifndef TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
 #define TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
 
