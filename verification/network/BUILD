@@ -2,6 +2,7 @@
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
@@ -98,6 +99,32 @@ sh_test(
         "//node",
     ],
     tags = ["full"],
+)
+
+PROGRAMS = [
+    "//client_cli",
+    "//cluster:loopback.py",
+    "//harness",
+    "//node",
+]
+
+sh_binary(
+    name = "replicas_run",
+    srcs = ["replicas_run.py"],
+    data = PROGRAMS,
+)
+
+# The share of reads that copies serve depends on the machine's load, so only a long run judges it.
+sh_test(
+    name = "replicas_test",
+    size = "medium",
+    srcs = ["replicas_run.py"],
+    args = [
+        "--seconds=5",
+        "--kill-interval=0.5",
+        "--least-share=0.01",
+    ],
+    data = PROGRAMS,
 )
 
 cc_library(
