@@ -172,6 +172,8 @@ class Shell final : public Host, private Reporter {
   // Returns false if a request has failed, which is reported in place of `bar`.
   bool ForEachPage(client::Scan scan, bool counts, const PageHandler& handler,
                    ProgressBar* bar = nullptr);
+  // Does what KeysWith does, within the prefixes that the refusal of a restricted token names.
+  std::optional<KeyPage> AllowedKeysWith(const std::string& prefix, const json::Json& refusal);
   // Returns whether the user may want to go on from `request->since`.
   bool Follow(const WatchKeys& watch, client::Changes* request);
   client::AttemptsResult Poll(const client::Changes& request, std::optional<size_t> answered);

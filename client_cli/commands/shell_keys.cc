@@ -136,7 +136,8 @@ std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
   const client::AttemptsResult attempts =
       caller_->Run(PlannedRead(client::CallOf(scan, session_), kMax)).attempts;
   const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
-  if (ok == nullptr) return std::nullopt;
+  if (ok == nullptr)
+    return attempts.reply ? AllowedKeysWith(prefix, attempts.reply->body) : std::nullopt;
   options_.on_answer();
   KeyPage page{.more = !ok->page.next.empty()};
   for (const protocol::PageItem& item : ok->page.items) {
@@ -144,6 +145,23 @@ std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
       page.keys.push_back(*std::move(key));
   }
   return page;
+}
+
+std::optional<KeyPage> Shell::AllowedKeysWith(const std::string& prefix,
+                                              const json::Json& refusal) {
+  const json::Json* const allowed = refusal.Find("prefixes");
+  if (allowed == nullptr || !allowed->is_array()) return std::nullopt;
+  KeyPage all;
+  for (const json::Json& one : allowed->items()) {
+    const std::string longer(one.is_string() ? one.string_value() : "");
+    if (longer.size() <= prefix.size() || !longer.starts_with(prefix)) continue;
+    const std::optional<KeyPage> page = KeysWith(longer);
+    if (!page) return std::nullopt;
+    all.keys.insert(all.keys.end(), page->keys.begin(), page->keys.end());
+    all.more = page->more;
+    if (all.more) break;
+  }
+  return all;
 }
 
 // --- Watching ---
@@ -182,7 +200,9 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
     if (!answered && !request->since.empty() && RefusesAToken(attempts)) {
       // It is the position that was refused if the session alone is accepted.
       const auto stop = [](const Page&, client::Scan*) { return false; };
-      if (!ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, stop)) return false;
+      // Any access token may read an empty range.
+      const client::Scan nothing{.start = 0, .end = 0};
+      if (!ForEachPage(nothing, /*counts=*/false, stop)) return false;
       const std::string text =
           Concat(out_.Where(),
                  "--since is no position in the history of this cluster; "
