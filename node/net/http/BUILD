@@ -105,7 +105,7 @@ cc_library(
         "//cluster:loopback.py",
         "//node",
         "//node/net/http/testing:nodes.py",
-    ],
+    ] + (["//client_cli"] if name == "rights_test" else []),
 ) for name in [
     "connections_test",
     "rights_test",

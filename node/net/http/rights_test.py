@@ -1,8 +1,12 @@
 """Rights per prefix: every request and route with a restricted access token, at a node and at read replicas."""
 import json
+import os
+import pty
 import re
+import select
 import signal
 import socket
+import subprocess
 import unittest
 import urllib.parse
 
@@ -312,6 +316,32 @@ class AtAReplicaWhoseOwnTokenIsRestricted(Table, unittest.TestCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.server, cls.token = cls.replica("shop", "--prefix", "shop/"), cls.tokens["write"]
+
+
+class CommandLine(WithCluster, unittest.TestCase):
+    def start(self, *words, **streams):
+        folder = self.cluster.dir
+        command = [os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"), "--connect", self.node.started.client, "--timeout-ms", "60000",
+                   "--ca", folder / "certs/client-ca.pem", "--token-file", folder / "shop.token", *words]
+        return self.enterContext(subprocess.Popen(command, env={"HOME": str(folder), "TERM": "xterm", "NO_COLOR": "1"}, **streams))
+
+    def test_tab_completes_the_keys_that_the_token_may_read(self):
+        terminal, other = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        self.addCleanup(self.start(stdin=other, stdout=other, stderr=other).terminate)
+        os.close(other)
+        shown = ""
+        for typed, expected in ("", r"@\d+> "), ("get s\t", "shop/a "), ("\x15get shop/\t", "a "), ("\x15get \t", r"flags/a\s+shop/a"):
+            os.write(terminal, typed.encode())
+            begin = len(shown)
+            while not re.search(expected, shown[begin:]):
+                self.assertTrue(select.select([terminal], [], [], TIMEOUT)[0], shown)
+                shown += os.read(terminal, 4096).decode()
+        self.assertNotIn(SECRET, shown)
+
+    def test_watch_blames_a_foreign_position_and_not_the_rights(self):
+        client = self.start("watch", "shop/", "--since", "00000001:1:1:00000001", stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertIn(b"--since is no position", client.stdout.read())
 
 
 class Reloads(WithCluster, unittest.TestCase):

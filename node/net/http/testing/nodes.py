@@ -142,7 +142,9 @@ class Cluster(loopback.Stack):
     def add_token(self, name: str, access: str) -> None:
         """Also writes the token to `dir`/NAME.token."""
         token = subprocess.check_output([loopback.NODE, "token", self.dir / "tokens", name, access], text=True)
-        (self.dir / f"{name}.token").write_text(token)
+        file = self.dir / f"{name}.token"
+        file.touch(0o600)
+        file.write_text(token)
         self.tokens[name] = {"Authorization": "Bearer " + token.strip()}
 
     def serve(self, names: list[str], flags: list[str], secure: bool) -> None:
