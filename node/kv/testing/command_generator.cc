@@ -1,5 +1,7 @@
 #include "node/kv/testing/command_generator.h"
 
+#include <algorithm>
+
 namespace tidemark::kv {
 
 using protocol::Cas;
@@ -21,6 +23,15 @@ using protocol::TxnOp;
 using protocol::Write;
 using protocol::WriteId;
 using protocol::WriteName;
+
+namespace {
+
+bool Adds(const Command& command) {
+  const auto* txn = std::get_if<Txn>(&command.operation);
+  return txn != nullptr && std::ranges::count(txn->ops, TxnOp::Kind::kAdd, &TxnOp::kind) > 0;
+}
+
+}  // namespace
 
 CommandGenerator::CommandGenerator(uint64_t seed) : random_(seed) {
   keys_ = Below(6) + 1;
@@ -87,6 +98,8 @@ Command CommandGenerator::Again(LogIndex index) {
 }
 
 Operation CommandGenerator::AnOperation(LogIndex index, const WriteId& own) {
+  // Otherwise few fates would be those of a refused `add`.
+  if (!sent_.empty() && Adds(sent_.back()) && OneIn(2)) return Fate{sent_.back().id.Tagged()};
   if (OneIn(10)) return OpenClient{Bits(index)};
   if (OneIn(4)) return Fate{AName(own)};
   if (OneIn(12)) return AMemberChange(index);
@@ -237,6 +250,10 @@ Txn CommandGenerator::ATxnOfLevel3() {
       "1", "-1", "0", "99", "9223372036854775807", "-9223372036854775808"};
   Txn txn = OneIn(2) ? ATxn() : Txn();
   const std::string usual = Key();
+  if (OneIn(3)) {
+    txn.ops = {{TxnOp::Kind::kWrite, usual, OneIn(5) ? AValue() : "1"},
+               {TxnOp::Kind::kAdd, usual, kAdded[4]}};
+  }
   for (uint64_t n = Below(4) + 1; n > 0; --n) {
     const std::string key = OneIn(3) ? Key() : usual;
     const TxnOp ops[] = {
