@@ -10,25 +10,35 @@
 namespace tidemark::check {
 namespace {
 
-std::string StepText(const History& history, const TxnStep& step) {
+std::string StepText(const History& history, const TxnStep& step, bool answered) {
   const std::string key = OneLine(history.Text(step.key));
+  const std::string result = answered ? " -> " + ValueText(history, step.value) : "";
   switch (step.kind) {
     case TxnStep::Kind::kRead:
+    case TxnStep::Kind::kGet:
       return Concat("read ", key, " -> ", ValueText(history, step.value));
     case TxnStep::Kind::kWrite:
       return Concat("write ", key, " = ", ValueText(history, step.value));
     case TxnStep::Kind::kAppend:
       return Concat("append ", ValueText(history, step.value), " to ", key);
+    case TxnStep::Kind::kAdd:
+      return Concat("add ", step.number, " to ", key, result);
+    case TxnStep::Kind::kDelete:
+      return Concat("delete ", key, result);
+    case TxnStep::Kind::kSetTtl:
+      return Concat("set_ttl ", key, " ", step.number, result);
+    case TxnStep::Kind::kSetTtlIfNone:
+      return Concat("set_ttl_if_none ", key, " ", step.number, result);
   }
   return "?";
 }
 
 std::string TxnText(const History& history, const Operation& operation) {
-  std::string text = "txn";
+  std::string text(FunctionName(operation.function));
   if (operation.txn == 0) return text;
   std::string_view separator = " ";
   for (const TxnStep& step : history.txn(operation.txn - 1)) {
-    ConcatTo(&text, separator, StepText(history, step));
+    ConcatTo(&text, separator, StepText(history, step, operation.outcome == Outcome::kOk));
     separator = ", ";
   }
   return text;
@@ -95,6 +105,7 @@ std::string WhatText(const History& history, const Operation& operation) {
     case Function::kDelete:
       return beginning;
     case Function::kTxn:
+    case Function::kBatchRead:
       return TxnText(history, operation);
     case Function::kScan:
     case Function::kChanges:
@@ -106,8 +117,8 @@ std::string WhatText(const History& history, const Operation& operation) {
 }  // namespace
 
 std::string_view FunctionName(Function function) {
-  constexpr std::string_view kNames[] = {"read",   "ryw_read", "write", "cas",
-                                         "delete", "txn",      "scan",  "changes"};
+  constexpr std::string_view kNames[] = {"read", "ryw_read", "write",   "cas",       "delete",
+                                         "txn",  "scan",     "changes", "batch_read"};
   static_assert(std::size(kNames) == kFunctions);
   return kNames[static_cast<size_t>(function)];
 }

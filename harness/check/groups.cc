@@ -21,9 +21,10 @@ class Seen {
       if (op.function != Function::kTxn && IsUpdate(op)) updated_.insert(op.key);
     }
     for (const Operation& op : history.operations()) {
-      if (op.function == Function::kTxn) {
+      if (MayBeStale(history, op)) continue;
+      if (HasSteps(op)) {
         if (op.txn != 0) AddTxn(op, history.txn(op.txn - 1));
-      } else if (op.function != Function::kRywRead) {
+      } else {
         Add(op);
       }
     }
@@ -87,10 +88,11 @@ class Seen {
   }
   void AddTxn(const Operation& op, const Transaction& txn) {
     for (const TxnStep& step : txn) {
-      if (step.kind == TxnStep::Kind::kRead && Ok(op)) Told(step.key, step.value);
+      if (OnlyReads(step) && Ok(op)) Told(step.key, step.value);
       // Whether an append is possible depends on what the other operations did to the key.
       const bool mixed = step.kind == TxnStep::Kind::kAppend && updated_.contains(step.key);
-      if (mixed || step.kind == TxnStep::Kind::kWrite) keys_.insert(step.key);
+      if (mixed || (!OnlyReads(step) && step.kind != TxnStep::Kind::kAppend))
+        keys_.insert(step.key);
     }
   }
   void Told(TextId key, TextId value) {
@@ -146,8 +148,8 @@ class Seen {
   absl::flat_hash_set<std::pair<TextId, std::string>> elements_;  // elements of lists
 };
 
-bool TakesPart(const Operation& op, Seen* seen) {
-  if (op.function == Function::kRywRead || IsListing(op)) return false;
+bool TakesPart(const History& history, const Operation& op, Seen* seen) {
+  if (MayBeStale(history, op) || IsListing(op)) return false;
   if (Ok(op)) return true;
   if (op.outcome == Outcome::kFailed) return op.observed && op.function != Function::kTxn;
   return IsUpdate(op) && seen->Needed(op);
@@ -175,7 +177,7 @@ class Joined {
 
 // Returns some key of the operation; nullopt for a transaction without steps.
 std::optional<TextId> KeyOf(const History& history, const Operation& op) {
-  if (op.function != Function::kTxn) return op.key;
+  if (!HasSteps(op)) return op.key;
   if (op.txn == 0 || history.txn(op.txn - 1).empty()) return std::nullopt;
   return history.txn(op.txn - 1).front().key;
 }
@@ -184,7 +186,7 @@ Joined JoinByTransactions(const History& history) {
   Joined joined;
   for (const Operation& op : history.operations()) {
     const std::optional<TextId> key = KeyOf(history, op);
-    if (op.function != Function::kTxn || !key) continue;
+    if (!HasSteps(op) || !key || MayBeStale(history, op)) continue;
     for (const TxnStep& step : history.txn(op.txn - 1)) joined.Join(*key, step.key);
   }
   return joined;
@@ -201,7 +203,7 @@ std::vector<Group> SplitByKeys(const History& history) {
   const std::vector<Operation>& operations = history.operations();
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const std::optional<TextId> key = KeyOf(history, operations[i]);
-    if (!key || !TakesPart(operations[i], &seen)) continue;
+    if (!key || !TakesPart(history, operations[i], &seen)) continue;
     auto [found, is_new] = by_root.try_emplace(joined.Root(*key), groups.size());
     if (is_new) groups.emplace_back();
     Group& group = groups[found->second];
@@ -209,7 +211,7 @@ std::vector<Group> SplitByKeys(const History& history) {
     const auto list = [&](TextId of) {
       if (listed.insert(of).second) group.keys.push_back(of);
     };
-    if (operations[i].function != Function::kTxn) {
+    if (!HasSteps(operations[i])) {
       list(*key);
     } else {
       for (const TxnStep& step : history.txn(operations[i].txn - 1)) list(step.key);

@@ -16,9 +16,9 @@ struct Group {
 };
 
 // Returns small groups first. Leaves out the operations that do not matter for linearizability:
-// ryw_reads, failures that show nothing of the state, reads without an answer, and indeterminate
-// updates whose effect nobody can have seen. Leaving out the last kind changes no result and saves
-// much time.
+// reads that may be stale, failures that show nothing of the state, reads without an answer, and
+// indeterminate updates whose effect nobody can have seen. Leaving out the last kind changes no
+// result and saves much time.
 std::vector<Group> SplitByKeys(const History& history);
 
 }  // namespace tidemark::check

@@ -30,8 +30,9 @@ enum class Function : uint8_t {
   kTxn,
   kScan,
   kChanges,
+  kBatchRead,
 };
-constexpr size_t kFunctions = static_cast<size_t>(Function::kChanges) + 1;
+constexpr size_t kFunctions = static_cast<size_t>(Function::kBatchRead) + 1;
 
 enum class Outcome : uint8_t {
   kOk,
@@ -53,11 +54,11 @@ struct Operation {
   // Such a failure counts as a read.
   bool observed = false;
   bool found_nothing = false;  // an observed failure of a cas: there was no such key
-  TextId key = kMissing;       // of all except kTxn and kScan
+  TextId key = kMissing;       // of all except kTxn, kScan and kBatchRead
   TextId value = kMissing;     // read: the value read; write: the value written; cas: the new value
   TextId from = kMissing;      // cas: the expected value
   bool create_if_not_exists = false;  // cas
-  uint32_t txn = 0;                   // kTxn: stands for History::txn(txn - 1)
+  uint32_t txn = 0;                   // kTxn, kBatchRead: stands for History::txn(txn - 1)
   TextId node = kMissing;             // the node that was asked; only for descriptions
   uint32_t details = 0;               // see History::details
   // The log index for which the answer holds: a write's own position, or the state that a read saw.
@@ -72,11 +73,17 @@ struct Operation {
 
 constexpr int64_t kNever = INT64_MAX;
 
+// An operation of a transaction, or a key of a batch read.
 struct TxnStep {
-  enum class Kind : uint8_t { kRead, kWrite, kAppend };
+  // kGet is a key of a batch read. Unlike kRead, it tells a missing key from the value null.
+  enum class Kind : uint8_t { kRead, kWrite, kAppend, kAdd, kDelete, kSetTtl, kSetTtlIfNone, kGet };
   Kind kind = Kind::kRead;
   TextId key = kMissing;
-  TextId value = kMissing;  // read: the value read (kMissing: nothing, or unknown)
+  // What kWrite and kAppend write. Of the others it is the result: the value found, the sum, or the
+  // remaining lifetime. kMissing: the key was missing, or there is no answer.
+  TextId value = kMissing;
+  // What kAdd adds, the lifetime to be set, or the mod_index that kGet was told (0: none).
+  int64_t number = 0;
 };
 using Transaction = std::vector<TxnStep>;
 

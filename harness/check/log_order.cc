@@ -25,7 +25,7 @@ std::vector<Placed> InOrderOfLog(const std::vector<Operation>& operations) {
     const Operation& op = operations[i];
     if (HasOwnIndex(op)) {
       placed.push_back({op.index, i, false});
-    } else if (op.index != 0 && IsRead(op) && ReportedValue(op)) {
+    } else if (op.index != 0 && (IsBatch(op) ? Ok(op) : IsRead(op) && ReportedValue(op))) {
       placed.push_back({op.index, i, true});
     }
   }
@@ -72,7 +72,7 @@ uint32_t LogOrder::Follow(uint32_t version, uint64_t index) const {
 
 void LogOrder::Replay(uint32_t operation) {
   const Operation& op = history_.operations()[operation];
-  if (op.function == Function::kTxn) return ReplayTxn(operation, op);
+  if (HasSteps(op)) return ReplayTxn(operation, op);
   const Version& held = versions_[Of(op.key).last];
   const std::optional<State> left = model_.Apply(op, held.state);
   if (!left) {
@@ -94,7 +94,11 @@ void LogOrder::ReplayTxn(uint32_t operation, const Operation& op) {
     inconsistencies_.push_back({Inconsistency::Why::kState, operation, kNone});
     return;
   }
-  for (const auto& [key, state] : *changes) Set(key, state, operation);
+  for (const auto& [key, state] : *changes) {
+    const uint32_t writer = versions_[Of(key).last].operation;
+    Set(key, state, operation);
+    if (IsBatch(op)) versions_.back().operation = writer;  // as for a read
+  }
 }
 
 LogOrder::Key& LogOrder::Of(TextId key) {

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_CHECK_OPERATION_H_
 
 #include <optional>
+#include <span>
 
 #include "harness/check/history.h"
 
@@ -21,17 +22,43 @@ inline bool IsRead(const Operation& op) {
 inline bool IsListing(const Operation& op) {
   return op.function == Function::kScan || op.function == Function::kChanges;
 }
+inline bool IsBatch(const Operation& op) { return op.function == Function::kBatchRead; }
+// An operation whose keys are in its steps.
+inline bool HasSteps(const Operation& op) { return op.function == Function::kTxn || IsBatch(op); }
 // An operation that may change a key.
-inline bool IsUpdate(const Operation& op) { return !IsRead(op) && !IsListing(op); }
+inline bool IsUpdate(const Operation& op) { return !IsRead(op) && !IsListing(op) && !IsBatch(op); }
+// A read that is promised no more than its session and its bound demand. Not for listings.
+inline bool MayBeStale(const History& history, const Operation& op) {
+  if (IsBatch(op)) return history.details(op).max_staleness != 0;
+  return op.function == Function::kRywRead;
+}
+inline std::span<const TxnStep> StepsOf(const History& history, const Operation& op) {
+  return op.txn == 0 ? std::span<const TxnStep>() : history.txn(op.txn - 1);
+}
 // Returns whether the answer of `op` reaches as far as the state of the node that gave it.
 inline bool ShowsState(const History& history, const Operation& op) {
   return ObservedFailure(op) || (!IsUpdate(op) && Ok(op) && history.details(op).complete);
 }
 // Returns the first time at which what `op` writes may have expired; kNever if it does not expire.
-inline int64_t LivesUntil(const History& history, const Operation& op) {
-  const int64_t ttl = history.details(op).ttl;
+inline int64_t LivesUntil(const Operation& op, int64_t ttl) {
   return ttl == 0 || op.invoked >= kNever - ttl ? kNever : op.invoked + ttl;
 }
+inline int64_t LivesUntil(const History& history, const Operation& op) {
+  return LivesUntil(op, history.details(op).ttl);
+}
+
+inline bool OnlyReads(const TxnStep& step) {
+  return step.kind == TxnStep::Kind::kRead || step.kind == TxnStep::Kind::kGet;
+}
+// Whether the step has a result that does not take null for a missing key, as that of kRead does.
+inline bool IsExact(const TxnStep& step) {
+  return step.kind != TxnStep::Kind::kRead && step.kind != TxnStep::Kind::kWrite &&
+         step.kind != TxnStep::Kind::kAppend;
+}
+inline bool SetsTtl(const TxnStep& step) {
+  return step.kind == TxnStep::Kind::kSetTtl || step.kind == TxnStep::Kind::kSetTtlIfNone;
+}
+
 // An operation that writes `value` to `key`.
 inline bool WritesValue(const Operation& op) {
   return op.function == Function::kWrite || op.function == Function::kCas;

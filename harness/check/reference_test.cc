@@ -6,6 +6,7 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "harness/check/describe.h"
+#include "harness/check/report.h"
 #include "harness/check/search.h"
 #include "harness/check/sessions.h"
 #include "harness/check/testing/build_history.h"
@@ -17,6 +18,8 @@ namespace tidemark::check {
 namespace {
 
 constexpr uint64_t kReferenceSteps = 1'000'000;
+constexpr uint64_t kSeedsWithoutCounters = 20'000;
+constexpr uint64_t kReferenceSeeds = 30'000;
 
 enum class Verdict { kOk, kBroken, kUnknown };
 
@@ -76,6 +79,7 @@ History Small(uint64_t seed) {
   options.ryw_reads = false;
   options.txns = seed % 2 == 0;
   options.appends = seed % 4 == 0;
+  options.counters = seed > kSeedsWithoutCounters;
   options.tell_read_index = seed % 3 == 0;
   options.tell_indeterminate = seed % 5 != 0;
   options.cas_from_nothing = seed % 7 == 0;
@@ -106,7 +110,7 @@ std::string Dump(uint64_t seed, const History& history) {
 
 TEST(Reference, SearchAndEveryPermutation) {
   int broken = 0;
-  for (uint64_t seed = 1; seed <= 20'000; ++seed) {
+  for (uint64_t seed = 1; seed <= kReferenceSeeds; ++seed) {
     const History history = SmallAndSpoilt(seed);
     const bool some = SomeOrderExplains(history, false);
     broken += some ? 0 : 1;
@@ -117,19 +121,34 @@ TEST(Reference, SearchAndEveryPermutation) {
 
 TEST(Reference, WitnessAndEveryPermutationInTheOrderOfTheLog) {
   int broken = 0;
-  int unknown = 0;
-  for (uint64_t seed = 1; seed <= 20'000; ++seed) {
+  int unknown[2] = {};  // without counters, and with them
+  for (uint64_t seed = 1; seed <= kReferenceSeeds; ++seed) {
     const History history = SmallAndSpoilt(seed);
     const Verdict verdict = Witness(history);
     if (verdict == Verdict::kUnknown) {
-      ++unknown;
+      ++unknown[seed > kSeedsWithoutCounters ? 1 : 0];
       continue;
     }
     broken += verdict == Verdict::kBroken ? 1 : 0;
     ASSERT_EQ(verdict == Verdict::kOk, SomeOrderExplains(history, true)) << Dump(seed, history);
   }
   EXPECT_GT(broken, 500);
-  EXPECT_LT(unknown, 2000);
+  EXPECT_LT(unknown[0], 2000);
+  EXPECT_LT(unknown[1], 5000) << "a batch read without an index has no place";
+}
+
+TEST(Reference, NoCheckObjectsToCountersAndBatchReads) {
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    const History history = RandomHistory({.seed = seed,
+                                           .operations = 60,
+                                           .txns = true,
+                                           .appends = seed % 2 == 0,
+                                           .counters = true,
+                                           .tell_read_index = seed % 3 != 0,
+                                           .tell_indeterminate = seed % 5 != 0});
+    const std::vector<Violation> violations = CheckHistory(history, {});
+    ASSERT_TRUE(violations.empty()) << violations[0].text << "\n" << Dump(seed, history);
+  }
 }
 
 TEST(Reference, WhatHasAWitnessIsFoundBySearch) {

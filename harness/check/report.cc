@@ -36,7 +36,7 @@ class Report {
   Report(const History& history, const CheckOptions& options, std::vector<std::string_view>* ran)
       : history_(history), options_(options), ran_(ran) {
     sessions_ = Any(history, [](const Operation& op) {
-      return op.function == Function::kRywRead || IsListing(op) || op.need != 0;
+      return op.function == Function::kRywRead || IsListing(op) || IsBatch(op) || op.need != 0;
     });
   }
 
@@ -52,14 +52,17 @@ class Report {
   }
 
  private:
-  bool HasTransactions() const {
-    return Any(history_, [](const Operation& op) { return op.function == Function::kTxn; });
+  bool HasTransactions() const { return Any(history_, HasSteps); }
+
+  bool HasVersions() const {
+    return history_.has_details() || Any(history_, [this](const Operation& op) {
+             return IsListing(op) || IsBatch(op) ||
+                    std::ranges::any_of(StepsOf(history_, op), SetsTtl);
+           });
   }
 
-  bool HasVersions() const { return history_.has_details() || Any(history_, IsListing); }
-
   bool CanBeOrdered() {
-    if (!history_.has_details() || !(options_.witness || options_.search)) return true;
+    if (!HasVersions() || !(options_.witness || options_.search)) return true;
     const std::optional<TextId> key = Model(history_).ExpiringList();
     if (!key) return true;
     violations_.push_back(

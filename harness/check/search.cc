@@ -39,6 +39,24 @@ std::vector<uint32_t> Predecessors(const History& history, const Group& group) {
   return before;
 }
 
+// Of equal transactions without an answer, an earlier one can always take the place of a later one.
+// So each is made to follow the one before it. Otherwise the search would try every subset of the
+// open increments of a counter.
+void ChainEqual(const History& history, const Group& group, std::vector<uint32_t>* before) {
+  absl::flat_hash_map<std::vector<int64_t>, uint32_t> latest;  // by steps
+  for (uint32_t i = 0; i < group.operations.size(); ++i) {
+    const Operation& op = history.operations()[group.operations[i]];
+    if (!Indeterminate(op) || op.function != Function::kTxn || (*before)[i] != kNobody) continue;
+    std::vector<int64_t> steps;
+    for (const TxnStep& step : StepsOf(history, op)) {
+      steps.insert(steps.end(),
+                   {static_cast<int64_t>(step.kind), step.key, step.value, step.number});
+    }
+    const auto [last, is_first] = latest.try_emplace(std::move(steps), i);
+    if (!is_first) (*before)[i] = std::exchange(last->second, i);
+  }
+}
+
 class Search {
  public:
   Search(const History& history, const Model& model, const Group& group)
@@ -49,6 +67,7 @@ class Search {
         before_(Predecessors(history, group)),
         is_done_(group.operations.size()),
         states_(group.keys.size(), kNothing) {
+    ChainEqual(history, group, &before_);
     for (size_t i = 0; i < group.keys.size(); ++i) slots_.emplace(group.keys[i], i);
   }
 
@@ -139,7 +158,7 @@ class Search {
   }
 
   bool Apply(const Operation& op, Replaced* replaced) {
-    if (op.function != Function::kTxn) {
+    if (!HasSteps(op)) {
       const uint32_t slot = group_.keys.size() == 1 ? 0 : slots_.find(op.key)->second;
       const std::optional<State> left = model_.Apply(op, states_[slot]);
       if (left) Set(slot, *left, replaced);
@@ -183,7 +202,7 @@ class Search {
   const Model& model_;
   const Group& group_;
   Timeline timeline_;  // the operations that are not done
-  const std::vector<uint32_t> before_;
+  std::vector<uint32_t> before_;
   std::vector<bool> is_done_;
   absl::flat_hash_map<TextId, uint32_t> slots_;
   std::vector<State> states_;  // of the group's keys

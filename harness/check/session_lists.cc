@@ -71,7 +71,7 @@ class ListChecker {
       }
       if (op.txn == 0) continue;
       for (const TxnStep& step : history_.txn(op.txn - 1)) {
-        if (step.kind == TxnStep::Kind::kWrite) keys_.erase(step.key);
+        if (!OnlyReads(step) && step.kind != TxnStep::Kind::kAppend) keys_.erase(step.key);
       }
     }
   }
@@ -84,7 +84,7 @@ class ListChecker {
     const std::vector<Operation>& operations = history_.operations();
     for (uint32_t i = 0; i < operations.size(); ++i) {
       const Operation& op = operations[i];
-      if (op.function != Function::kTxn) {
+      if (!HasSteps(op)) {
         const std::optional<TextId> reported = ReportedValue(op);
         if (reported && keys_.contains(op.key)) {
           visit(i, op, op.key, TxnStep{TxnStep::Kind::kRead, op.key, *reported});
@@ -98,7 +98,7 @@ class ListChecker {
   }
 
   static bool IsAnswer(const Operation& op, const TxnStep& step) {
-    return step.kind == TxnStep::Kind::kRead && (Ok(op) || ObservedFailure(op));
+    return OnlyReads(step) && (Ok(op) || ObservedFailure(op));
   }
   std::string_view List(TextId value) const {
     return value == kMissing ? kEmpty : std::string_view(history_.Text(value));

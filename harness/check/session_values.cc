@@ -79,7 +79,7 @@ class ValueChecker {
 
  private:
   void Take(uint32_t i, const Operation& op) {
-    if (op.function == Function::kTxn) {
+    if (HasSteps(op)) {
       if (Ok(op) && op.txn != 0) TakeTxn(i, op);
       return;
     }
@@ -92,18 +92,21 @@ class ValueChecker {
     const Transaction& txn = history_.txn(op.txn - 1);
     for (const TxnStep& step : txn) {
       if (list_keys_.contains(step.key)) continue;
-      // Here a missing key cannot be told from an unknown value.
-      if (step.kind == TxnStep::Kind::kRead && step.value != kMissing && !WritesBefore(txn, step)) {
-        Read(i, op, step.key, step.value);
-      }
+      // A kRead does not tell a missing key from the value null.
+      const bool tells = step.kind == TxnStep::Kind::kGet || step.kind == TxnStep::Kind::kDelete ||
+                         (step.kind == TxnStep::Kind::kRead && step.value != kMissing);
+      if (tells && !WritesBefore(txn, step)) Read(i, op, step.key, step.value);
     }
     for (const TxnStep& step : txn) {
-      if (step.kind != TxnStep::Kind::kWrite || list_keys_.contains(step.key)) continue;
+      const bool writes = step.kind == TxnStep::Kind::kWrite || step.kind == TxnStep::Kind::kAdd ||
+                          (step.kind == TxnStep::Kind::kDelete && step.value != kMissing);
+      if (!writes || list_keys_.contains(step.key)) continue;
       KnowledgeOf(op.session, step.key).Write(op.invoked, i);
     }
   }
   // Returns whether the transaction itself writes the key before `step`.
   static bool WritesBefore(const Transaction& txn, const TxnStep& step) {
+    if (step.kind == TxnStep::Kind::kGet) return false;
     for (const TxnStep* before = txn.data(); before != &step; ++before) {
       if (before->kind != TxnStep::Kind::kRead && before->key == step.key) return true;
     }
@@ -112,6 +115,7 @@ class ValueChecker {
 
   void Read(uint32_t i, const Operation& op, TextId key, TextId value) {
     if (value == kMissing) return JudgeAge(i, op, key, nullptr);
+    if (written_.HasUnknownSums(key)) return;
     const Written::Write* write = written_.Find(key, value);
     if (write == nullptr || IsLater(*write, i)) return Invented(i, key, value);
     if (write->failed) return NotFailed(i, key, *write);

@@ -25,7 +25,8 @@ std::vector<Violation> CheckSessionIndexes(const History& history);
 // ("monotonic reads"), and, for each other session from which it has read and remembers a value,
 // what that session had written ("monotonic writes") or read and remembered ("writes-follow-reads")
 // when it wrote that value. This is followed for one step only, not to what the other session had
-// learned from a third one. Keys with appends are left to CheckLists.
+// learned from a third one. Keys with appends are left to CheckLists. The sum of an `add` counts as
+// a written value, so the values of a key with an unanswered `add` prove nothing.
 std::vector<Violation> CheckSessionValues(const History& history);
 
 // The same for keys that are only changed by appends in transactions, and whose values are JSON

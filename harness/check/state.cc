@@ -1,6 +1,8 @@
 #include "harness/check/state.h"
 
 #include <algorithm>
+#include <charconv>
+#include <system_error>
 
 #include "harness/check/list_text.h"
 #include "harness/check/operation.h"
@@ -25,16 +27,43 @@ State EmptyList() { return HashOn(kBasis, "["); }
 
 }  // namespace
 
+std::optional<int64_t> IntegerIn(std::string_view text) {
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
 Model::Model(const History& history) : history_(history), list_keys_(ListKeys(history)) {
   for (TextId id = 1; id < history.texts() && null_ == kMissing; ++id) {
     if (history.Text(id) == "null") null_ = id;
   }
-  if (!history.has_details()) return;
   for (const Operation& op : history.operations()) {
-    const int64_t until = LivesUntil(history, op);
-    if (until == kNever || op.outcome == Outcome::kFailed) continue;
-    int64_t& first = lives_until_.try_emplace({op.key, Of(op.key, op.value)}, until).first->second;
+    for (const TxnStep& step : StepsOf(history, op)) {
+      if (step.kind == TxnStep::Kind::kAdd) counters_.insert(step.key);
+    }
+  }
+  for (TextId id = 1; id < history.texts() && !counters_.empty(); ++id) {
+    const std::optional<int64_t> integer = IntegerIn(history.Text(id));
+    if (integer) integer_of_[id] = *integer;
+    if (integer && history.Text(id) != "-0") state_of_[*integer] = id;
+  }
+  for (const Operation& op : history.operations()) {
+    if (op.outcome != Outcome::kFailed) NoteLifetimes(op);
+  }
+}
+
+void Model::NoteLifetimes(const Operation& op) {
+  const auto lower = [](int64_t until, auto* map, const auto& key) {
+    int64_t& first = map->try_emplace(key, until).first->second;
     first = std::min(first, until);
+  };
+  if (const int64_t until = LivesUntil(history_, op); until != kNever) {
+    lower(until, &lives_until_, std::pair(op.key, Of(op.key, op.value)));
+    if (counters_.contains(op.key)) lower(until, &key_lives_until_, op.key);
+  }
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    if (SetsTtl(step)) lower(LivesUntil(op, step.number), &key_lives_until_, step.key);
   }
 }
 
@@ -43,11 +72,16 @@ std::optional<TextId> Model::ExpiringList() const {
   for (const auto& [held, until] : lives_until_) {
     if ((held.second & kListBit) != 0) first = std::min(held.first, first.value_or(held.first));
   }
+  for (const auto& [key, until] : key_lives_until_) {
+    if (list_keys_.contains(key)) first = std::min(key, first.value_or(key));
+  }
   return first;
 }
 
 bool Model::MayHaveExpired(TextId key, State state, const Operation& op) const {
-  if (lives_until_.empty()) return false;
+  if (lives_until_.empty() && key_lives_until_.empty()) return false;
+  const auto of_key = key_lives_until_.find(key);
+  if (of_key != key_lives_until_.end() && of_key->second <= op.returned) return true;
   const auto found = lives_until_.find({key, state});
   return found != lives_until_.end() && found->second <= op.returned;
 }
@@ -59,13 +93,32 @@ State Model::Of(TextId key, TextId value) const {
 }
 
 std::optional<State> Model::Append(State state, TextId element) const {
+  if (state == kUnknown) return state;
   if (state == kNothing) state = EmptyList();
   if ((state & kListBit) == 0) return std::nullopt;
   if (state != EmptyList()) state = HashOn(state, ",");
   return HashOn(state, history_.Text(element));
 }
 
+std::optional<State> Model::Add(State state, int64_t number) const {
+  if (state == kUnknown) return state;
+  if (state != kNothing) {
+    const auto held = integer_of_.find(state);
+    if (held == integer_of_.end() || __builtin_add_overflow(held->second, number, &number)) {
+      return std::nullopt;
+    }
+  }
+  const auto [sum, is_new] = state_of_.try_emplace(number, history_.texts() + state_of_.size());
+  if (is_new) integer_of_[sum->second] = number;
+  return sum->second;
+}
+
 std::optional<State> Model::Apply(const Operation& op, State state) const {
+  if (state == kUnknown) {
+    if (op.function == Function::kDelete) return kNothing;
+    const bool writes = op.function == Function::kWrite || (WritesValue(op) && Ok(op));
+    return writes ? Of(op.key, op.value) : kUnknown;
+  }
   const std::optional<State> left = ApplyUnexpired(op, state);
   const bool settled = left && (!Indeterminate(op) || *left != state);
   if (settled || !MayHaveExpired(op.key, state, op)) return left;
@@ -105,11 +158,14 @@ std::optional<Model::Changes> Model::ApplyTxn(const Operation& op,
     State* state = &read_only;
     if (!untouched) {
       state = &changed->second;
-    } else if (step.kind == TxnStep::Kind::kRead) {
+    } else if (OnlyReads(step)) {
       read_only = held(step.key);
     } else {
       state = &changes.emplace_back(step.key, held(step.key)).second;
     }
+    // Without an answer, nothing tells whether it has counted on or begun anew.
+    const bool is_open_add = step.kind == TxnStep::Kind::kAdd && !Ok(op) && *state != kNothing;
+    if (is_open_add && MayHaveExpired(step.key, *state, op)) *state = kUnknown;
     if (Step(step, Ok(op), state)) continue;
     if (untouched && MayHaveExpired(step.key, *state, op)) {
       if (state == &read_only) state = &changes.emplace_back(step.key, kNothing).second;
@@ -129,15 +185,35 @@ bool Model::Step(const TxnStep& step, bool reads_known, State* state) const {
     case TxnStep::Kind::kWrite:
       *state = Of(step.key, step.value);
       return true;
-    case TxnStep::Kind::kAppend:
+    case TxnStep::Kind::kAppend: {
       const std::optional<State> longer = Append(*state, step.value);
       if (longer) *state = *longer;
       return longer.has_value();
+    }
+    case TxnStep::Kind::kAdd: {
+      const std::optional<State> sum = Add(*state, step.number);
+      if (!sum || (reads_known && sum != kUnknown && sum != step.value)) return false;
+      *state = reads_known ? step.value : *sum;
+      return true;
+    }
+    case TxnStep::Kind::kDelete:
+      if (reads_known && *state != kUnknown && *state != Of(step.key, step.value)) return false;
+      *state = kNothing;
+      return true;
+    case TxnStep::Kind::kSetTtl:
+    case TxnStep::Kind::kSetTtlIfNone:
+      if (!reads_known) return true;
+      if (*state == kUnknown && step.value == kMissing) *state = kNothing;
+      return (*state == kNothing) == (step.value == kMissing);
+    case TxnStep::Kind::kGet:
+      if (*state == kUnknown) *state = Of(step.key, step.value);
+      return *state == Of(step.key, step.value);
   }
   return false;
 }
 
 bool Model::ReadsAs(TextId key, TextId value, State state) const {
+  if (state == kUnknown) return true;
   const bool null_told = value == kMissing || value == null_;
   const bool null_held = state == kNothing || state == State{null_};
   return null_told ? null_held : Holds(key, value, state);

@@ -18,17 +18,22 @@ namespace tidemark::check {
 
 // What a key holds, in one word: kNothing, the id of a text, or a hash of the list if some
 // operation appends to the key. The hash has 64 bits, so lists of thousands of elements cost
-// nothing.
+// nothing. Sums that no text has get ids after those of the texts.
 using State = uint64_t;
 constexpr State kNothing = 0;
+// Every answer fits this state. An `add` without an answer leaves it if the key may have expired.
+constexpr State kUnknown = State{1} << 62;
+
+// Returns nullopt unless `text` is an integer of 64 bits.
+std::optional<int64_t> IntegerIn(std::string_view text);
 
 class Model {
  public:
   explicit Model(const History& history);
 
   State Of(TextId key, TextId value) const;
-  // Whether some transaction appends to `key`.
-  bool IsAppendedTo(TextId key) const { return list_keys_.contains(key); }
+  // Whether some transaction appends or adds to `key`.
+  bool IsComputed(TextId key) const { return list_keys_.contains(key) || counters_.contains(key); }
   // Returns the list with one more element; nullopt if `state` is no list.
   std::optional<State> Append(State state, TextId element) const;
 
@@ -38,8 +43,8 @@ class Model {
   // most room for later ones.
   std::optional<State> Apply(const Operation& op, State state) const;
 
-  // Returns the new states of the keys that a transaction changes. `held` returns what a key held
-  // before.
+  // Returns the new states of the keys that the steps of `op` change. `held` returns what a key
+  // held before.
   using Changes = absl::InlinedVector<std::pair<TextId, State>, 4>;
   std::optional<Changes> ApplyTxn(const Operation& op, absl::FunctionRef<State(TextId)> held) const;
   // Applies a step of a transaction. Returns false if the step cannot have ended as it did.
@@ -50,6 +55,9 @@ class Model {
   std::optional<TextId> ExpiringList() const;
 
  private:
+  void NoteLifetimes(const Operation& op);
+  // Returns nullopt if `state` is no integer, or the sum overflows.
+  std::optional<State> Add(State state, int64_t number) const;
   std::optional<State> ApplyUnexpired(const Operation& op, State state) const;
   bool MayHaveExpired(TextId key, State state, const Operation& op) const;
   bool ReadsAs(TextId key, TextId value, State state) const;
@@ -59,6 +67,13 @@ class Model {
   const History& history_;
   const absl::flat_hash_set<TextId> list_keys_;
   absl::flat_hash_map<std::pair<TextId, State>, int64_t> lives_until_;  // of values that expire
+  // By key, for lifetimes that belong to no one value: that of a counter, or one that a step sets.
+  // From the first time at which one may end, any value of the key may expire.
+  absl::flat_hash_map<TextId, int64_t> key_lives_until_;
+  absl::flat_hash_set<TextId> counters_;
+  // The integers, if there are counters. Add extends both.
+  mutable absl::flat_hash_map<State, int64_t> integer_of_;
+  mutable absl::flat_hash_map<int64_t, State> state_of_;
   TextId null_ = kMissing;  // the id of "null", which a transaction reads from a missing key
 };
 

@@ -23,6 +23,9 @@ struct HeldInTxn {
 
 std::string Contradiction(const History& history, const TxnStep& before, const TxnStep& read) {
   const std::string key = KeyText(history, read.key);
+  if (IsExact(before) || IsExact(read)) {
+    return Concat(" has results for ", key, " that contradict each other");
+  }
   const std::string first = ValueText(history, before.value);
   const std::string second = ValueText(history, read.value);
   if (before.kind == TxnStep::Kind::kRead) {
@@ -39,6 +42,11 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
     State state = kNothing;
     if (known != held.end()) {
       state = known->second.state;
+      // What a read has taken for a missing key may be null or [].
+      const bool guessed = state == kNothing && known->second.step->kind == TxnStep::Kind::kRead;
+      if (guessed && IsExact(step)) state = kUnknown;
+    } else if (IsExact(step)) {
+      state = kUnknown;
     } else if (step.kind == TxnStep::Kind::kAppend) {
       continue;  // to a list that is not known
     } else if (step.kind == TxnStep::Kind::kRead && !model.Step(step, true, &state)) {
@@ -49,7 +57,7 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
       held[step.key] = {state, &step};
       continue;
     }
-    if (step.kind != TxnStep::Kind::kRead) return;  // an append to what is no list
+    if (step.kind == TxnStep::Kind::kAppend) return;  // to what is no list
     return findings->Add("strict serializability", [&] {
       return Concat(Describe(history, i), Contradiction(history, *known->second.step, step));
     });

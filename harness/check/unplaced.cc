@@ -21,7 +21,7 @@ Unplaced::Unplaced(const History& history, const Model& model) : history_(histor
 
 std::optional<uint32_t> Unplaced::Explains(const Operation& op) const {
   if (changers_.empty()) return std::nullopt;
-  if (op.function == Function::kTxn) {
+  if (HasSteps(op)) {
     if (op.txn == 0) return std::nullopt;
     for (const TxnStep& step : history_.txn(op.txn - 1)) {
       if (const auto changer = Find(changers_, step.key, op.returned)) return changer;
@@ -46,9 +46,9 @@ void Unplaced::Add(uint32_t operation, const Operation& op) {
 }
 
 void Unplaced::AddStep(uint32_t operation, const TxnStep& step) {
-  if (step.kind == TxnStep::Kind::kRead) return;
+  if (OnlyReads(step) || SetsTtl(step)) return;
   changers_.emplace(step.key, operation);
-  if (step.kind != TxnStep::Kind::kAppend) {
+  if (step.kind == TxnStep::Kind::kWrite || step.kind == TxnStep::Kind::kDelete) {
     makers_.emplace(std::pair(step.key, model_.Of(step.key, step.value)), operation);
   }
 }
@@ -56,8 +56,8 @@ void Unplaced::AddStep(uint32_t operation, const TxnStep& step) {
 std::optional<uint32_t> Unplaced::MakerOf(const Operation& op, TextId value) const {
   const State state = model_.Of(op.key, value);
   if (const auto maker = Find(makers_, std::pair(op.key, state), op.returned)) return maker;
-  // What an append makes depends on every update before it.
-  return model_.IsAppendedTo(op.key) ? Find(changers_, op.key, op.returned) : std::nullopt;
+  // What an append or an add makes depends on every update before it.
+  return model_.IsComputed(op.key) ? Find(changers_, op.key, op.returned) : std::nullopt;
 }
 
 template <typename Map>

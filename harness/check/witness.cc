@@ -38,9 +38,9 @@ struct Ended {
   Place place;
 };
 
-std::string_view GuaranteeOf(const Operation& op) {
-  if (op.function == Function::kRywRead) return "read-your-writes";
-  return op.function == Function::kTxn ? "strict serializability" : "linearizability";
+std::string_view GuaranteeOf(const History& history, const Operation& op) {
+  if (MayBeStale(history, op)) return "read-your-writes";
+  return HasSteps(op) ? "strict serializability" : "linearizability";
 }
 
 class WitnessChecker {
@@ -53,7 +53,7 @@ class WitnessChecker {
       ReportInconsistency(inconsistency);
     const std::vector<Operation>& operations = history_.operations();
     for (uint32_t i = 0; i < operations.size(); ++i) {
-      if (operations[i].function != Function::kRywRead) Sweep(i, operations[i]);
+      if (!MayBeStale(history_, operations[i])) Sweep(i, operations[i]);
     }
     // If an update without a position may have caused one of the findings, it may have caused all
     // of them.
@@ -74,8 +74,8 @@ class WitnessChecker {
     if (HasOwnIndex(op)) {
       if (op.index <= floor_.index) ReportOrder(i, op);
       place.index = op.index;
-    } else if (op.function == Function::kTxn) {
-      if (ObservedFailure(op) && op.index != 0) place.index = NamedPlace(i, op);
+    } else if (HasSteps(op)) {
+      if (ShowsState(history_, op) && op.index != 0) place.index = NamedPlace(i, op);
     } else if (ReportedValue(op) || ObservedFailure(op)) {
       place.index = op.index != 0 ? NamedPlace(i, op) : FirstPlace(i, op);
     }
@@ -145,7 +145,7 @@ class WitnessChecker {
   }
   template <typename MakeText>
   void Report(const Operation& op, std::optional<uint32_t> cause, const MakeText& text) {
-    if (!cause) return findings_.Add(GuaranteeOf(op), text);
+    if (!cause) return findings_.Add(GuaranteeOf(history_, op), text);
     unknown_.Add("unknown", [&] {
       return Concat(text(), ". The reason may be ", Describe(history_, *cause),
                     ", whose place in the log, if it has one, is not known");
@@ -175,11 +175,14 @@ class WitnessChecker {
   Findings unknown_;
 };
 
-// Returns an acknowledged update whose position is unknown; nullopt if there is none.
-std::optional<uint32_t> UpdateWithoutIndex(const History& history) {
+// Returns an acknowledged update or a linearizable batch read whose position is unknown; nullopt if
+// there is none.
+std::optional<uint32_t> WithoutIndex(const History& history) {
   const std::vector<Operation>& operations = history.operations();
   for (uint32_t i = 0; i < operations.size(); ++i) {
-    if (IsUpdate(operations[i]) && Ok(operations[i]) && operations[i].index == 0) return i;
+    const Operation& op = operations[i];
+    const bool needs_place = IsUpdate(op) || (IsBatch(op) && !MayBeStale(history, op));
+    if (needs_place && Ok(op) && op.index == 0) return i;
   }
   return std::nullopt;
 }
@@ -187,7 +190,7 @@ std::optional<uint32_t> UpdateWithoutIndex(const History& history) {
 }  // namespace
 
 std::vector<Violation> CheckWitness(const History& history) {
-  if (const std::optional<uint32_t> blind = UpdateWithoutIndex(history)) {
+  if (const std::optional<uint32_t> blind = WithoutIndex(history)) {
     return {{"unknown",
              Concat(Describe(history, *blind),
                     " was acknowledged without an index, so its place in the log is not known")}};

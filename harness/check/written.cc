@@ -20,7 +20,13 @@ absl::flat_hash_set<TextId> ListKeys(const History& history) {
           read.insert(step.key);
           break;
         case TxnStep::Kind::kWrite:
+        case TxnStep::Kind::kAdd:
+        case TxnStep::Kind::kDelete:
+        case TxnStep::Kind::kSetTtl:
+        case TxnStep::Kind::kSetTtlIfNone:
           set.insert(step.key);
+          break;
+        case TxnStep::Kind::kGet:
           break;
       }
     }
@@ -87,7 +93,16 @@ void Written::AddWrite(TextId key, TextId value, uint32_t operation, const Opera
 
 void Written::AddTxn(const Transaction& txn, uint32_t operation, const Operation& op) {
   for (const TxnStep& step : txn) {
-    if (step.kind == TxnStep::Kind::kWrite) AddWrite(step.key, step.value, operation, op);
+    const bool adds = step.kind == TxnStep::Kind::kAdd;
+    if (step.kind == TxnStep::Kind::kWrite || (adds && Ok(op))) {
+      AddWrite(step.key, step.value, operation, op);
+    }
+    if (op.outcome == Outcome::kFailed) continue;
+    if (adds && !Ok(op)) unknown_sums_.insert(step.key);
+    if (Ok(op) && step.value == kMissing) continue;  // it has found no key
+    if (step.kind == TxnStep::Kind::kDelete)
+      deletes_[step.key].emplace_back(op.invoked, op.returned);
+    if (SetsTtl(step)) deletes_[step.key].emplace_back(LivesUntil(op, step.number), kNever);
   }
 }
 

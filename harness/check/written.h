@@ -32,6 +32,9 @@ class Written {
   // Returns the write of `value`; nullptr if no operation tried to write it.
   const Write* Find(TextId key, TextId value) const;
 
+  // Whether an `add` without an answer may have written any value to `key`.
+  bool HasUnknownSums(TextId key) const { return unknown_sums_.contains(key); }
+
   // Of the deletes of `key` and the writes of "no value" that may have happened and were invoked at
   // `by` or before, returns the latest return. Returns kNever if one may still happen, and
   // INT64_MIN if there are none. An expiry is a delete that begins when the lifetime is over, and
@@ -43,6 +46,7 @@ class Written {
   void AddTxn(const Transaction& txn, uint32_t operation, const Operation& op);
 
   absl::flat_hash_map<uint64_t, Write> writes_;  // by KeyValue
+  absl::flat_hash_set<TextId> unknown_sums_;
   // For each key, ordered by time of invocation: that time, and the latest return up to then.
   absl::flat_hash_map<TextId, std::vector<std::pair<int64_t, int64_t>>> deletes_;
 };

@@ -53,7 +53,7 @@ std::vector<std::string> KeysIn(const History& history, const check::Operation& 
     }
     return listed;
   }
-  if (operation.function != Function::kTxn || operation.txn == 0) {
+  if (operation.txn == 0) {
     return {check::KeyText(history, operation.key)};
   }
   std::vector<std::string> keys;

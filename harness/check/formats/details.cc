@@ -98,7 +98,7 @@ void AppendItem(const History& history, Function function, const Item& item, std
 
 void ParseDetails(JsonFields* fields, History* history, Operation* op, Details* details) {
   if (op->function == Function::kWrite) details->ttl = Optional(fields, "ttl", 1).value_or(0);
-  if (op->function == Function::kRywRead || IsListing(*op)) {
+  if (op->function == Function::kRywRead || IsListing(*op) || IsBatch(*op)) {
     details->max_staleness = Optional(fields, "max_staleness");
   }
   if (IsListing(*op)) return ParseListing(fields, *history, *op, details);

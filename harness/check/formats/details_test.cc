@@ -71,16 +71,25 @@ std::string Change(int index, std::string_view kind, std::string_view key) {
 }
 
 TEST(Details, TheExampleIsKeptAndComesBack) {
-  const absl::StatusOr<std::string> text = ReadWholeFile("testdata/histories/store.history");
-  ASSERT_TRUE(text.ok()) << text.status();
-  EXPECT_EQ(Verdict(*text), "");
-  std::string again;
-  AppendJsonl(*ParseJsonl(*text), &again);
-  EXPECT_EQ(again, *text);
+  for (const char* file : {"store.history", "counters.history"}) {
+    const absl::StatusOr<std::string> text = ReadWholeFile(Concat("testdata/histories/", file));
+    ASSERT_TRUE(text.ok()) << text.status();
+    ASSERT_EQ(Verdict(*text), "");
+    std::string again;
+    AppendJsonl(*ParseJsonl(*text), &again);
+    EXPECT_EQ(again, *text);
+  }
 }
 
 TEST(Details, MistakesAreNamed) {
   const std::pair<const char*, const char*> kCases[] = {
+      {R"("f": "txn", "txn": [["add", "n", 1]])", "the sum if and only if"},
+      {R"("f": "txn", "txn": [["add", "n", 1.0, 1]])", R"(["add", key, integer])"},
+      {R"("f": "txn", "txn": [["add", "n", 1, "1"]])", R"(["add", key, integer])"},
+      {R"("f": "txn", "txn": [["delete", "n", 1]], "outcome": "failed")", "the old value only if"},
+      {R"("f": "txn", "txn": [["set_ttl", "n", 0]])", R"(["set_ttl", key, ttl])"},
+      {R"("f": "batch_read", "index": 1)", R"("items" must be a list of objects, not missing)"},
+      {R"("f": "batch_read", "items": [{"value": 1}])", R"("key" must be a key)"},
       {R"("f": "scan", "items": [])", R"("index" must be the index of the answer)"},
       {R"("f": "scan", "index": 1)", R"("items" must be a list of objects, not missing)"},
       {R"("f": "scan", "index": 1, "count": 1, "items": [])", R"("count" must be the number)"},
@@ -245,6 +254,137 @@ TEST(Staleness, AnAnswerIncludesWhatWasAcknowledgedBeforeItsBound) {
     ExpectBroken(At(50, Concat(old, R"(, "max_staleness": 24)")), "bounded staleness",
                  "does not include #2 ");
   }
+}
+
+// A transaction at `index`, which is 0 for one without an answer.
+std::string TxnAt(int64_t time, int index, std::string_view steps) {
+  return At(time,
+            Concat(R"("f": "txn", "txn": [)", steps, "], ",
+                   index == 0 ? R"("outcome": "indeterminate")" : Concat(R"("index": )", index)));
+}
+std::string Batch(int64_t time, std::string_view items, std::string_view more) {
+  return At(time, Concat(R"("f": "batch_read", "items": [)", items, "], ", more));
+}
+
+// Each of the two finds it on its own.
+void ExpectNoOrder(const std::string& more) {
+  for (const bool witness : {true, false}) {
+    const CheckOptions only{false, false, false, witness, !witness, false};
+    EXPECT_THAT(Verdict(Writes() + more, only), testing::ContainsRegex("^.(strict|linear)"))
+        << more;
+  }
+}
+
+TEST(Counters, CountEachIncrementOnce) {
+  const std::string first = TxnAt(40, 9, R"(["add", "a", 2, 5], ["add", "n", -1, -1])");
+  ExpectKept(first + TxnAt(50, 10, R"(["add", "a", 1, 6])") +
+             At(60, R"("f": "read", "key": "a", "value": 6)"));
+  ExpectNoOrder(first + TxnAt(50, 10, R"(["add", "a", 1, 4])"));
+  ExpectNoOrder(first + TxnAt(50, 10, R"(["add", "a", 1, 8])"));
+  ExpectNoOrder(first + TxnAt(41, 10, R"(["add", "a", 2, 5])"));
+  ExpectNoOrder(first + At(60, R"("f": "read", "key": "a", "value": 3)"));
+  ExpectNoOrder(TxnAt(40, 9, R"(["w", "a", 1.0])") + TxnAt(50, 10, R"(["add", "a", 1, 2])"));
+  ExpectNoOrder(TxnAt(40, 9, R"(["add", "a", 9223372036854775807, -9223372036854775806])"));
+  ExpectBroken(TxnAt(40, 9, R"(["add", "n", 1, 1], ["add", "n", 1, 1])"), "strict serializability",
+               "contradict each other");
+}
+
+TEST(Counters, AnOpenIncrementCountsAtMostOnce) {
+  std::string open;
+  for (int i = 0; i < 64; ++i) open += TxnAt(40 + i, 0, R"(["add", "a", 1])");
+  for (const int sum : {4, 40, 68})
+    ExpectKept(open + TxnAt(200, 99, Concat(R"(["add", "a", 1, )", sum, "]")));
+  ExpectBroken(open + TxnAt(200, 99, R"(["add", "a", 1, 69])"), "linearizability", "none of the");
+}
+
+TEST(Counters, ASessionSeesItsOwnByValueAlone) {
+  const std::string added = At(40, R"("session": 1, "f": "txn", "txn": [["add", "a", 1, 4]])");
+  ExpectKept(added + At(50, R"("session": 1, "f": "ryw_read", "key": "a", "value": 4)"));
+  ExpectBroken(added + At(50, R"("session": 1, "f": "ryw_read", "key": "a", "value": 3)"),
+               "read-your-writes", "add 1 to");
+  ExpectBroken(At(40, R"("session": 1, "f": "txn", "txn": [["delete", "a", 3]])") +
+                   At(50, R"("session": 1, "f": "ryw_read", "key": "a", "value": 3)"),
+               "read-your-writes", "delete");
+}
+
+TEST(Taking, GivesAValueToExactlyOne) {
+  const std::string taken = TxnAt(40, 9, R"(["delete", "a", 3])");
+  ExpectKept(taken + TxnAt(41, 10, R"(["delete", "a"], ["set_ttl", "a", 5])") +
+             Changes(8, 10, {Change(9, "delete", "a")}));
+  ExpectNoOrder(taken + TxnAt(41, 10, R"(["delete", "a", 3])"));
+  ExpectNoOrder(taken + TxnAt(50, 10, R"(["set_ttl", "a", 5, 5])"));
+  ExpectNoOrder(TxnAt(40, 9, R"(["delete", "a"])"));
+  ExpectNoOrder(TxnAt(40, 9, R"(["delete", "none", null])"));
+  ExpectBroken(taken + Changes(8, 10, {}), "changes", "lacks a delete");
+  ExpectKept(TxnAt(40, 9, R"(["w", "z", null])") +
+             TxnAt(50, 10, R"(["r", "z", null], ["delete", "z", null])"));
+  ExpectKept(TxnAt(40, 9, R"(["w", "z", 1], ["delete", "z", 1])") + Changes(8, 10, {}));
+}
+
+TEST(Lifetimes, AreKeptByAddAndReplacedBySetTtl) {
+  const auto gone = [](int64_t time) { return At(time, R"("f": "read", "key": "t")"); };
+  const std::string added =
+      TxnAt(40, 9, R"(["add", "t", 1, 5], ["set_ttl_if_none", "t", 500, 90])");
+  ExpectKept(added + gone(150) + Changes(9, 10, {Change(10, "expire", "t")}));
+  ExpectBroken(added + gone(120), "expiry", "before time 130");
+  const std::string renewed = TxnAt(40, 9, R"(["set_ttl", "t", 500, 500])");
+  ExpectKept(renewed + gone(550));
+  ExpectBroken(renewed + gone(150), "expiry", "before time 540");
+  ExpectBroken(renewed + Changes(8, 10, {}), "changes", "lacks a write");
+  ExpectBroken(renewed + At(50, R"("f": "read", "key": "t", "value": 4, "mod_index": 8)"),
+               "versions", "set_ttl");
+  ExpectKept(TxnAt(40, 9, R"(["set_ttl_if_none", "t", 500, 90])") + Changes(8, 10, {}));
+  ExpectKept(TxnAt(40, 0, R"(["add", "t", 1])") +
+             Changes(8, 10, {Change(9, "write", "t"), Change(10, "expire", "t")}));
+}
+
+TEST(Lifetimes, NoWindowOfARateLimitEndsEarly) {
+  const auto hit = [](int64_t time, int sum) {
+    return TxnAt(time, static_cast<int>(time),
+                 Concat(R"(["add", "n", 1, )", sum, R"(], ["set_ttl_if_none", "n", 100, 1])"));
+  };
+  const std::string two = hit(40, 1) + hit(100, 2) + hit(150, 1);
+  ExpectKept(two + hit(200, 2) + hit(260, 1));
+  ExpectBroken(two + hit(200, 1), "expiry", "before time 250");
+}
+
+TEST(Lifetimes, AnOpenIncrementMayFollowAnExpiry) {
+  for (const char* sum : {"5", "1"}) {
+    ExpectKept(
+        At(140,
+           R"("f": "txn", "txn": [["add", "t", 1]], "index": 11, "outcome": "indeterminate")") +
+        At(150, Concat(R"("f": "read", "key": "t", "value": )", sum)));
+  }
+}
+
+TEST(BatchReads, ShowOneState) {
+  const char* const old =
+      R"({"key": "a", "value": 1, "mod_index": 2}, {"key": "b", "value": 2}, {"key": "t"})";
+  ExpectKept(Batch(50, old, R"("index": 5)"));
+  ExpectBroken(Batch(50, old, R"("index": 3)"), "read-your-writes", "cannot have had this result");
+  ExpectBroken(Batch(50, old, R"("index": 6)"), "versions", "did not have then");
+  ExpectBroken(Batch(50, R"({"key": "z", "value": null})", R"("index": 5)"), "invented value",
+               "null");
+  ExpectBroken(Batch(50, R"({"key": "a", "value": 1}, {"key": "a", "value": 3})", R"("need": 1)"),
+               "strict serializability", "contradict each other");
+  ExpectBroken(Batch(50, R"({"key": "t"})", R"("index": 9)"), "expiry", "before time 130");
+}
+
+TEST(BatchReads, KeepTheirSessionAndTheirBound) {
+  const char* const old = R"({"key": "a", "value": 1})";
+  ExpectBroken(Batch(50, old, R"("index": 5, "session": 1)"), "read-your-writes", "has index 8");
+  ExpectBroken(Batch(50, old, R"("session": 1)"), "read-your-writes", "but the session knew");
+  ExpectKept(Batch(50, old, R"("index": 5, "max_staleness": 25)"));
+  ExpectBroken(Batch(50, old, R"("index": 5, "max_staleness": 24)"), "bounded staleness", "#2 ");
+  ExpectNoOrder(Batch(50, old, R"("index": 5, "max_staleness": 0)"));
+}
+
+TEST(BatchReads, WithoutAnIndexAreSearchedIfTheyAreLinearizable) {
+  const std::string both = TxnAt(50, 9, R"(["w", "a", 5], ["w", "b", 6])");
+  const char* const zero = R"("max_staleness": 0)";
+  ExpectKept(both + Batch(51, R"({"key": "a", "value": 3}, {"key": "b", "value": 2})", zero));
+  ExpectBroken(both + Batch(51, R"({"key": "a", "value": 5}, {"key": "b", "value": 2})", zero),
+               "strict serializability", "none of the");
 }
 
 }  // namespace

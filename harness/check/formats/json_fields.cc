@@ -5,10 +5,30 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/excerpt.h"
+#include "harness/check/operation.h"
+#include "harness/check/state.h"
 
 namespace tidemark::check {
 
 using json::Json;
+
+namespace {
+
+// Returns what a list should have been that has the wrong step `item`.
+std::string ExpectedSteps(const Json& item) {
+  const bool is_named = item.is_array() && !item.items().empty() && item.items()[0].is_string();
+  const std::string name = is_named ? item.items()[0].string_value() : "";
+  const auto like = [&](std::string_view arguments, std::string_view result) {
+    return Concat(R"(a list with steps like [")", name, R"(", key)", arguments, "], followed by ",
+                  result, R"( only if the outcome is "ok")");
+  };
+  if (name == "add") return like(", integer", "the sum if and");
+  if (name == "delete") return like("", "the old value");
+  if (name == "set_ttl" || name == "set_ttl_if_none") return like(", ttl", "the remaining ttl");
+  return R"(a list of ["r", key, value], ["w", key, value] and ["append", key, value])";
+}
+
+}  // namespace
 
 int64_t JsonFields::Integer(std::string_view name, int64_t min, int64_t max) {
   const Json* json = Take(name);
@@ -49,7 +69,8 @@ TextId JsonFields::Text(std::string_view name) {
   return json == nullptr ? kMissing : history_->Intern(json->Canonical());
 }
 
-Transaction JsonFields::Steps(std::string_view name, std::vector<KeyIndex>* conditions) {
+Transaction JsonFields::Steps(std::string_view name, bool answered,
+                              std::vector<KeyIndex>* conditions) {
   Transaction steps;
   const Json* json = Take(name);
   if (json == nullptr || !json->is_array()) {
@@ -57,31 +78,39 @@ Transaction JsonFields::Steps(std::string_view name, std::vector<KeyIndex>* cond
     return steps;
   }
   for (const Json& item : json->items()) {
-    if (const std::optional<TxnStep> step = Step(item)) {
+    if (const std::optional<TxnStep> step = Step(item, answered)) {
       steps.push_back(*step);
     } else if (const std::optional<KeyIndex> condition = Condition(item)) {
       conditions->push_back(*condition);
     } else {
-      Wrong(name, R"(a list of ["r", key, value], ["w", key, value] and ["append", key, value])",
-            &item);
+      Wrong(name, ExpectedSteps(item), &item);
     }
   }
   return steps;
 }
 
-std::optional<TxnStep> JsonFields::Step(const Json& json) {
-  if (!json.is_array() || json.items().size() != 3 || !json.items()[0].is_string()) {
+std::optional<TxnStep> JsonFields::Step(const Json& json, bool answered) {
+  if (!json.is_array() || json.items().size() < 2 || !json.items()[0].is_string()) {
     return std::nullopt;
   }
-  const std::string& kind = json.items()[0].string_value();
-  const Json& value = json.items()[2];
-  TxnStep step;
-  step.key = history_->Intern(json.items()[1].Canonical());
-  if (kind != "r" && kind != "w" && kind != "append") return std::nullopt;
-  if (kind == "w") step.kind = TxnStep::Kind::kWrite;
-  if (kind == "append") step.kind = TxnStep::Kind::kAppend;
-  const bool nothing = kind == "r" && value.is_null();
-  if (!nothing) step.value = history_->Intern(value.Canonical());
+  const std::vector<Json>& parts = json.items();
+  const auto* const name = std::ranges::find(kStepNames, parts[0].string_value());
+  if (name == std::end(kStepNames)) return std::nullopt;
+  TxnStep step{static_cast<TxnStep::Kind>(name - kStepNames),
+               history_->Intern(parts[1].Canonical())};
+  const bool adds = step.kind == TxnStep::Kind::kAdd;
+  size_t at = 2;  // of the value
+  if (adds || SetsTtl(step)) {
+    if (parts.size() == at) return std::nullopt;
+    const std::optional<int64_t> number = IntegerIn(parts[at++].Canonical());
+    if (!number || (!adds && *number < 1)) return std::nullopt;
+    step.number = *number;
+  }
+  if (parts.size() == at && IsExact(step) && !(adds && answered)) return step;
+  if (parts.size() != at + 1 || (IsExact(step) && !answered)) return std::nullopt;
+  if (at == 3 && !IntegerIn(parts[at].Canonical())) return std::nullopt;
+  const bool nothing = step.kind == TxnStep::Kind::kRead && parts[at].is_null();
+  if (!nothing) step.value = history_->Intern(parts[at].Canonical());
   return step;
 }
 

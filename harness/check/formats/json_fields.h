@@ -16,6 +16,10 @@
 
 namespace tidemark::check {
 
+// By TxnStep::Kind, without that of batch reads.
+inline constexpr std::string_view kStepNames[] = {"r",      "w",       "append",         "add",
+                                                  "delete", "set_ttl", "set_ttl_if_none"};
+
 class JsonFields {
  public:
   JsonFields(const json::Json& object, History* history) : object_(object), history_(history) {}
@@ -31,8 +35,9 @@ class JsonFields {
   size_t OneOf(std::string_view name, const std::vector<std::string_view>& names);
   // Returns any JSON value as its canonical text; kMissing if the member is missing.
   TextId Text(std::string_view name);
-  // Adds the steps that are conditions to `conditions`, and returns the others.
-  Transaction Steps(std::string_view name, std::vector<KeyIndex>* conditions);
+  // Adds the steps that are conditions to `conditions`, and returns the others. Only those
+  // of a transaction that was `answered` have results.
+  Transaction Steps(std::string_view name, bool answered, std::vector<KeyIndex>* conditions);
   // Calls `read` for each object in a list.
   void Objects(std::string_view name, absl::FunctionRef<void(JsonFields*)> read);
 
@@ -43,7 +48,7 @@ class JsonFields {
 
  private:
   const json::Json* Take(std::string_view name);
-  std::optional<TxnStep> Step(const json::Json& json);
+  std::optional<TxnStep> Step(const json::Json& json, bool answered);
   std::optional<KeyIndex> Condition(const json::Json& json);
 
   const json::Json& object_;

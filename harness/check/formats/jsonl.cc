@@ -21,11 +21,12 @@ namespace {
 using json::Json;
 
 const std::vector<std::string_view>& FunctionNames() {
-  static const auto* const kNames = new std::vector<std::string_view>{
-      FunctionName(Function::kRead),   FunctionName(Function::kRywRead),
-      FunctionName(Function::kWrite),  FunctionName(Function::kCas),
-      FunctionName(Function::kDelete), FunctionName(Function::kTxn),
-      FunctionName(Function::kScan),   FunctionName(Function::kChanges)};
+  static const auto* const kNames = [] {
+    auto* const names = new std::vector<std::string_view>;
+    for (size_t f = 0; f < kFunctions; ++f)
+      names->push_back(FunctionName(static_cast<Function>(f)));
+    return names;
+  }();
   return *kNames;
 }
 const std::vector<std::string_view>& OutcomeNames() {
@@ -35,11 +36,28 @@ const std::vector<std::string_view>& OutcomeNames() {
   return *kNames;
 }
 
+Transaction ParseBatch(JsonFields* fields, const Operation& op) {
+  Transaction steps;
+  if (!Ok(op) && !fields->Has("items")) return steps;
+  fields->Objects("items", [&](JsonFields* item) {
+    steps.push_back({TxnStep::Kind::kGet, item->Text("key"), item->Text("value")});
+    if (steps.back().key == kMissing) item->Wrong("key", "a key", nullptr);
+    if (steps.back().value != kMissing) {
+      steps.back().number = item->IntegerOr("mod_index", 1, INT64_MAX, 0);
+    }
+  });
+  return steps;
+}
+
 // Reads the members that depend on the operation's function.
 void ParseSubject(JsonFields* fields, History* history, Operation* op, Details* details) {
   if (op->function == Function::kScan) return;
   if (op->function == Function::kTxn) {
-    op->txn = history->AddTxn(fields->Steps("txn", &details->conditions));
+    op->txn = history->AddTxn(fields->Steps("txn", Ok(*op), &details->conditions));
+    return;
+  }
+  if (IsBatch(*op)) {
+    op->txn = history->AddTxn(ParseBatch(fields, *op));
     return;
   }
   op->key = fields->Text("key");
@@ -57,7 +75,7 @@ void ParseSubject(JsonFields* fields, History* history, Operation* op, Details* 
 // Reads what is known about the state that the operation met.
 void ParseView(JsonFields* fields, Operation* op) {
   op->carried = fields->BoolOr("carried", true);
-  op->observed = !IsListing(*op) && fields->BoolOr("observed", false);
+  op->observed = !IsListing(*op) && !IsBatch(*op) && fields->BoolOr("observed", false);
   op->found_nothing = fields->BoolOr("found_nothing", false);
   const bool possible = ObservedFailure(*op) && op->function == Function::kCas;
   const Json received = Json::Bool(true);
@@ -109,17 +127,28 @@ void AppendText(const History& history, std::string_view name, TextId id, std::s
 
 void AppendSteps(const History& history, const Transaction& txn,
                  const std::vector<KeyIndex>& conditions, std::string* out) {
-  constexpr std::string_view kKinds[] = {"r", "w", "append"};
   out->append(", \"txn\": [");
   for (const KeyIndex& condition : conditions) {
     ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"if_index\", ", history.Text(condition.key),
              ", ", condition.index, "]");
   }
-  for (size_t i = 0; i < txn.size(); ++i) {
-    const std::string_view value =
-        txn[i].value == kMissing ? "null" : std::string_view(history.Text(txn[i].value));
-    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"", kKinds[static_cast<size_t>(txn[i].kind)],
-             "\", ", history.Text(txn[i].key), ", ", value, "]");
+  for (const TxnStep& step : txn) {
+    ConcatTo(out, out->back() == '[' ? "" : ", ", "[\"", kStepNames[static_cast<size_t>(step.kind)],
+             "\", ", history.Text(step.key));
+    if (step.kind == TxnStep::Kind::kAdd || SetsTtl(step)) ConcatTo(out, ", ", step.number);
+    if (step.value != kMissing) ConcatTo(out, ", ", history.Text(step.value));
+    out->append(step.value == kMissing && !IsExact(step) ? ", null]" : "]");
+  }
+  out->push_back(']');
+}
+
+void AppendBatch(const History& history, const Operation& op, std::string* out) {
+  out->append(", \"items\": [");
+  for (const TxnStep& step : StepsOf(history, op)) {
+    ConcatTo(out, out->back() == '[' ? "" : ", ", "{\"key\": ", history.Text(step.key));
+    AppendText(history, "value", step.value, out);
+    if (step.number != 0) AppendMember("mod_index", Concat(step.number), out);
+    out->push_back('}');
   }
   out->push_back(']');
 }
@@ -136,6 +165,7 @@ void AppendOperation(const History& history, const Operation& op, std::string* o
     AppendSteps(history, op.txn == 0 ? Transaction() : history.txn(op.txn - 1),
                 history.details(op).conditions, out);
   }
+  if (IsBatch(op)) AppendBatch(history, op, out);
   AppendDetails(history, op, out);
   ConcatTo(out, ", \"outcome\": \"", OutcomeName(op.outcome), "\"");
   if (op.index != 0) AppendMember("index", Concat(op.index), out);

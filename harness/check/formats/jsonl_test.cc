@@ -92,7 +92,7 @@ INSTANTIATE_TEST_SUITE_P(
                 R"("session" must be an integer from 0 to 9223372036854775807, not missing)"},
         Refusal{R"({"session":1,"f":"raed","outcome":"ok","invoked":5,"returned":6})",
                 R"("f" must be one of "read" "ryw_read" "write" "cas" "delete" "txn" "scan" )"
-                R"("changes", not "raed")"},
+                R"("changes" "batch_read", not "raed")"},
         Refusal{R"({"session":1,"f":"read","outcome":true,"invoked":5,"returned":6})",
                 R"("outcome" must be one of "ok" "failed" "indeterminate", not true)"},
         Refusal{R"({"session":1,"f":"read","outcome":"ok","invoked":5,"returned":4})",

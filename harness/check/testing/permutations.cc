@@ -40,7 +40,9 @@ class Permutations {
   bool Required(const Operation& op) const {
     return op.outcome != Outcome::kIndeterminate || (by_index_ && op.index != 0);
   }
-  static bool IsUpdate(const Operation& op) { return op.function != Function::kRead; }
+  static bool IsUpdate(const Operation& op) {
+    return op.function != Function::kRead && op.function != Function::kBatchRead;
+  }
 
   bool MayBeNext(size_t i) const {
     for (size_t j = 0; j < done_.size(); ++j) {
@@ -65,7 +67,7 @@ class Permutations {
   // Returns false if `op` cannot have ended as it did.
   bool Do(const Operation& op, Store* store) const {
     const bool must = op.outcome != Outcome::kIndeterminate;
-    if (op.function == Function::kTxn) return DoTxn(op, store) || !must;
+    if (op.txn != 0) return DoTxn(op, store) || !must;
     auto found = store->find(op.key);
     const bool there = found != store->end();
     if (op.outcome == Outcome::kFailed || op.function == Function::kRead) {
@@ -97,11 +99,16 @@ class Permutations {
     for (const TxnStep& step : history_.txn(op.txn - 1)) {
       auto found = copy.find(step.key);
       const bool there = found != copy.end();
-      if (step.kind == TxnStep::Kind::kRead) {
-        if (op.outcome != Outcome::kOk) continue;
-        if (there ? found->second != Text(step.value) : step.value != kMissing) return false;
-      } else if (step.kind == TxnStep::Kind::kWrite) {
+      if (step.kind == TxnStep::Kind::kWrite) {
         copy[step.key] = Text(step.value);
+      } else if (step.kind == TxnStep::Kind::kAdd) {
+        if (there && found->second.starts_with('[')) return false;
+        copy[step.key] = std::to_string((there ? std::stoll(found->second) : 0) + step.number);
+        if (op.outcome == Outcome::kOk && copy[step.key] != Text(step.value)) return false;
+      } else if (step.kind != TxnStep::Kind::kAppend) {
+        const bool fits = there ? found->second == Text(step.value) : step.value == kMissing;
+        if (op.outcome == Outcome::kOk && !fits) return false;
+        if (step.kind == TxnStep::Kind::kDelete) copy.erase(step.key);
       } else {
         std::string& list = copy[step.key];
         list = there ? list.substr(0, list.size() - 1) + "," + Text(step.value) + "]"

@@ -83,7 +83,7 @@ class Player {
     Fill(&op);
     const uint32_t number = static_cast<uint32_t>(history_.operations().size());
     history_.Add(op);
-    const bool update = op.function >= Function::kWrite;
+    const bool update = op.function >= Function::kWrite && op.function <= Function::kTxn;
     const int64_t timeout = random_.Between(2, 40);
     if (update && Chance(options_.indeterminate_percent)) {
       if (Chance(50)) Push(now_ + random_.Between(1, 3 * timeout), Kind::kTakeEffect, number);
@@ -98,6 +98,8 @@ class Player {
 
   Function Draw() {
     const int64_t dice = random_.Between(1, 100);
+    if (dice <= 10 && options_.counters) return Function::kBatchRead;
+    if (dice > 85 && options_.counters) return Function::kTxn;
     if (dice <= 30) return Function::kRead;
     if (dice <= 50) return options_.ryw_reads ? Function::kRywRead : Function::kRead;
     if (dice <= 55 && options_.deletes) return Function::kDelete;
@@ -108,6 +110,7 @@ class Player {
 
   void Fill(Operation* op) {
     if (op->function == Function::kTxn) return FillTxn(op);
+    if (op->function == Function::kBatchRead) return FillBatch(op);
     const size_t key = random_.Between(0, options_.keys - 1);
     op->key = keys_[key];
     if (op->function == Function::kRywRead) op->need = known_[op->session];
@@ -125,11 +128,23 @@ class Player {
       const bool list = options_.appends && Chance(50);
       const size_t key = list ? options_.keys + random_.Between(0, kListKeys - 1)
                               : random_.Between(0, options_.keys - 1);
+      if (!list && options_.counters && Chance(70)) {
+        const bool adds = Chance(70);
+        txn.push_back({adds ? TxnStep::Kind::kAdd : TxnStep::Kind::kDelete, keys_[key], kMissing,
+                       adds ? random_.Between(-1, 1) : 0});
+        continue;
+      }
       const auto changes = list ? TxnStep::Kind::kAppend : TxnStep::Kind::kWrite;
       const auto kind = Chance(50) ? TxnStep::Kind::kRead : changes;
       txn.push_back({kind, keys_[key], kind == TxnStep::Kind::kRead ? kMissing : NewValue()});
     }
     op->txn = history_.AddTxn(std::move(txn));
+  }
+  void FillBatch(Operation* op) {
+    Transaction steps;
+    for (const TextId key : keys_) steps.push_back({TxnStep::Kind::kGet, key});
+    op->txn = history_.AddTxn(std::move(steps));
+    history_.MutableDetails(op)->max_staleness = 0;
   }
   TextId NewValue() { return history_.Intern(Concat(++values_)); }
 
@@ -138,13 +153,13 @@ class Player {
   void Set(TextId key, TextId value) { versions_[KeyNumber(key)].push_back({index_, value}); }
 
   void TakeEffect(Operation* op) {
-    const bool reads = op->function == Function::kRead || op->function == Function::kRywRead;
+    const bool reads = op->function <= Function::kRywRead || op->function == Function::kBatchRead;
     if (!reads) ++index_;
     const bool reported = op->outcome == Outcome::kOk ? !reads || options_.tell_read_index
                                                       : options_.tell_indeterminate;
     if (reported) op->index = index_;
     op->carried = reported || op->function == Function::kRywRead;
-    const TextId now = op->function == Function::kTxn ? kMissing : Now(KeyNumber(op->key));
+    const TextId now = op->txn != 0 ? kMissing : Now(KeyNumber(op->key));
     switch (op->function) {
       case Function::kRead:
         op->value = now;
@@ -159,6 +174,7 @@ class Player {
         if (now != kMissing) return Set(op->key, kMissing);
         return FailVisibly(op, kMissing);
       case Function::kTxn:
+      case Function::kBatchRead:
         return TakeTxn(op);
       case Function::kScan:
       case Function::kChanges:
@@ -182,7 +198,14 @@ class Player {
   void TakeTxn(Operation* op) {
     for (TxnStep& step : history_.txn(op->txn - 1)) {
       const TextId now = Now(KeyNumber(step.key));
-      if (step.kind == TxnStep::Kind::kRead && op->outcome == Outcome::kOk) step.value = now;
+      TextId result = now;
+      if (step.kind == TxnStep::Kind::kDelete) Set(step.key, kMissing);
+      if (step.kind == TxnStep::Kind::kAdd) {
+        const int64_t before = now == kMissing ? 0 : std::stoll(history_.Text(now));
+        result = history_.Intern(Concat(before + step.number));
+        Set(step.key, result);
+      }
+      if (step.value == kMissing && op->outcome == Outcome::kOk) step.value = result;
       if (step.kind == TxnStep::Kind::kWrite) Set(step.key, step.value);
       if (step.kind == TxnStep::Kind::kAppend) Set(step.key, Appended(now, step.value));
     }

@@ -19,12 +19,14 @@ struct RandomHistoryOptions {
   bool cas_from_nothing = false;   // some expect that there is no such key
   bool txns = false;               // with reads and writes
   bool appends = false;            // txns append too, to separate keys
+  bool counters = false;           // txns add and delete too, and some reads are batch reads
   bool tell_read_index = false;    // of linearizable reads
   bool tell_indeterminate = true;  // the index of indeterminate updates that took effect
   int64_t moment = 1;              // the clock's resolution, in the unit of the times
 };
 
-// Every written value is a different number. Updates and ryw_reads name their log index.
+// Every written value is a different number, except for sums. Updates and ryw_reads name their log
+// index.
 History RandomHistory(const RandomHistoryOptions& options);
 
 }  // namespace tidemark::check

@@ -2,13 +2,18 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
+#include <utility>
 
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/operation.h"
+#include "harness/check/state.h"
 
 namespace tidemark::check {
 namespace {
+
+bool IsPlaced(const Operation& op) { return Ok(op) && op.index != 0; }
 
 bool MayBeEqual(TextId a, TextId b) { return a == kMissing || b == kMissing || a == b; }
 
@@ -24,37 +29,96 @@ bool Leaves(const KeyUpdate& update, const Observation& observation, const Opera
 
 }  // namespace
 
+// A transaction may keep a lifetime, so the updates before it must be known, and all open ones.
 KeyLog::KeyLog(const History& history) : history_(history) {
   const std::vector<Operation>& operations = history.operations();
+  std::vector<std::pair<uint64_t, uint32_t>> updates;
   for (uint32_t i = 0; i < operations.size(); ++i) {
     const Operation& op = operations[i];
-    if (IsUpdate(op) && op.outcome != Outcome::kFailed) AddUpdates(i, op);
+    if (IsUpdate(op) && op.outcome != Outcome::kFailed) {
+      updates.emplace_back(IsPlaced(op) ? op.index : 0, i);
+    }
   }
+  std::sort(updates.begin(), updates.end());
+  for (const auto& [index, i] : updates) AddUpdates(i, operations[i]);
 }
 
 void KeyLog::AddUpdates(uint32_t operation, const Operation& op) {
-  std::map<TextId, TextId> values;  // by key: the last one that it writes
-  if (op.function != Function::kTxn) {
-    values[op.key] = op.value;
-  } else if (op.txn != 0) {
-    for (const TxnStep& step : history_.txn(op.txn - 1)) {
-      if (step.kind == TxnStep::Kind::kWrite) values[step.key] = step.value;
-      if (step.kind == TxnStep::Kind::kAppend) values[step.key] = kMissing;
+  if (op.function == Function::kTxn) {
+    std::set<TextId> keys;
+    for (const TxnStep& step : StepsOf(history_, op)) {
+      if (!OnlyReads(step) && keys.insert(step.key).second) AddSteps(operation, op, step.key);
     }
+    return;
   }
-  for (const auto& [key, value] : values) {
-    KeyUpdate update;
-    update.kind = op.function == Function::kDelete ? Item::Kind::kDelete : Item::Kind::kWrite;
-    update.index = op.index;
-    update.operation = operation;
-    update.value = value;
-    update.lives_until = LivesUntil(history_, op);
-    if (Ok(op) && op.index != 0) {
-      Of(key).placed[op.index] = update;
-    } else {
-      Of(key).open.push_back(update);
+  const Item::Kind kind =
+      op.function == Function::kDelete ? Item::Kind::kDelete : Item::Kind::kWrite;
+  const KeyUpdate update{kind, op.index, operation, op.value, LivesUntil(history_, op)};
+  if (IsPlaced(op)) {
+    Of(op.key).placed[op.index] = update;
+  } else {
+    Of(op.key).open.push_back(update);
+  }
+}
+
+void KeyLog::AddSteps(uint32_t operation, const Operation& op, TextId key) {
+  KeyUpdates& updates = Of(key);
+  KeyUpdate update{Item::Kind::kWrite, op.index, operation};
+  update.keeps_ttl = true;
+  // Whether the key existed before, which the first step may show.
+  bool existed = false;
+  bool is_first = true;
+  bool changes = false;
+  bool may_change = false;
+  for (const TxnStep& step : StepsOf(history_, op)) {
+    if (step.key != key || OnlyReads(step)) continue;
+    const bool adds = step.kind == TxnStep::Kind::kAdd;
+    const bool found_none = Ok(op) && step.value == kMissing;
+    if (std::exchange(is_first, false) && IsPlaced(op) && IsExact(step) && !found_none) {
+      const KeyUpdate found = FoundAt(updates, op.index, op);
+      existed = !adds || IntegerIn(history_.Text(step.value)) != step.number;
+      const bool has_expired =
+          !existed && found.value != kMissing && IntegerIn(history_.Text(found.value)) != 0;
+      update.value = found.value;
+      if (!has_expired) update.lives_until = found.lives_until;
     }
+    if (SetsTtl(step)) {
+      if (found_none || update.kind == Item::Kind::kDelete) continue;
+      const bool replaces = step.kind == TxnStep::Kind::kSetTtl;
+      changes = changes || replaces || update.lives_until == kNever;
+      may_change = true;
+      update.lives_until =
+          std::min(LivesUntil(op, step.number), replaces ? kNever : update.lives_until);
+      update.keeps_ttl = update.keeps_ttl && !replaces;
+      continue;
+    }
+    const bool deletes = step.kind == TxnStep::Kind::kDelete;
+    update.kind = deletes ? Item::Kind::kDelete : Item::Kind::kWrite;
+    update.value = adds || step.kind == TxnStep::Kind::kWrite ? step.value : kMissing;
+    if (!adds) {
+      update.lives_until = kNever;
+      update.keeps_ttl = false;
+    }
+    // A key that is created and deleted again has not changed.
+    changes = !deletes || existed;
+    may_change = may_change || !found_none || !deletes;
   }
+  if (IsPlaced(op) && changes) {
+    updates.placed[op.index] = update;
+  } else if (may_change) {
+    updates.open.push_back(update);
+  }
+}
+
+KeyUpdate KeyLog::FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const {
+  KeyUpdate found = std::prev(updates.placed.upper_bound(index - 1))->second;
+  if (found.kind != Item::Kind::kWrite) found = {.index = found.index};
+  for (const KeyUpdate& open : updates.open) {
+    if (!MayLie(open, found.index, index - 1, op)) continue;
+    found.value = kMissing;
+    found.lives_until = std::min(found.lives_until, open.lives_until);
+  }
+  return found;
 }
 
 KeyUpdates& KeyLog::Of(TextId key) {
@@ -100,6 +164,11 @@ Fit KeyLog::Learn(uint32_t operation, const Item& change) {
     only = false;
     learned.value = change.value;
     learned.lives_until = std::min(learned.lives_until, other->lives_until);
+    learned.keeps_ttl = learned.keeps_ttl || other->keeps_ttl;
+  }
+  if (learned.keeps_ttl) {
+    const int64_t kept = FoundAt(updates, change.index, watcher).lives_until;
+    learned.lives_until = std::min(learned.lives_until, kept);
   }
   if (only) updates.open.erase(first);
   return {};

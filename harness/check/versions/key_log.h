@@ -24,10 +24,11 @@ struct Shown {
 
 struct KeyUpdate {
   Item::Kind kind = Item::Kind::kDelete;
-  uint64_t index = 0;       // 0: not known; or the beginning, when the key is missing
-  uint32_t operation = 0;   // of an expiry: the write that has expired
-  TextId value = kMissing;  // kMissing: not known
-  int64_t lives_until = kNever;
+  uint64_t index = 0;            // 0: not known; or the beginning, when the key is missing
+  uint32_t operation = 0;        // of an expiry: the write that has expired
+  TextId value = kMissing;       // kMissing: not known
+  int64_t lives_until = kNever;  // if that is not certain: the earliest that it may be
+  bool keeps_ttl = false;        // of an open update: it may keep the lifetime that it finds
   // An expiry that no watcher has reported lies between these.
   Shown last_seen;
   std::optional<Shown> first_missed;
@@ -36,7 +37,7 @@ struct KeyUpdate {
 struct KeyUpdates {
   TextId key = kMissing;
   std::map<uint64_t, KeyUpdate> placed = {{0, {}}};  // by index
-  std::vector<KeyUpdate> open;                       // they may have happened
+  std::vector<KeyUpdate> open;                       // they may have happened, or changed nothing
 };
 
 // What an answer says about a key.
@@ -77,6 +78,10 @@ class KeyLog {
 
  private:
   void AddUpdates(uint32_t operation, const Operation& op);
+  // Adds what the steps of a transaction do to `key`.
+  void AddSteps(uint32_t operation, const Operation& op, TextId key);
+  // Returns what an update at `index` finds. Only what is certain has a value.
+  KeyUpdate FoundAt(const KeyUpdates& updates, uint64_t index, const Operation& op) const;
   KeyUpdates& Of(TextId key);
   Fit LearnExpiry(const Operation& watcher, uint64_t index, KeyUpdates* updates);
   // Returns whether an open update may lie after index `after` and up to `high`, for `reader`.

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
+#include "harness/check/state.h"
 #include "harness/check/versions/key_log.h"
 #include "harness/check/versions/listings.h"
 
@@ -30,6 +32,9 @@ class VersionChecker {
       if (!IsUpdate(op) || !Ok(op)) continue;
       Shown& then = acknowledged_[op.returned];
       if (op.index > then.index) then = {op.index, i};
+    }
+    for (TextId id = 1; id < history.texts(); ++id) {
+      if (IntegerIn(history.Text(id)) == 0) zeros_.push_back(id);
     }
     Shown highest;
     for (auto& [time, then] : acknowledged_) {
@@ -54,13 +59,23 @@ class VersionChecker {
  private:
   void Take(uint32_t i, const Operation& op) {
     if (IsUpdate(op)) {
-      if (Ok(op) && op.index != 0) CheckConditions(i, op);
+      if (Ok(op) && op.index != 0) {
+        CheckConditions(i, op);
+        CheckResults(i, op);
+      }
       if (op.outcome == Outcome::kFailed && history_.details(op).found) CheckRefusal(i, op);
       return;
     }
     if (op.index != 0 && ShowsState(history_, op)) CheckAge(i, op);
     if (op.function == Function::kScan && Ok(op)) CheckPage(history_, i, &log_, &findings_);
-    if (const std::optional<TextId> reported = ReportedValue(op)) CheckRead(i, op, *reported);
+    if (const std::optional<TextId> reported = ReportedValue(op)) {
+      CheckRead(i, op.key, *reported, history_.details(op).found);
+    }
+    if (!IsBatch(op) || !Ok(op)) return;
+    for (const TxnStep& step : StepsOf(history_, op)) {
+      const KeyIndex found{step.key, static_cast<uint64_t>(step.number)};
+      CheckRead(i, step.key, step.value, found.index != 0 ? std::optional(found) : std::nullopt);
+    }
   }
 
   // Returns the highest index of the updates that were acknowledged more than `age` before `op`.
@@ -80,22 +95,22 @@ class VersionChecker {
     if (op.function != Function::kRead && op.index < due.index) ReportStale(i, due);
   }
 
-  void CheckRead(uint32_t i, const Operation& op, TextId value) {
-    const std::optional<KeyIndex>& found = history_.details(op).found;
+  void CheckRead(uint32_t i, TextId key, TextId value, const std::optional<KeyIndex>& found) {
+    const Operation& op = history_.operations()[i];
     const Observation observation = {value != kMissing, value, found ? found->index : 0};
     if (found && observation.present != (found->index != 0)) {
       return Report("versions", i, " has a mod_index that contradicts its value: 0 means missing");
     }
     const Shown due = MustInclude(op);
-    const Fit fit =
-        op.index != 0 ? log_.See(i, op.key, observation, op.index)
-                      : log_.Judge(i, op.key, observation, std::max(op.need, due.index), kAnyIndex);
+    const Fit fit = op.index != 0
+                        ? log_.See(i, key, observation, op.index)
+                        : log_.Judge(i, key, observation, std::max(op.need, due.index), kAnyIndex);
     if (fit.fits()) return;
     if (fit.kind == Fit::Kind::kExpiredEarly) {
       return Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
     }
     const bool bounded = op.index == 0 && history_.details(op).max_staleness;
-    if (bounded && log_.Judge(i, op.key, observation, op.need, kAnyIndex).fits()) {
+    if (bounded && log_.Judge(i, key, observation, op.need, kAnyIndex).fits()) {
       return ReportStale(i, due);
     }
     // Any other wrong value is for the witness and the search.
@@ -115,6 +130,28 @@ class VersionChecker {
       } else if (!fit.fits()) {
         Report("versions", i, " took effect although ", KeyText(history_, condition.key),
                " did not have the mod_index ", condition.index, ": ", log_.UpdateText(*fit.update));
+      }
+    }
+  }
+
+  // The first step on a key may show whether the key has expired. Its value is for the witness.
+  void CheckResults(uint32_t i, const Operation& op) {
+    std::set<TextId> keys;
+    for (const TxnStep& step : StepsOf(history_, op)) {
+      if (OnlyReads(step) || !keys.insert(step.key).second || !IsExact(step)) continue;
+      bool present = step.value != kMissing;
+      if (step.kind == TxnStep::Kind::kAdd && IntegerIn(history_.Text(step.value)) == step.number) {
+        const auto was = [&](TextId zero) {
+          return log_.Judge(i, step.key, {true, zero}, op.index - 1, op.index - 1).fits();
+        };
+        if (std::ranges::any_of(zeros_, was)) continue;
+        present = false;
+      }
+      const Fit fit = log_.See(i, step.key, {present}, op.index - 1);
+      if (fit.kind == Fit::Kind::kExpiredEarly) {
+        Report("expiry", i, " found the key gone", log_.EarlyText(*fit.update));
+      } else if (!fit.fits() && fit.update->kind == Item::Kind::kExpire) {
+        Report("expiry", i, " found the key again: ", log_.UpdateText(*fit.update));
       }
     }
   }
@@ -159,6 +196,8 @@ class VersionChecker {
   const History& history_;
   KeyLog log_;
   std::map<int64_t, Shown> acknowledged_;  // by time: the highest index up to then
+  // The texts that an `add` takes for 0. The first stands for one that only an open `add` has made.
+  std::vector<TextId> zeros_ = {UINT32_MAX};
   Findings findings_;
 };
 
