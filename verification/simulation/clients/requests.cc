@@ -233,6 +233,7 @@ protocol::RequestBody Clients::BodyOf(const Call& call) const {
       return protocol::RywReadRequest{call.key, need,        prefer_follower, MaxWaitOf(call),
                                       explain,  extras.meta, extras.bounds};
     case Function::kScan:
+    case Function::kBatchRead:
       return protocol::ScanRequest{extras.scan,     need,    prefer_follower,
                                    MaxWaitOf(call), explain, extras.bounds};
     case Function::kChanges:
