@@ -13,7 +13,8 @@ TIDEMARK = "#2f81f7"
 # A contender has the colour of the first of these words that its name contains.
 COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Tidemark": TIDEMARK, "token": TIDEMARK}
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
-WIDTH, LEFT, LONGEST_BAR, ROW = 720, 200, 370, 21
+LEADERS_COST, TOTAL_READS = "the leader's CPU for a write in µs", "reads each second of all replicas, computed"
+WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
 
 Series = Mapping[str, Sequence[float]]
 
@@ -42,12 +43,14 @@ def box(x: float, y: float, width: float, height: float, colour: str, opacity: f
             f'fill-opacity="{opacity}"/>')
 
 
-def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: str = "",
-         lower_wins: bool = False) -> str:
-    """All bars have one scale, which begins at 0. The winner of a group is highlighted, since its bar may be tiny."""
+def panel(groups: Mapping[str, Sequence[Bar]], y: int, unit: str = "", lower_wins: bool = False,
+          winner: str = "fastest") -> tuple[list[str], int]:
+    """Returns the elements from `y` on, and where they end.
+
+    All bars have one scale, which begins at 0. If there is a word for the `winner` of a group, that one is highlighted,
+    since its bar may be tiny."""
     scale = LONGEST_BAR / (max(rounded(bar.value) for group in groups.values() for bar in group) or 1)
-    parts = [text(8, 22, title, ' font-size="16" font-weight="bold"'), text(8, 41, subtitle)]
-    y = 46
+    parts = []
     for heading, group in groups.items():
         y += 8
         if heading:
@@ -55,20 +58,30 @@ def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: s
             y += ROW
         best = (min if lower_wins else max)(rounded(bar.value) for bar in group if not bar.flaw)
         for bar in group:
-            wins = rounded(bar.value) == best and not bar.flaw
+            wins = winner and rounded(bar.value) == best and not bar.flaw
             length = max(3, scale * rounded(bar.value))
             style = f' fill="{bar.colour}" font-weight="bold"' if wins else ""
-            note = "fastest" if wins else bar.flaw
+            note = winner if wins else bar.flaw
             if wins:
                 parts.append(box(4, y, WIDTH - 8, ROW, bar.colour, 0.14))
             parts += [text(LEFT - 8, y + 15, bar.name, ' text-anchor="end"' + style),
                       box(LEFT, y + 3, length, ROW - 6, bar.colour, 1),
                       text(LEFT + length + 6, y + 15, short(bar.value) + unit + f" ({note})" * bool(note), style)]
             y += ROW
+    return parts, y
+
+
+def document(title: str, subtitle: str, parts: Sequence[str], y: int) -> str:
     return "\n".join([
         (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + 8}" viewBox="0 0 {WIDTH} {y + 8}" '
          f'role="img" font-family="sans-serif" font-size="13" fill="{INK}">'),
-        f"<title>{html.escape(title)}</title>", *parts, "</svg>\n"])
+        f"<title>{html.escape(title)}</title>", text(8, 22, title, ' font-size="16" font-weight="bold"'),
+        text(8, 41, subtitle), *parts, "</svg>\n"])
+
+
+def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: str = "",
+         lower_wins: bool = False) -> str:
+    return document(title, subtitle, *panel(groups, TOP, unit, lower_wins))
 
 
 def own_write(round_trip_ms: int, ours: float, etcd: float) -> str:
@@ -87,7 +100,22 @@ def distance(round_trips_ms: Sequence[int], series: Series) -> str:
                 " ms", lower_wins=True)
 
 
-def replicas(sizes: Sequence[str], series: Series) -> str:
+def read_replicas(totals: Mapping[str, float], costs: Mapping[str, float]) -> str:
+    """The first of `costs` is that of the voters alone."""
+    def colour(name: str) -> str:
+        return TIDEMARK if name in totals else INK
+
+    *_, most = totals
+    alone, *_ = map(rounded, costs.values())
+    reads, y = panel({"Token reads each second, computed from the CPU time of one replica": [
+        Bar(name, total, TIDEMARK) for name, total in totals.items()]}, TOP, winner="")
+    cost, y = panel({"The leader's CPU time for a write, measured": [
+        Bar(name, us, colour(name)) for name, us in costs.items()]}, y, " µs", winner="")
+    return document(f"{most} serve {short(totals[most])} reads a second, at {rounded(costs[most]) / alone:.2f}× the leader's cost",
+                    "Three voters take 1,000 writes a second. The reads assume one core for each replica.", reads + cost, y)
+
+
+def voters(sizes: Sequence[str], series: Series) -> str:
     load, rates = next(iter(series.items()))
     gain = rounded(rates[-1]) / rounded(rates[0])
     return bars(f"{sizes[-1]} serve {gain:.1f}× as many {load} as {sizes[0]} (computed)",

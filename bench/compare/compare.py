@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 import followers
 import rates
+import replicas
 import sizes
 import tasks
 from report import Report, conditions, placed
@@ -46,7 +47,9 @@ SCENARIOS = {
     "table": Scenario(rates.measure_table, rates.report_table, "rates beside etcd and Redis (the default)"),
     "distance": Scenario(followers.measure_distance, followers.report_distance,
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
-    "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 replicas"),
+    "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 voters"),
+    "read-replicas": Scenario(replicas.measure_read_replicas, replicas.report_read_replicas,
+                              "what --replicas read replicas serve and cost, beside learners"),
     "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes",
                       has_rounds=False),
     "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys",
@@ -64,7 +67,7 @@ def arguments() -> argparse.Namespace:
 
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog="scenarios:\n" + "".join(f"  {name:10}{one.help}\n" for name, one in SCENARIOS.items()))
+        epilog="scenarios:\n" + "".join(f"  {name:15}{one.help}\n" for name, one in SCENARIOS.items()))
     add = parser.add_argument
     add("scenarios", nargs="*", metavar="SCENARIO", help="see below; `all` runs each")
     add("--rounds", type=int, default=5, help="for each contender (5)")
@@ -73,6 +76,7 @@ def arguments() -> argparse.Namespace:
         help="numbers of keys (100000,1000000,10000000). The table has the first two, deletion and scan the second")
     add("--rows", type=lambda text: text.split(","), default=rates.ROWS, metavar="ROW,...",
         help=f"of the table: {','.join(rates.ROWS)}")
+    add("--replicas", type=int, default=50, metavar="N", help="the most read replicas (50); a fifth as many learners")
     add("--results", type=users_path, metavar="DIR", help="save each scenario's rounds and charts here")
     add("--saved", action="store_true", help="measure nothing, and report what --results has")
     add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts into images/ beside it")
@@ -89,6 +93,8 @@ def arguments() -> argparse.Namespace:
         parser.error("--rounds and --seconds must be above 0")
     if len(options.sizes) < 2 or options.sizes != sorted(set(options.sizes)) or options.sizes[0] < 200:
         parser.error("--sizes needs two or more rising numbers, from 200 on")
+    if options.replicas < 3:
+        parser.error("--replicas must be at least 3")
     if options.saved and not options.results:
         parser.error("--saved needs --results")
     if options.page and not options.page.is_file():
@@ -138,7 +144,7 @@ def measure(options: argparse.Namespace) -> bool:
     settings = Settings(programs={name: find_program(name, getattr(options, name)) for name in PROGRAMS},
                         other_node=options.other_node and given_program(options.other_node),
                         node_flags=options.node_flags, rounds=options.rounds, seconds=options.seconds,
-                        sizes=options.sizes, rows=options.rows)
+                        sizes=options.sizes, rows=options.rows, replicas=options.replicas)
     run, passed = settings.describe(), True
     if options.results:
         options.results.mkdir(parents=True, exist_ok=True)

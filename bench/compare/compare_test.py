@@ -11,7 +11,8 @@ from xml.etree import ElementTree
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 # A busy machine must not cause elections.
-SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--node-flags=--election-timeout-ms 2500 3500"]
+SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--replicas=3",
+         "--node-flags=--election-timeout-ms 2500 3500"]
 
 
 class CompareTest(unittest.TestCase):
@@ -42,7 +43,7 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 8)
+        self.assertEqual(done.stdout.count("\n|---|"), 10)
         table = json.loads((results / "table.json").read_text())["results"]
         self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 2, 2])
 
@@ -52,8 +53,9 @@ class CompareTest(unittest.TestCase):
         self.assertRegex(page.read_text(), r"(?s)^before\n.*\(images/sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
         self.assertNotIn("\nold\n", page.read_text())
         charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("images/*.svg")}
-        self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg"])
-        self.assertIn("7 replicas", charts["replicas.svg"].getroot().itertext())
+        self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg", "voters.svg"])
+        self.assertIn("7 replicas", charts["voters.svg"].getroot().itertext())
+        self.assertLessEqual({"3 replicas", "2 learners"}, set(charts["replicas.svg"].getroot().itertext()))
 
         (results / "table.json").write_text('{"format": 1, "results": [')
         self.assertIn("table.json does not have", self.compare("--saved", f"--results={results}", status=1).stderr)

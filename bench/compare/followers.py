@@ -98,4 +98,4 @@ def report_replicas(results: list[Json]) -> Report:
     groups = [name for name, _ in results[0]["rounds"]]
     series = {one["title"]: [median(rounds, "capacity") for _, rounds in one["rounds"]] for one in results}
     text = table(["reads each second, computed", *groups], [[name, *map(short, each)] for name, each in series.items()])
-    return Report(text, {"replicas.svg": charts.replicas(groups, series)})
+    return Report(text, {"voters.svg": charts.voters(groups, series)})

@@ -18,29 +18,36 @@ def key_name(number: int) -> str:
     return f"key:{number:012x}"
 
 
-def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, tolerant: bool = False,
-         **flags: Any) -> Json:
-    """One round with these flags of the generator. Writes go to the leader, and reads to `readers` of `store.order`.
-
-    A wrong value ends the run, and so does a stale one where the read promises otherwise. Requests that fail do not
-    count, and unless the round is `tolerant`, more than 1 % of them end the run too."""
-    store.settle()
-    settings, term = store.settings, store.term
-    ports = [(store.http_ports if http else store.ports)[node] for node in store.order]
-    flags = {"protocol": store.protocol + "-http" * http, "tls": int(store.tls), "write_port": ports[0],
-             "read_port": ports[readers], "pid": [store.processes[node].pid for node in store.order],
-             "keys": settings.keys, "ms": 1000 * settings.seconds, "warm_ms": 100 * settings.seconds} | flags
-    done = run(settings.program("generator"), *(
+def generate(store: Store, flags: Json) -> Json:
+    """Runs the generator. A wrong value ends the run, and so does a stale one where the read promises otherwise."""
+    done = run(store.settings.program("generator"), *(
         f"--{name.replace('_', '-')}={round(one) if isinstance(one, float) else one}"
         for name, value in flags.items() for one in (value if isinstance(value, list) else [value])))
     result: Json = json.loads(done.stdout)
     if result["wrong"] or (result["stale"] and flags.get("reading", "local") != "local"):
         raise Failed(f"{store.protocol} has answered with {result['wrong']} wrong and {result['stale']} stale values. "
                      f"The first reply that was not right: {done.stderr!r}")
+    if result["errors"]:
+        say(f"  {store.protocol}: {result['errors']} errors. {done.stderr!r}")
+    return result
+
+
+def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, tolerant: bool = False,
+         **flags: Any) -> Json:
+    """One round with these flags of the generator. Writes go to the leader, and reads to `readers` of `store.order`.
+
+    Requests that fail do not count, and unless the round is `tolerant`, more than 1 % of them end the run."""
+    store.settle()
+    settings, term = store.settings, store.term
+    ports = [(store.http_ports if http else store.ports)[node] for node in store.order]
+    flags = {"protocol": store.protocol + "-http" * http, "tls": int(store.tls), "write_port": ports[0],
+             "read_port": ports[readers], "pid": [store.processes[node].pid for node in store.order],
+             "keys": settings.keys, "ms": 1000 * settings.seconds, "warm_ms": 100 * settings.seconds} | flags
+    result = generate(store, flags)
     store.settle()
     operations, elections = result["writes"] + result["reads"], store.term - term
-    if result["errors"] or elections:
-        say(f"  {store.protocol}: {result['errors']} errors and {elections} elections. {done.stderr!r}")
+    if elections:
+        say(f"  {store.protocol}: {elections} elections")
     if not tolerant and result["errors"] > operations / 100:
         raise Failed(f"{store.protocol}: more than 1 % of the requests have failed")
     cpu_s, seconds = result["cpu_s"], result["seconds"]

@@ -69,6 +69,7 @@ class Settings:
     seconds: float  # of an ordinary round; all other durations are multiples of it
     sizes: list[int]
     rows: list[str]
+    replicas: int
 
     @property
     def keys(self) -> int:

@@ -108,10 +108,14 @@ class Store:
             time.sleep(0.02)
         raise Failed(f"{self.protocol}: waited {seconds:.0f} s in vain for {what}")
 
+    def members(self) -> list[int]:
+        """Those that are running."""
+        return sorted(self.processes)
+
     def settle(self) -> None:
         """Waits until one node leads and all have applied the same."""
         def settled() -> bool:
-            states = {node: self.status(node) for node in sorted(self.processes)}
+            states = {node: self.status(node) for node in self.members()}
             self.order = sorted(states, key=lambda node: not states[node].leads)
             self.term = states[self.order[0]].term
             return sum(one.leads for one in states.values()) == 1 and len({one[1:] for one in states.values()}) == 1

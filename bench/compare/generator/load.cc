@@ -65,8 +65,9 @@ Times Load::Run(double seconds) {
   times_ = {};
   last_success_ = Now();
   const double end = last_success_ + seconds;
-  while (open_ > 0 && (HasEnd() || Now() < end ||
-                       times_.writes.size() + times_.reads.size() < 2 * clients_.size())) {
+  while (open_ + paused_.size() > 0 &&
+         (HasEnd() || Now() < end ||
+          times_.writes.size() + times_.reads.size() < 2 * clients_.size())) {
     if (Now() > last_success_ + kTimeoutSeconds) Fail("no request succeeds: " + faults_.first);
     Poll();
   }
@@ -123,7 +124,8 @@ void Load::Next(Client& client) {
   if (!running_) return;
   switch (plan_.work) {
     case Work::kWrite:
-      return Prepare(client, Verb::kWrite, random_() % plan_.keys);
+      paused_.push_back(&client);
+      return SendDueWrites();
     case Work::kRead:
       return Prepare(client, Verb::kRead, random_() % plan_.keys);
     case Work::kSession: {
@@ -145,6 +147,14 @@ void Load::Next(Client& client) {
       if (next_key_ % 10 == 0) ++next_key_;
       if (next_key_ < plan_.keys) Prepare(client, Verb::kDelete, next_key_++);
       return;
+  }
+}
+
+void Load::SendDueWrites() {
+  while (running_ && !paused_.empty() && (plan_.rate == 0 || Now() >= due_at_)) {
+    if (plan_.rate > 0) due_at_ += 1 / static_cast<double>(plan_.rate);
+    Prepare(*paused_.front(), Verb::kWrite, plan_.first_key + random_() % plan_.keys);
+    paused_.pop_front();
   }
 }
 
@@ -183,10 +193,11 @@ void Load::OnReply(const Reply& reply) {
 }
 
 void Load::Poll() {
+  SendDueWrites();
   for (Connection* connection : unflushed_) connection->link.Flush();
   unflushed_.clear();
   epoll_event events[512];
-  const int ready = epoll_wait(epoll_, events, 512, 5);
+  const int ready = epoll_wait(epoll_, events, 512, paused_.empty() ? 5 : 1);
   for (int i = 0; i < ready; ++i) {
     Connection& connection = *static_cast<Connection*>(events[i].data.ptr);
     Link& link = connection.link;

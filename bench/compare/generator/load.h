@@ -29,8 +29,10 @@ struct Plan {
   uint64_t depth = 1;  // clients on each connection
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
-  uint64_t batch = 1;  // keys in a write of kFill
-  uint64_t reads = 1;  // after each write of kSession
+  uint64_t batch = 1;      // keys in a write of kFill
+  uint64_t reads = 1;      // after each write of kSession
+  uint64_t rate = 0;       // writes a second of kWrite; 0: as many as possible
+  uint64_t first_key = 0;  // of kWrite
 };
 
 // What the checks have found since the start.
@@ -84,6 +86,7 @@ class Load {
   void Prepare(Client& client, Verb verb, uint64_t key, uint64_t count = 1);
   void Send(Client& client);
   void Next(Client& client);
+  void SendDueWrites();
   void Check(const Client& client, const Reply& reply);
   void OnReply(const Reply& reply);
   void Poll();
@@ -96,6 +99,8 @@ class Load {
   std::deque<Connection> connections_;
   std::vector<Connection*> unflushed_;
   std::vector<Client> clients_;
+  std::deque<Client*> paused_;  // until the next write is due
+  double due_at_ = Now();
   uint64_t next_key_ = 0;
   size_t open_ = 0;
   bool running_ = false;

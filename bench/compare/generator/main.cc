@@ -102,6 +102,8 @@ void Main(int argc, char** argv) {
        {"--bytes", &plan.bytes, "the size of a value"},
        {"--batch", &plan.batch, "how many keys fill writes at once (only for tidemark and etcd)"},
        {"--reads", &plan.reads, "how often a session reads what it has written"},
+       {"--rate", &plan.rate, "the writes a second of the work write; 0 for as many as possible"},
+       {"--first-key", &plan.first_key, "the first key of the work write"},
        {"--warm-ms", &warm_ms, "how long to run before measuring"},
        {"--ms", &ms, "how long to measure"},
        {"--pid", &pids, "processes whose CPU time is printed, before the generator's own"}},

@@ -1,0 +1,189 @@
+"""The scenario about read replicas: what they serve, what they cost, and how they bear distance and an outage."""
+import concurrent.futures
+import contextlib
+import functools
+import json
+import statistics
+import sys
+import time
+from typing import Any
+
+import charts
+from fleets import MEASURED, Fleet, cpu_seconds, on_cores
+from measure import fill, generate, in_turn, key_name, load, median, ratio, short
+from report import Report, table
+from settings import TOP, Failed, Json, Settings, say
+
+sys.path.append(str(TOP / "bench/cluster"))
+from slow_links import SlowLinks  # type: ignore[import]
+
+WRITES_PER_S = 1000
+ROUND_TRIP_MS = 50
+SESSION_KEYS = 100  # the steady writes leave these alone
+TOKEN_READS: Json = {"work": "read", "reading": "token"}
+ALONE = "the voters alone"
+
+
+def steady_writes(fleet: Fleet, seconds: float) -> Json:
+    leader = fleet.order[0]
+    result = generate(fleet, {"work": "write", "write_port": fleet.ports[leader], "rate": WRITES_PER_S, "connections": 16,
+                              "first_key": SESSION_KEYS, "keys": fleet.settings.keys - SESSION_KEYS,
+                              "pid": fleet.processes[leader].pid, "ms": 1000 * seconds, "warm_ms": 100 * seconds})
+    if result["errors"]:
+        raise Failed(f"{result['errors']} of the steady writes have failed")
+    return result | {"rate": result["writes"] / result["seconds"], "leader_us": 1e6 * result["cpu_s"][0] / result["writes"]}
+
+
+def leaders_cost(fleet: Fleet) -> Json:
+    result = steady_writes(fleet, fleet.settings.seconds)
+    fleet.settle()
+    return result
+
+
+def beside_writes(fleet: Fleet, replica: int, **flags: Any) -> Json:
+    """One round at the replica, while others write at the leader."""
+    seconds = fleet.settings.seconds
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writes = pool.submit(steady_writes, fleet, 1.1 * seconds)
+        result = generate(fleet, {"write_port": fleet.ports[replica], "pid": fleet.processes[replica].pid,
+                                  "keys": fleet.settings.keys, "ms": 1000 * seconds, "warm_ms": 100 * seconds} | flags)
+    if result["errors"] > result["reads"] / 100:
+        raise Failed("more than 1 % of the requests at a replica have failed")
+    fleet.settle()
+    return result | {"write_rate": writes.result()["rate"], "per_cpu_s": result["reads"] / result["cpu_s"][0]}
+
+
+def mixed(fleet: Fleet) -> Json:
+    """Reads at all replicas. If each process had a core of its own, the busiest one would set the pace."""
+    everyone = [*fleet.order, *fleet.replicas]
+    result = load(fleet, work="session", reads=19, reading="token", connections=max(64, len(fleet.replicas)),
+                  read_port=[fleet.ports[node] for node in fleet.replicas], ms=500 * fleet.settings.seconds,
+                  pid=[fleet.processes[node].pid for node in everyone])
+    cpu_s, place = max((cpu_s, place) for place, cpu_s in enumerate(result["cpu_s"][:-1]))
+    busiest = "the leader" if place == 0 else "a replica" if everyone[place] in fleet.replicas else "a follower"
+    return result | {"capacity": result["reads"] / cpu_s, "busiest": busiest}
+
+
+def idle(fleet: Fleet) -> Json:
+    seconds = 5 * fleet.settings.seconds
+    before = {node: cpu_seconds(fleet.processes[node]) for node in fleet.replicas}
+    time.sleep(seconds)
+    return {"percent": [100 * (cpu_seconds(fleet.processes[node]) - cpu_s) / seconds for node, cpu_s in before.items()],
+            "mib": [fleet.memory_mib(node, "RssAnon") for node in fleet.replicas]}
+
+
+def measure_fleets(settings: Settings) -> Json:
+    some = max(2, settings.replicas // 5)
+    with on_cores(MEASURED), contextlib.ExitStack() as stack:
+        def started(replicas: int = 0, learners: int = 0) -> Fleet:
+            fleet = stack.enter_context(Fleet(settings, learners))
+            fill(fleet, settings.keys)
+            fleet.add_tiers(replicas)
+            return fleet
+
+        fed = {f"{count} replica{'s' * (count > 1)}": started(count) for count in (1, some, settings.replicas)}
+        say("idle replicas")
+        results: Json = {"keys": settings.keys, "idle": idle(list(fed.values())[-1])}
+        say(f"token reads at one replica, beside {WRITES_PER_S:,} writes a second")
+        results["reads"] = in_turn(settings, {name: functools.partial(beside_writes, fleet, max(fleet.replicas), **TOKEN_READS)
+                                              for name, fleet in fed.items()}, "per_cpu_s")
+        say("token reads at all replicas, with 5 % writes")
+        results["mixed"] = in_turn(settings, {name: functools.partial(mixed, fleet) for name, fleet in fed.items()}, "capacity")
+        say("the leader's CPU time for a write")
+        fleets = {ALONE: started(), **fed, f"{some} learners": started(learners=some)}
+        results["leader"] = in_turn(settings, {name: functools.partial(leaders_cost, fleet) for name, fleet in fleets.items()},
+                                    "leader_us")
+    return results
+
+
+def in_outage(fleet: Fleet, replica: int) -> Json:
+    """Ends the voters."""
+    with fleet.connect(replica) as link, link.makefile("rb") as replies:
+        def read(**fields: Any) -> tuple[Json, float]:
+            request = json.dumps({"type": "ryw_read", "msg_id": 1, "key": key_name(0), "max_staleness_ms": 1000, **fields})
+            began = time.monotonic()
+            link.sendall(request.encode() + b"\n")
+            line = replies.readline()
+            return json.loads(line), 1000 * (time.monotonic() - began)
+
+        fleet.until(lambda: "value" in read(session={})[0], "a fresh copy")
+        seen, _ = read(session={})
+        for node in fleet.members():
+            fleet.kill(node)
+        times_ms: list[float] = []
+        # The copy is within its bound for a moment. The first read after that may have to wait.
+        first_ms = 0.0
+        while len(times_ms) < max(10, 500 * fleet.settings.seconds):
+            reply, took_ms = read(session=seen["session"], stale_if_error_ms="any")
+            if reply.get("value") != seen["value"]:
+                raise Failed(f"a read with stale_if_error_ms has got {reply}")
+            if reply.get("stale") and not first_ms:
+                first_ms = took_ms
+            elif reply.get("stale"):
+                times_ms.append(took_ms)
+        ahead = seen["session"] | {"index": seen["session"]["index"] + 1}
+        for reply, _ in read(session=ahead, stale_if_error_ms="any"), read(session=seen["session"]):
+            if reply.get("code") != 11:
+                raise Failed(f"a read that must fail in an outage has got {reply}")
+    return {"first_ms": first_ms, "reads": len(times_ms), "median_ms": statistics.median(times_ms), "longest_ms": max(times_ms)}
+
+
+def measure_one(settings: Settings) -> Json:
+    results: Json = {}
+    with Fleet(settings) as fleet, contextlib.closing(SlowLinks()) as links:
+        fill(fleet, settings.keys)
+        follower = fleet.follower_ports()[0]
+        near = fleet.add_replica(follower, "--request-timeout-ms", 1000)
+        say("token reads at a replica and at a follower")
+        results["beside_follower"] = in_turn(settings, {
+            name: functools.partial(load, fleet, read_port=port, **TOKEN_READS)
+            for name, port in (("replica", fleet.ports[near]), ("follower", follower))})
+        say(f"a read after one's own write, {ROUND_TRIP_MS} ms from the upstream")
+        links.slow_down(ROUND_TRIP_MS / 1000)
+        far = fleet.add_replica(links.relay(follower))
+        fleet.settle()
+        own_write = functools.partial(beside_writes, fleet, far, work="session", reading="token", connections=1,
+                                      keys=SESSION_KEYS, warm_ms=0)
+        ((_, results["own_write"]),) = in_turn(settings, {"replica": own_write}, "read_p50_ms")
+        say("an outage")
+        results["outage"] = in_outage(fleet, near)
+    return results
+
+
+def measure_read_replicas(settings: Settings) -> Json:
+    return measure_fleets(settings) | measure_one(settings)
+
+
+def report_read_replicas(results: Json) -> Report:
+    leader, reads, mix = (dict(results[part]) for part in ("leader", "reads", "mixed"))
+    lone = next(iter(reads.values()))
+    costs = {name: median(rounds, "leader_us") for name, rounds in leader.items()}
+    totals = {name: int(name.split()[0]) * median(rounds, "per_cpu_s") for name, rounds in reads.items()}
+    rows = {
+        charts.LEADERS_COST: {name: short(cost) for name, cost in costs.items()},
+        "times that of the voters alone": {name: ratio(rounds, leader[ALONE], "leader_us")
+                                           for name, rounds in leader.items() if name != ALONE},
+        "writes each second meanwhile": {name: short(median(rounds, "rate")) for name, rounds in leader.items()},
+        "one replica's reads for each CPU second": {name: short(median(rounds, "per_cpu_s")) for name, rounds in reads.items()},
+        "times those of a lone one": {name: ratio(rounds, lone, "per_cpu_s") for name, rounds in reads.items() if rounds is not lone},
+        charts.TOTAL_READS: {name: short(total) for name, total in totals.items()},
+        "with 5 % writes, computed": {name: short(median(rounds, "capacity")) for name, rounds in mix.items()},
+        "the busiest process then": {name: statistics.mode(one["busiest"] for one in rounds) for name, rounds in mix.items()},
+    }
+    fleets = table(["", *leader], [[title, *(cells.get(name, "-") for name in leader)] for title, cells in rows.items()])
+
+    def spread(values: list[float], unit: str) -> str:
+        return f"median {short(statistics.median(values))} {unit}, at most {short(max(values))} {unit}"
+
+    sides, own_write, outage = dict(results["beside_follower"]).values(), results["own_write"], results["outage"]
+    others = table(["what", "result"], [
+        [f"RssAnon of an idle replica with {results['keys']:,} keys", spread(results["idle"]["mib"], "MiB")],
+        ["its share of a core", spread(results["idle"]["percent"], "%")],
+        ["token reads each second at a replica and at a follower",
+         f"{' vs '.join(short(median(rounds, 'rate')) for rounds in sides)}: {ratio(*sides)}"],
+        [f"a read after one's own write, {ROUND_TRIP_MS} ms from the upstream",
+         f"median {short(median(own_write, 'read_p50_ms'))} ms, p99 {short(median(own_write, 'read_p99_ms'))} ms"],
+        ["the first stale read after all voters are killed", f"{short(outage['first_ms'])} ms"],
+        [f"the next {outage['reads']:,}", f"median {short(outage['median_ms'])} ms, at most {short(outage['longest_ms'])} ms"],
+    ], texts=2)
+    return Report(f"{fleets}\n\n{others}", {"replicas.svg": charts.read_replicas(totals, costs)})
