@@ -8,6 +8,20 @@
 namespace tidemark::client {
 namespace {
 
+// Programs of release 1d17fce3 have these calls without a type, which a new overload could make
+// ambiguous.
+template <typename Caller, typename Owner>
+constexpr bool kTakesUntypedBraces = requires(Caller session) {
+  { session.Call({.key = "x"}) } -> std::same_as<ChangesResult>;
+  { session.Call({.prefix = "a", .reverse = true}) } -> std::same_as<ScanResult>;
+  { session.Call({.meta = true}) } -> std::same_as<ScanResult>;
+  { session.Call({.prefer_follower = false}) } -> std::same_as<ScanResult>;
+  { session.Call({.to = "n1"}) } -> std::same_as<TransferResult>;
+  session.Start({.meta = true}, [](auto) {});
+  Owner({});
+};
+static_assert(kTakesUntypedBraces<Session, Client>);
+
 TEST(Bindings, OfRequests) {
   const auto [key, value] = Write{"x", 1, 7};
   EXPECT_EQ(key, Json("x"));

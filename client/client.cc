@@ -1,19 +1,45 @@
 #include "client/client.h"
 
-#include <signal.h>
-
 #include <algorithm>
 #include <future>
+#include <mutex>
 #include <utility>
 
 #include "client/client_impl.h"
+#include "client/environment.h"
+#include "client/reply.h"
 #include "client/request_text.h"
 #include "client/results.h"
 #include "client/session_state.h"
+#include "client/signals_blocked.h"
 #include "client/token.h"
 #include "common/base/assert.h"
 
 namespace tidemark::client {
+
+// The stale answers that a session of StaleIfError accepts, and those that it has got.
+class StaleReads {
+ public:
+  explicit StaleReads(std::chrono::milliseconds max_age) : max_age_(max_age) {}
+
+  std::chrono::milliseconds max_age() const { return max_age_; }
+  std::optional<std::chrono::milliseconds> greatest_age() const {
+    const std::lock_guard lock(mutex_);
+    return greatest_age_;
+  }
+  void Note(const std::optional<protocol::Staleness>& mark) {
+    if (!mark) return;
+    const auto age = mark->age ? std::chrono::milliseconds(mark->age->ToMillis()) : kAnyAge;
+    const std::lock_guard lock(mutex_);
+    greatest_age_ = std::max(greatest_age_.value_or(age), age);
+  }
+
+ private:
+  const std::chrono::milliseconds max_age_;
+  mutable std::mutex mutex_;
+  std::optional<std::chrono::milliseconds> greatest_age_;
+};
+
 namespace {
 
 template <typename Result>
@@ -25,16 +51,23 @@ ClientImpl::Callbacks CallbacksFor(const EndpointWords& words,
       .refuse = [done](Failure failure) { done(std::move(failure)); }};
 }
 
-// Creates the client with all signals blocked, also in its thread, which inherits this. Signals are
-// for the program's own threads.
-std::unique_ptr<ClientImpl> CreateClient(Options options) {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  TM_ASSERT(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-  auto client = std::make_unique<ClientImpl>(std::move(options));
-  TM_ASSERT(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
-  return client;
+std::unique_ptr<ClientImpl> CreateClient(const absl::StatusOr<Options>& options) {
+  const SignalsBlocked blocked;
+  return std::make_unique<ClientImpl>(options);
+}
+
+// Starts a read, which may be answered with stale data if `stale` is not null.
+void StartRead(ClientImpl* client, Call call, std::chrono::milliseconds timeout,
+               const std::shared_ptr<SessionState>& session,
+               const std::shared_ptr<StaleReads>& stale, ClientImpl::Callbacks callbacks) {
+  if (stale != nullptr) {
+    call.stale_if_error = stale->max_age();
+    callbacks.done = [stale, done = std::move(callbacks.done)](const CallResult& result) {
+      if (result.attempts.decided) stale->Note(StalenessIn(result.attempts.reply->typed));
+      done(result);
+    };
+  }
+  client->Start(std::move(call), timeout, session, std::move(callbacks));
 }
 
 // Calls session->Start and waits for the result.
@@ -62,8 +95,8 @@ void Session::Start(WriteRequest request, std::function<void(WriteResult)> done,
 
 void Session::Start(ReadRequest request, std::function<void(ReadResult)> done,
                     std::chrono::milliseconds timeout) {
-  client_->Start(CallOf(request, state_.get()), timeout, state_,
-                 CallbacksFor(client_->words(), ToReadResult, done));
+  StartRead(client_, CallOf(request, state_.get()), timeout, state_, stale_,
+            CallbacksFor(client_->words(), ToReadResult, done));
 }
 
 void Session::Start(Fate request, std::function<void(FateResult)> done,
@@ -90,14 +123,23 @@ void Session::Start(TransferLeader request, std::function<void(TransferResult)> 
 
 void Session::Start(const Scan& request, std::function<void(ScanResult)> done,
                     std::chrono::milliseconds timeout) {
-  client_->Start(CallOf(request, state_.get()), timeout, state_,
-                 CallbacksFor(client_->words(), ToScanResult, done));
+  StartRead(client_, CallOf(request, state_.get()), timeout, state_, stale_,
+            CallbacksFor(client_->words(), ToScanResult, done));
 }
 
 void Session::Start(const Changes& request, std::function<void(ChangesResult)> done,
                     std::chrono::milliseconds timeout) {
   client_->Start(CallOf(request, state_.get()), timeout, state_,
                  CallbacksFor(client_->words(), ToChangesResult, done));
+}
+
+void Session::StartGetMany(const BatchRead& request, std::function<void(BatchReadResult)> done,
+                           std::chrono::milliseconds timeout) {
+  ClientImpl::Callbacks callbacks = CallbacksFor(client_->words(), ToBatchReadResult, done);
+  if (request.keys.empty()) {  // which nodes refuse
+    callbacks.done = [done = std::move(done)](const CallResult&) { done(BatchReadOk{}); };
+  }
+  StartRead(client_, CallOf(request, state_.get()), timeout, state_, stale_, std::move(callbacks));
 }
 
 WriteResult Session::Call(WriteRequest request, std::chrono::milliseconds timeout) {
@@ -135,6 +177,14 @@ ChangesResult Session::Call(const Changes& request, std::chrono::milliseconds ti
   return StartAndWait<ChangesResult>(this, request, timeout);
 }
 
+BatchReadResult Session::GetMany(const BatchRead& request, std::chrono::milliseconds timeout) {
+  TM_ASSERT(!client_->IsInCallback());
+  auto result = std::make_shared<std::promise<BatchReadResult>>();
+  StartGetMany(
+      request, [result](BatchReadResult value) { result->set_value(std::move(value)); }, timeout);
+  return result->get_future().get();
+}
+
 Scanner Session::Pages(Scan request, std::chrono::milliseconds timeout) {
   return {*this, std::move(request), timeout};
 }
@@ -145,10 +195,10 @@ CountResult Session::Count(Scan request, std::chrono::milliseconds timeout) {
   std::optional<uint64_t> first_index;
   do {
     auto promise = std::make_shared<std::promise<CountedResult>>();
-    client_->Start(CountingCallOf(request, state_.get()), timeout, state_,
-                   CallbacksFor<CountedResult>(
-                       client_->words(), ToCountedResult,
-                       [promise](CountedResult one) { promise->set_value(std::move(one)); }));
+    StartRead(client_, CountingCallOf(request, state_.get()), timeout, state_, stale_,
+              CallbacksFor<CountedResult>(
+                  client_->words(), ToCountedResult,
+                  [promise](CountedResult one) { promise->set_value(std::move(one)); }));
     CountedResult result = promise->get_future().get();
     if (auto* failure = std::get_if<Failure>(&result)) return std::move(*failure);
     auto& part = std::get<Counted>(result);
@@ -168,6 +218,16 @@ WatchResult Session::Watch(Changes request, std::chrono::milliseconds timeout) {
   ChangesResult first = watcher.Poll({});
   if (auto* failure = std::get_if<Failure>(&first)) return std::move(*failure);
   return watcher;
+}
+
+Session Session::StaleIfError(std::chrono::milliseconds max_age) const {
+  Session session = *this;
+  session.stale_ = std::make_shared<StaleReads>(max_age);
+  return session;
+}
+
+std::optional<std::chrono::milliseconds> Session::stale_age() const {
+  return stale_ == nullptr ? std::nullopt : stale_->greatest_age();
 }
 
 std::string Session::token() const {
@@ -221,6 +281,7 @@ ChangesResult Watcher::Poll(std::chrono::milliseconds wait) {
 // --- Client ---
 
 Client::Client(Options options) : impl_(CreateClient(std::move(options))) {}
+Client::Client() : impl_(CreateClient(OptionsFromEnvironment())) {}
 Client::~Client() = default;
 
 Session Client::NewSession() { return Session(impl_.get(), std::make_shared<SessionState>()); }

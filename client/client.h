@@ -25,313 +25,9 @@
 #include <variant>
 #include <vector>
 
+#include "client/requests.h"
+
 namespace tidemark::client {
-
-// A JSON value. All keys and values of a cluster are JSON values.
-class Json {
- public:
-  Json() = default;  // null
-  Json(std::nullptr_t) {}
-  Json(bool value) : text_(value ? "true" : "false") {}
-  template <std::integral Integer>
-  requires(!std::same_as<Integer, bool>) Json(Integer value) : text_(std::to_string(value)) {}
-  // 1 and 1.0 are different values in Tidemark. Parse("1.0") says which one is meant.
-  Json(double) = delete;
-  // Strings must be UTF-8; the cluster refuses others.
-  Json(const char* value) : Json(std::string_view(value)) {}
-  Json(const std::string& value) : Json(std::string_view(value)) {}
-  Json(std::string_view value);
-
-  // Parses a JSON text. Returns nullopt if it is malformed.
-  static std::optional<Json> Parse(std::string_view text);
-  // REQUIRES: `text` is what text() returned for some value.
-  static Json FromText(std::string text);
-
-  // The JSON text, without white space and with the keys of objects sorted.
-  const std::string& text() const { return text_; }
-  // Return nullopt if the value is no string of UTF-8, or no integer of 64 bits.
-  std::optional<std::string> AsString() const;
-  std::optional<int64_t> AsInteger() const;
-
-  bool operator==(const Json&) const = default;
-
- private:
-  std::string text_ = "null";
-};
-
-// --- Requests ---
-
-struct Write {
-  Json key;
-  Json value;
-  // Writes only if this is the key's mod_index; 0: only if the key does not exist.
-  std::optional<uint64_t> if_index = {};
-  // The key is deleted after this time, never earlier. A write without one ends the expiry.
-  std::optional<std::chrono::milliseconds> ttl = {};
-  bool operator==(const Write&) const = default;
-};
-// Writes `to` if the key holds `from`.
-struct Cas {
-  Json key;
-  Json from;
-  Json to;
-  bool create_if_not_exists = false;
-  bool operator==(const Cas&) const = default;
-};
-struct Delete {
-  Json key;
-  std::optional<uint64_t> if_index = {};  // as that of Write
-  bool operator==(const Delete&) const = default;
-};
-struct Operation {
-  // "r" (read), "w" (write), "append", or "if_index": the condition that `value` is the key's
-  // mod_index before the transaction.
-  std::string f;
-  Json key;
-  Json value;  // ignored if `f` is "r"
-  bool operator==(const Operation&) const = default;
-};
-// Carries out all operations, or none: Txn{{{"r", "x"}, {"w", "y", 1}, {"append", "z", 2}}}
-struct Txn {
-  std::vector<Operation> operations;
-  bool operator==(const Txn&) const = default;
-};
-
-enum class Role { kVoter, kLearner };  // a learner receives all data, but has no vote
-// Changes which nodes the cluster consists of. A success means that the cluster will make the
-// change; MembersOk::changing says whether it still does.
-struct ChangeMember {
-  enum class Kind { kAdd, kRemove, kReplace, kPromote, kDemote };
-  Kind kind = Kind::kAdd;
-  std::string node;
-  std::string by = {};  // of kReplace: the new node, which takes the place of `node`
-  // Where the other nodes and the clients reach the new node: HOST:PORT. May be empty if it runs
-  // and has connected to a member.
-  std::string peer_address = {};
-  std::string client_address = {};
-  Role role = Role::kVoter;  // of kAdd
-  // The change is refused if the members were changed after this: MembersOk::changed_at.
-  std::optional<uint64_t> changed_at = {};
-  bool force = false;  // also if too few of the other voters answer
-  bool operator==(const ChangeMember&) const = default;
-};
-using WriteRequest = std::variant<Write, Cas, Delete, Txn, ChangeMember>;
-
-// What a follower does that lacks something which a read must show. If a request does not say, it
-// does what it expects to be faster. A call that one refuses asks each other endpoint once.
-enum class IfBehind { kWait, kRedirect, kFail };
-
-// A linearizable read.
-struct Read {
-  Json key;
-  bool meta = false;  // fills ReadOk::meta
-  bool operator==(const Read&) const = default;
-};
-// Reads what the session has seen, or something newer. Any node may answer.
-struct RywRead {
-  Json key;
-  bool prefer_follower = true;
-  // How long a follower may wait for missing entries before it passes the read to the leader.
-  std::optional<std::chrono::milliseconds> max_wait = {};
-  bool explain = false;  // fills ReadOk::explanation
-  // Reads at this log index instead, without the session's token.
-  std::optional<uint64_t> index = {};
-  bool meta = false;  // fills ReadOk::meta
-  // The answer also includes all writes that were acknowledged longer ago than this. With zero it
-  // is linearizable.
-  std::optional<std::chrono::milliseconds> max_staleness = {};
-  std::optional<IfBehind> if_behind = {};
-  bool operator==(const RywRead&) const = default;
-};
-using ReadRequest = std::variant<Read, RywRead>;
-
-// Reads a page of keys, from a state that has all that the session has seen. Strings come first, in
-// the order of their bytes. Without `prefix`, `start` and `end`, all keys are selected.
-struct Scan {
-  std::optional<std::string> prefix = {};
-  std::optional<Json> start = {};  // inclusive; not together with `prefix`
-  std::optional<Json> end = {};    // exclusive; not together with `prefix`
-  std::optional<Json> after = {};  // ScanOk::next of the page before
-  uint64_t limit = 1'000;          // of one page; at most 100,000
-  bool reverse = false;
-  bool keys_only = false;
-  bool meta = false;  // fills Item::meta
-  // As those of RywRead.
-  bool prefer_follower = true;
-  std::optional<std::chrono::milliseconds> max_wait = {};
-  std::optional<std::chrono::milliseconds> max_staleness = {};
-  std::optional<IfBehind> if_behind = {};
-  bool operator==(const Scan&) const = default;
-};
-
-// Asks what has happened to `key`, to the keys with `prefix`, or to all keys.
-struct Changes {
-  std::optional<Json> key = {};
-  std::optional<std::string> prefix = {};
-  std::string since = {};  // ChangesOk::since or ScanOk::since; empty: from now on
-  // How long to wait for the first change, in addition to the call's timeout. Without this, a call
-  // does not wait, and a Watcher waits for ever. A call waits for a minute at most.
-  std::optional<std::chrono::milliseconds> max_wait = {};
-  uint64_t limit = 1'000;  // of one result; a transaction is never split
-  bool keys_only = false;
-  // As those of RywRead. A Watcher has a bound of 5 s unless this says another one.
-  std::optional<std::chrono::milliseconds> max_staleness = {};
-  std::optional<IfBehind> if_behind = {};
-  bool operator==(const Changes&) const = default;
-};
-
-// Identifies a write whose outcome is unknown.
-struct WriteId {
-  uint64_t writer = 0;
-  uint64_t seq = 0;
-  uint64_t tag = 0;  // proves that the cluster gave this id to its holder
-  auto operator<=>(const WriteId&) const = default;
-};
-// Asks what became of a write. If it has not taken effect yet, it never will.
-struct Fate {
-  WriteId write;
-  bool operator==(const Fate&) const = default;
-};
-
-// Asks which nodes the cluster consists of.
-struct ListMembers {
-  bool operator==(const ListMembers&) const = default;
-};
-// Lets another node lead: `to`, or, if that is empty, any other voter.
-struct TransferLeader {
-  std::string to = {};
-  bool operator==(const TransferLeader&) const = default;
-};
-
-// --- Results ---
-
-struct WriteOk {
-  uint64_t commit_index = 0;          // the log index of the write
-  std::vector<Operation> operations;  // of a Txn, with the values that it read
-};
-struct Meta {
-  uint64_t mod_index = 0;                        // the log index of the key's last change
-  std::optional<std::chrono::milliseconds> ttl;  // what remains, if the key expires
-  bool operator==(const Meta&) const = default;
-};
-struct ReadOk {
-  std::optional<Json> value;      // nullopt: the key does not exist
-  std::string served_by;          // the node that answered a RywRead
-  std::string explanation;        // a JSON object, see docs/protocol.md#explain
-  std::optional<Meta> meta = {};  // if it was asked for; a missing key has mod_index 0
-};
-struct Item {
-  Json key;
-  std::optional<Json> value;  // nullopt for Scan::keys_only
-  std::optional<Meta> meta = {};
-  bool operator==(const Item&) const = default;
-};
-struct ScanOk {
-  std::vector<Item> items;
-  std::optional<Json> next;  // Scan::after for the next page; nullopt if this is the last
-  uint64_t index = 0;        // the log index of the state that the page shows
-  std::string since;         // the same as a position, for Changes::since
-  std::string served_by;
-};
-struct CountOk {
-  uint64_t count = 0;
-  bool at_one_index = true;  // false: it was counted in parts, between which the state has changed
-};
-struct Change {
-  enum class Kind { kWrite, kDelete, kExpire };
-  uint64_t index = 0;  // the changes of one transaction have the same
-  Kind kind = Kind::kWrite;
-  Json key;
-  // Of kWrite. nullopt for Changes::keys_only, and if the transaction is too large for a reply.
-  std::optional<Json> value = {};
-  bool operator==(const Change&) const = default;
-};
-struct ChangesOk {
-  std::vector<Change> changes;  // in the order of the log
-  std::string since;            // where to go on, at any node
-  bool complete = false;        // the node knows no further changes
-  std::string served_by;
-};
-struct FateOk {
-  enum class Outcome {
-    kCommitted,  // the write took effect, at `commit_index`
-    kRefused,    // it was evaluated and refused
-    kCancelled,  // it had no effect and never will
-    kUnknown,    // the cluster does not remember; read the key to find out
-  };
-  Outcome outcome = Outcome::kUnknown;
-  uint64_t commit_index = 0;
-};
-
-struct Member {
-  std::string node;
-  std::optional<Role> role;    // nullopt: it is no member yet
-  std::optional<Role> wanted;  // nullopt: it is to leave
-  std::string peer_address;
-  std::string client_address;
-};
-struct MembersOk {
-  std::vector<Member> members;
-  std::string leader;       // empty if the node that answered knows none
-  uint64_t changed_at = 0;  // the log index of the last change
-  bool changing = false;    // some role is not yet what is wanted
-};
-struct TransferOk {
-  std::string leader;
-};
-
-// The request had no effect and never will, unless `may_still_happen` is true.
-struct Failure {
-  enum class Kind {
-    kUnavailable,      // no node could be reached, or none could do it in time; try again later
-    kNoSuchKey,        // for Cas and Delete; a read of a missing key succeeds
-    kConditionFailed,  // Cas found another value, an append found something that is no list, or the
-                       // members cannot be changed like this; or `reason` says what else
-    kHistoryLost,      // the session has seen something that this cluster does not have
-    kInvalid,          // the request is malformed or too large, or the value for max_reply_bytes
-    kAccessDenied,     // the token or the certificate does not allow it
-    kCancelled,        // somebody asked for the fate of this write before it took effect
-    kMisconfigured,    // Options are wrong
-  };
-  Kind kind = Kind::kUnavailable;
-  std::string text;  // says what happened and what can be done, for people
-  // A node may have carried out this TransferLeader or Fate, or may still do so. Never true for
-  // other requests.
-  bool may_still_happen = false;
-  // The node's word for it (docs/errors.md), such as "index_mismatch", "compacted" or "stale". May
-  // be empty.
-  std::string reason = {};
-  // Of "index_mismatch": the key whose condition does not hold, and its mod_index; 0 if it is
-  // missing.
-  std::optional<Json> key = {};
-  std::optional<uint64_t> mod_index = {};
-};
-// It is unknown whether the write took effect, and it may still do so. Only writes end like this.
-// Session::Call(Fate{write}) settles it.
-struct Unsettled {
-  WriteId write;
-  std::string text;
-};
-
-using WriteResult = std::variant<WriteOk, Failure, Unsettled>;
-using ReadResult = std::variant<ReadOk, Failure>;
-using FateResult = std::variant<FateOk, Failure>;
-using MembersResult = std::variant<MembersOk, Failure>;
-using TransferResult = std::variant<TransferOk, Failure>;
-using ScanResult = std::variant<ScanOk, Failure>;
-using CountResult = std::variant<CountOk, Failure>;
-using ChangesResult = std::variant<ChangesOk, Failure>;
-
-// Returns the text of a Failure or an Unsettled; empty if the call has succeeded.
-template <typename... Results>
-std::string ErrorText(const std::variant<Results...>& result) {
-  return std::visit(
-      [](const auto& one) {
-        if constexpr (requires { one.text; }) return one.text;
-        return std::string();
-      },
-      result);
-}
 
 // --- Connections ---
 
@@ -357,10 +53,28 @@ struct Options {
   size_t max_reply_bytes = size_t{16} << 20;    // of one reply
 };
 
+struct LockOptions {
+  // The lock expires so long after its holder has died. At least 100 ms. Choose several times as
+  // long as an election takes.
+  std::chrono::milliseconds ttl{10'000};
+  // How long to wait while another holds the lock. Zero tries once; nullopt waits for ever.
+  std::optional<std::chrono::milliseconds> max_wait = {};
+  // Is called once, in the lock's own thread, if the lock may have been lost before its release.
+  // It must not release the lock.
+  std::function<void(const std::string& why)> on_lost = {};
+};
+
+// For Session::StaleIfError: any age will do, also an unknown one.
+inline constexpr std::chrono::milliseconds kAnyAge = std::chrono::milliseconds::max();
+
 class ClientImpl;
+class HeldLock;
+class LockHolder;
 class Scanner;
 class SessionState;
+class StaleReads;
 class Watcher;
+using LockResult = std::variant<HeldLock, Failure>;
 using WatchResult = std::variant<Watcher, Failure>;
 
 // Remembers what it has seen, and never sees anything older. Copies are the same session.
@@ -376,6 +90,16 @@ class Session {
   ScanResult Call(const Scan& request, std::chrono::milliseconds timeout = {});
   ChangesResult Call(const Changes& request, std::chrono::milliseconds timeout = {});
 
+  // These wait as Call does. They are no overloads of it, because those would make a call such as
+  // Call({.key = "x"}) ambiguous.
+  BatchReadResult GetMany(const BatchRead& request, std::chrono::milliseconds timeout = {});
+  // Adds to an integer; a missing key counts as 0. The key gets `ttl` only if it has no lifetime.
+  IncrementResult Increment(Json key, int64_t by = 1,
+                            std::optional<std::chrono::milliseconds> ttl = {},
+                            std::chrono::milliseconds timeout = {});
+  // Deletes a key and returns its value. Of several callers, exactly one gets it.
+  TakeResult Take(Json key, std::chrono::milliseconds timeout = {});
+
   // These take several calls, and wait as Call does. `timeout` is that of each call.
   //
   // Goes through all pages of a scan.
@@ -384,6 +108,21 @@ class Session {
   CountResult Count(Scan request, std::chrono::milliseconds timeout = {});
   // Follows the changes since `request.since`, or those that are made after this has returned.
   WatchResult Watch(Changes request, std::chrono::milliseconds timeout = {});
+  // Reads a key, and writes what `function` makes of its value if the key has not changed
+  // meanwhile. Otherwise it begins again, until `timeout` has passed. The function gets nullopt for
+  // a missing key, and returns nullopt to write nothing. Without `ttl`, the key keeps what remains
+  // of its lifetime.
+  UpdateResult Update(const Json& key,
+                      const std::function<std::optional<Json>(std::optional<Json>)>& function,
+                      std::optional<std::chrono::milliseconds> ttl = {},
+                      std::chrono::milliseconds timeout = {});
+  // Deletes the keys with this prefix, which must not be empty. It goes page by page, so it is not
+  // atomic.
+  DeletePrefixResult DeletePrefix(const std::string& prefix,
+                                  std::chrono::milliseconds timeout = {});
+  // Waits until it has the lock, which is the key `name`. This session then sees all that earlier
+  // holders have written. After LockOptions::max_wait, the Failure has the reason "lock_held".
+  LockResult Lock(std::string name, LockOptions options = {});
 
   // Work like Call, but return at once. `done` is called with the result, exactly once, in the
   // client's own thread; it must not block, and may start further calls.
@@ -401,6 +140,16 @@ class Session {
              std::chrono::milliseconds timeout = {});
   void Start(const Changes& request, std::function<void(ChangesResult)> done,
              std::chrono::milliseconds timeout = {});
+  void StartGetMany(const BatchRead& request, std::function<void(BatchReadResult)> done,
+                    std::chrono::milliseconds timeout = {});
+
+  // Returns the same session, but its reads and scans with a max_staleness above zero accept data
+  // up to `max_age` old while the cluster has no majority. They still show all that the session has
+  // seen.
+  Session StaleIfError(std::chrono::milliseconds max_age) const;
+  // For what StaleIfError has returned, and its copies: the greatest age of the stale answers so
+  // far, or kAnyAge if one had an unknown age. nullopt if all answers were fresh.
+  std::optional<std::chrono::milliseconds> stale_age() const;
 
   // What the session has seen, as one word: "9f3a1c20:12:2:5be1c09a", or a longer one after calls
   // that overlapped a change of the leader. Another process can continue from there, see
@@ -409,10 +158,34 @@ class Session {
 
  private:
   friend class Client;
+  friend class LockHolder;
   Session(ClientImpl* client, std::shared_ptr<SessionState> state);
 
   ClientImpl* client_;
   std::shared_ptr<SessionState> state_;
+  std::shared_ptr<StaleReads> stale_;  // null without StaleIfError
+};
+
+// A lock that a thread of its own renews until it is released. It must not outlive its Client.
+class HeldLock {
+ public:
+  HeldLock(HeldLock&& other) noexcept;
+  HeldLock& operator=(HeldLock&& other) noexcept;
+  ~HeldLock();  // releases the lock
+
+  // Greater than that of every earlier holder. A renewal does not change it.
+  uint64_t fencing_token() const;
+  // Whether another may have the lock by now. Once it is true, it stays so; also after Release.
+  bool lost() const;
+  // Deletes the key, or else it expires. Returns why the lock may have been lost before; empty if
+  // it was held until now. Only for one thread at a time.
+  std::string Release();
+
+ private:
+  friend class Session;
+  explicit HeldLock(std::unique_ptr<LockHolder> holder);
+
+  std::unique_ptr<LockHolder> holder_;
 };
 
 // The pages of a scan. No page shows an older state than the one before. For one thread at a time.
@@ -460,11 +233,14 @@ class Client {
  public:
   // Connects when the first call needs it. If the options are wrong, each call fails and says why.
   explicit Client(Options options);
+  // Takes its options from the variables that the command line reads, such as TIDEMARK_CONNECT.
+  // Without that one, it connects to `tidemark-node serve --dev` on this machine.
+  Client();
   // Ends calls in progress as if their time was over. Sessions must not be used any more, except by
   // callbacks that start further calls: these fail, and are waited for, too. What is started when
   // such a failure is told is ignored: it gets no result. Must not be called from a callback.
   ~Client();
-  Client(const Client&) = delete;
+  Client(Client&) = delete;  // with const, Client({}) would be ambiguous
   Client& operator=(const Client&) = delete;
 
   Session NewSession();

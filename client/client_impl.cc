@@ -22,8 +22,8 @@ constexpr std::string_view kEmptySession = R"(, "session": {})";
 
 }  // namespace
 
-ClientImpl::ClientImpl(Options options)
-    : options_(std::move(options)),
+ClientImpl::ClientImpl(const absl::StatusOr<Options>& options)
+    : options_(options.value_or(Options())),
       words_{options_.endpoints},
       core_(options_.endpoints.size(), /*accepts_restored=*/true),
       alarm_(
@@ -39,7 +39,7 @@ ClientImpl::ClientImpl(Options options)
   if (network.ok()) {
     network_ = *std::move(network);
   } else {
-    problem_ = std::string(network.status().message());
+    problem_ = std::string((options.ok() ? network.status() : options.status()).message());
   }
   thread_.loop()->Post([this] { thread_id_ = std::this_thread::get_id(); });
 }
@@ -76,6 +76,10 @@ Failure ClientImpl::Refusal() const {
                  options_.max_calls, ", and max_request_bytes, ", options_.max_request_bytes)};
 }
 
+std::chrono::milliseconds ClientImpl::TimeFor(std::chrono::milliseconds timeout) const {
+  return std::min(timeout.count() > 0 ? timeout : options_.timeout, kMaxTimeout);
+}
+
 void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
                        std::shared_ptr<SessionState> session, Callbacks callbacks) {
   // Whoever starts a call whenever one has ended must not keep the client from ending.
@@ -90,7 +94,7 @@ void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
     return thread_.loop()->Post([this, refuse = std::move(callbacks.refuse),
                                  refusal = std::move(refusal)] { Refuse(refuse, refusal); });
   }
-  const auto limit = std::min(timeout.count() > 0 ? timeout : options_.timeout, kMaxTimeout);
+  const std::chrono::milliseconds limit = TimeFor(timeout);
   thread_.loop()->Post(
       [this, call = std::move(call), limit,
        pending = Pending{bytes, std::move(session), std::move(callbacks)}]() mutable {

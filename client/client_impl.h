@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "client/alarm.h"
 #include "client/client.h"
 #include "client/core.h"
@@ -34,7 +35,8 @@ class ClientImpl {
     std::function<void(Failure)> refuse;  // the call cannot even begin
   };
 
-  explicit ClientImpl(Options options);
+  // If `options` is an error, each call fails with it.
+  explicit ClientImpl(const absl::StatusOr<Options>& options);
   // See Client::~Client.
   ~ClientImpl();
 
@@ -42,6 +44,8 @@ class ClientImpl {
   // the call has ended.
   void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
              Callbacks callbacks);
+  // Returns how long a call with this timeout may take.
+  std::chrono::milliseconds TimeFor(std::chrono::milliseconds timeout) const;
   // To be read in the client's thread only.
   const EndpointWords& words() const { return words_; }
   // Whether the calling thread is the client's own, which must not wait for calls.

@@ -1,6 +1,7 @@
 #include "client/core.h"
 
 #include <algorithm>
+#include <charconv>
 #include <string_view>
 
 #include "client/reply.h"
@@ -53,6 +54,11 @@ void AddSession(const std::optional<Token>& token, bool accepts_restored, std::s
   *body += ", \"session\": ";
   protocol::AppendClientSession(token, body);
   body->push_back('}');
+}
+
+void AppendStaleIfError(std::chrono::milliseconds max_age, std::string* body) {
+  const bool is_any = max_age > std::chrono::milliseconds(protocol::kMaxTtlMs);
+  ConcatTo(body, R"("stale_if_error_ms": )", is_any ? R"("any")" : Concat(max_age.count()), ", ");
 }
 
 }  // namespace
@@ -198,7 +204,7 @@ void ClientCore::Send(uint64_t number, Time now) {
   }
   const std::string_view space = call.call.compact ? "" : " ";
   std::string body = Concat("{\"msg_id\":", space, number, ",", space);
-  AppendMembers(call, now, &body);
+  AppendMembers(call, endpoints_.at(request.endpoint), now, &body);
   output_.messages.push_back({request.endpoint, std::move(body)});
   call.attempts->OnSent(request.endpoint);
   request.sent = true;
@@ -239,7 +245,8 @@ ClientCore::Running* ClientCore::TakeCallOf(uint64_t request) {
   return &call;
 }
 
-void ClientCore::AppendMembers(const Running& call, Time now, std::string* body) const {
+void ClientCore::AppendMembers(const Running& call, const Endpoint& to, Time now,
+                               std::string* body) const {
   switch (call.stage) {
     case Stage::kJudges:
       body->append(call.validation->NextBody(), 1);
@@ -252,6 +259,9 @@ void ClientCore::AppendMembers(const Running& call, Time now, std::string* body)
       if (call.write) ConcatTo(body, "\"once\": ", call.once, ", ");
       if (const Duration left = call.call.plan.quiet_until - now; left.us > 0) {
         ConcatTo(body, "\"max_wait_ms\": ", (left.us + 999) / 1000, ", ");
+      }
+      if (call.call.is_bounded && call.call.stale_if_error && to.knows_level >= kBatchLevel) {
+        AppendStaleIfError(*call.call.stale_if_error, body);
       }
       body->append(call.call.body, 1);
       if (call.call.session != nullptr) AddSession(call.token, accepts_restored_, body);
@@ -405,7 +415,9 @@ void ClientCore::On(const Disconnected& event, Time now) {
 void ClientCore::On(const LineReceived& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   if (endpoint.state != Endpoint::State::kConnected) return;
-  std::optional<json::Json> body = TakeBody(json::ParseJson(event.line, json::kNestedLimits));
+  const std::optional<std::string> shorter = WithoutOperations(event.line);
+  std::optional<json::Json> body =
+      TakeBody(json::ParseJson(shorter ? *shorter : event.line, json::kNestedLimits));
   if (!body) return DisconnectStranger(event);
   const std::optional<uint64_t> number = UintOf(*body, "in_reply_to");
   if (!number) {
@@ -430,6 +442,28 @@ void ClientCore::On(const LineReceived& event, Time now) {
   std::erase(call.requests, *number);
   call.attempts->OnReply(std::move(reply), now);
   Advance(&call, now);
+}
+
+// Returns nullopt unless the line is a long txn_ok whose call ignores its operations. Nodes write
+// the members in this order, and no user's text follows the operations.
+std::optional<std::string> ClientCore::WithoutOperations(std::string_view line) const {
+  constexpr size_t kHeadBytes = 1'000;
+  constexpr std::string_view kType = R"("body": {"type": "txn_ok", "in_reply_to": )";
+  constexpr std::string_view kOperations = R"("txn": [)";
+  if (line.size() <= kHeadBytes) return std::nullopt;
+  const size_t type = line.substr(0, kHeadBytes).find(kType);
+  const size_t begin = line.substr(0, kHeadBytes).find(kOperations, type);
+  if (begin == line.npos) return std::nullopt;
+  uint64_t number = 0;
+  std::from_chars(line.data() + type + kType.size(), line.data() + begin, number);
+  const auto request = requests_.find(number);
+  if (request == requests_.end() || request->second.unsettled ||
+      !calls_.at(request->second.call).call.ignores_operations) {
+    return std::nullopt;
+  }
+  const size_t end = line.rfind(R"(], "commit_index": )");
+  if (end == line.npos || end < begin) return std::nullopt;
+  return Concat(line.substr(0, begin + kOperations.size()), line.substr(end));
 }
 
 void ClientCore::On(const Found& event, Time now) {

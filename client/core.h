@@ -4,12 +4,14 @@
 #ifndef TIDEMARK_CLIENT_CORE_H_
 #define TIDEMARK_CLIENT_CORE_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -50,6 +52,10 @@ using Event = std::variant<Connected, Disconnected, LineReceived, Found>;
 
 // --- Calls ---
 
+// The level that has brought batch reads, stale_if_error_ms, and the operations of transactions
+// that add, delete and set lifetimes.
+inline constexpr uint32_t kBatchLevel = 3;
+
 struct Call {
   std::string body;  // of the request, as request_text.h writes it
   AttemptsPlan plan;
@@ -69,6 +75,12 @@ struct Call {
   // The message has as few bytes and levels as possible: nothing but `msg_id` is added to `body`,
   // without white space, and over TCP there is no envelope. REQUIRES: no write's id, no session.
   bool compact = false;
+  // It is a read or a scan with a max_staleness above zero. Only such a request gets
+  // `stale_if_error`, and only at nodes that know it. The others give fresh answers.
+  bool is_bounded = false;
+  std::optional<std::chrono::milliseconds> stale_if_error = {};
+  // The operations that a txn_ok repeats may be left out, which saves parsing them.
+  bool ignores_operations = false;
 };
 struct CallResult {
   uint64_t call = 0;
@@ -185,7 +197,7 @@ class ClientCore {
   void Hold(uint64_t number, size_t endpoint);
   void TakeLevel(const Reply& reply, Time now);
   Running* TakeCallOf(uint64_t request);
-  void AppendMembers(const Running& call, Time now, std::string* body) const;
+  void AppendMembers(const Running& call, const Endpoint& to, Time now, std::string* body) const;
   void EndAttempts(Running* call, Time now, bool cancelled);
   void TakeClientId(Running* call, AttemptsResult result, Time now);
   void Finish(Running* call, AttemptsResult result, Time now);
@@ -197,6 +209,7 @@ class ClientCore {
   void On(const Disconnected& event, Time now);
   void On(const LineReceived& event, Time now);
   void On(const Found& event, Time now);
+  std::optional<std::string> WithoutOperations(std::string_view line) const;
   void DisconnectStranger(const LineReceived& event);
   void TakeLateReply(const WriteId& id, Reply reply, Time now);
   void ForgetRequest(uint64_t number);

@@ -22,6 +22,12 @@ Json Json::FromText(std::string text) {
   return json;
 }
 
+Json Json::Missing() {
+  Json json;
+  json.is_missing_ = true;
+  return json;
+}
+
 std::optional<std::string> Json::AsString() const {
   const absl::StatusOr<json::Json> json = json::ParseJson(text_);
   return json.ok() && json->is_string() ? std::optional(json->string_value()) : std::nullopt;

@@ -46,6 +46,15 @@ uint64_t CommitIndexIn(const protocol::Reply& reply) {
                     reply.body);
 }
 
+std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply) {
+  return std::visit(
+      [](const auto& body) -> std::optional<protocol::Staleness> {
+        if constexpr (requires { body.bounds.stale; }) return body.bounds.stale;
+        return std::nullopt;
+      },
+      reply.body);
+}
+
 bool IsVerdict(const protocol::Reply& reply) {
   const protocol::Error* const error = ErrorIn(reply);
   if (error == nullptr || error->code != ErrorCode::kPreconditionFailed) return false;

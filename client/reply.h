@@ -23,6 +23,8 @@ inline bool IsError(const protocol::Reply& reply) { return ErrorIn(reply) != nul
 std::string ErrorTextIn(const protocol::Reply& reply);
 // Returns where the write took effect that the reply is about; 0 if there is none.
 uint64_t CommitIndexIn(const protocol::Reply& reply);
+// Returns the mark of an answer that has relied on stale_if_error_ms.
+std::optional<protocol::Staleness> StalenessIn(const protocol::Reply& reply);
 
 // Returns true if the node refuses the session because it does not belong to the node's history.
 bool IsVerdict(const protocol::Reply& reply);

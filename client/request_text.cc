@@ -47,19 +47,29 @@ std::string TextOrNone(const std::optional<Key>& key) {
   return key ? Json(*key).text() : "";
 }
 
-bool NeedsStore(const Write& write) { return write.if_index || write.ttl; }
-bool NeedsStore(const Cas& /*cas*/) { return false; }
-bool NeedsStore(const Delete& deletion) { return deletion.if_index.has_value(); }
-bool NeedsStore(const Txn& txn) {
-  return std::any_of(txn.operations.begin(), txn.operations.end(),
-                     [](const Operation& one) { return one.f == "if_index"; });
+bool IsBounded(const auto& read) { return read.max_staleness > std::chrono::milliseconds(0); }
+
+uint32_t StoreLevelIf(bool needed) { return needed ? kStoreLevel : 0; }
+
+uint32_t LevelOf(const Write& write) { return StoreLevelIf(write.if_index || write.ttl); }
+uint32_t LevelOf(const Cas& /*cas*/) { return 0; }
+uint32_t LevelOf(const Delete& deletion) { return StoreLevelIf(deletion.if_index.has_value()); }
+uint32_t LevelOf(const Txn& txn) {
+  uint32_t level = 0;
+  for (const Operation& one : txn.operations) {
+    if (one.f == "r" || one.f == "w" || one.f == "append") continue;
+    level = std::max(level, one.f == "if_index" ? kStoreLevel : kBatchLevel);
+  }
+  return level;
 }
-bool NeedsStore(const ChangeMember& /*change*/) { return false; }
-bool NeedsStore(const Read& read) { return read.meta; }
-bool NeedsStore(const RywRead& read) { return read.meta || read.max_staleness || read.if_behind; }
+uint32_t LevelOf(const ChangeMember& /*change*/) { return 0; }
+uint32_t LevelOf(const Read& read) { return StoreLevelIf(read.meta); }
+uint32_t LevelOf(const RywRead& read) {
+  return StoreLevelIf(read.meta || read.max_staleness || read.if_behind);
+}
 
 uint32_t LevelFor(const auto& request) {
-  return std::visit([](const auto& one) { return NeedsStore(one); }, request) ? kStoreLevel : 0;
+  return std::visit([](const auto& one) { return LevelOf(one); }, request);
 }
 
 protocol::ChangeMember::Kind ChangeOf(ChangeMember::Kind kind) {
@@ -103,12 +113,13 @@ struct ToOperation {
     for (const auto& [f, key, value] : txn.operations) {
       const auto found = std::find(names.begin(), names.end(), f);
       if (found == names.end()) {
-        *problem = Concat(R"(an operation must be "r", "w" or "append", not )",
+        *problem = Concat(R"(an operation must be "r", "w", "append", "add", "delete", )",
+                          R"("set_ttl", "set_ttl_if_none" or "if_index", not )",
                           json::Shortened(Json(f).text()));
         break;
       }
       converted.ops.push_back({protocol::kTxnOpKinds[static_cast<size_t>(found - names.begin())],
-                               key.text(), f == "r" ? "" : value.text()});
+                               key.text(), f == "r" || f == "delete" ? "" : value.text()});
     }
     return converted;
   }
@@ -153,7 +164,10 @@ Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
       .prefer_follower = scan.prefer_follower,
       .max_wait = DurationOf(scan.max_wait),
       .bounds = BoundsOf(scan)};
-  return {.body = protocol::RequestText(request), .session = session, .level = kStoreLevel};
+  return {.body = protocol::RequestText(request),
+          .session = session,
+          .level = kStoreLevel,
+          .is_bounded = IsBounded(scan)};
 }
 
 // A session's text will do, unless it has several tokens. Nodes judge a position as one token.
@@ -183,6 +197,12 @@ void AddSeenIndex(const SessionState* session, std::string* body) {
 
 }  // namespace
 
+Txn IncrementOf(Json key, int64_t by, std::optional<std::chrono::milliseconds> ttl) {
+  Txn txn{{{"add", key, by}}};
+  if (ttl) txn.operations.push_back({"set_ttl_if_none", std::move(key), ttl->count()});
+  return txn;
+}
+
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait) {
   Call call{.is_write = true, .session = session, .level = LevelFor(request)};
   call.body = protocol::RequestText(
@@ -195,10 +215,29 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
   const auto convert = [session](const auto& read) { return ToRequest(read, *session); };
   std::string body = protocol::RequestText(std::visit(convert, request));
   if (std::holds_alternative<Read>(request)) AddSeenIndex(session, &body);
+  const auto* const ryw = std::get_if<RywRead>(&request);
   return {.body = std::move(body),
           .session = session,
           .shows_token = !IsByIndexAlone(request),
-          .level = LevelFor(request)};
+          .level = LevelFor(request),
+          .is_bounded = ryw != nullptr && IsBounded(*ryw)};
+}
+
+Call CallOf(const BatchRead& request, SessionState* session) {
+  if (request.keys.empty() || request.keys.size() > protocol::kMaxBatchKeys) {
+    return {.problem = Concat("a batch read takes from 1 to ", protocol::kMaxBatchKeys,
+                              " keys, not ", request.keys.size())};
+  }
+  protocol::ScanRequest batch{.scan = {.meta = request.meta},
+                              .last_write_index = Index(session->last_write_index()),
+                              .prefer_follower = request.prefer_follower,
+                              .max_wait = DurationOf(request.max_wait),
+                              .bounds = BoundsOf(request)};
+  for (const Json& key : request.keys) batch.scan.keys.push_back(key.text());
+  return {.body = protocol::RequestText(std::move(batch)),
+          .session = session,
+          .level = kBatchLevel,
+          .is_bounded = IsBounded(request)};
 }
 
 Call CallOf(const Scan& request, SessionState* session) {

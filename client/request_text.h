@@ -17,12 +17,16 @@ inline constexpr std::chrono::milliseconds kWatchPoll{2'000};
 // Without a bound, a watcher would take a node that is cut off for a quiet cluster.
 inline constexpr std::chrono::milliseconds kWatchStaleness{5'000};
 
+// The key gets `ttl` only if it has no lifetime.
+Txn IncrementOf(Json key, int64_t by, std::optional<std::chrono::milliseconds> ttl);
+
 // Return calls of `session` that only lack their plan. With `wait`, a ChangeMember is answered when
 // it is carried out.
 Call CallOf(const WriteRequest& request, SessionState* session, bool wait = false);
 Call CallOf(const ReadRequest& request, SessionState* session);
 Call CallOf(const Fate& request, SessionState* session);
 Call CallOf(const Scan& request, SessionState* session);
+Call CallOf(const BatchRead& request, SessionState* session);
 Call CallOf(const Changes& request, SessionState* session);
 // Counts the keys of a scan, or those of its first part.
 Call CountingCallOf(const Scan& request, SessionState* session);

@@ -147,8 +147,8 @@ WriteResult ToWriteResult(const CallResult& result, const EndpointWords& words) 
   WriteOk ok{CommitIndexIn(attempts.reply->typed)};
   if (const auto* txn = Answer<protocol::TxnOk>(attempts)) {
     for (const protocol::TxnOp& op : txn->ops) {
-      ok.operations.push_back(
-          {std::string(LabelOf(op.kind).name), Json::FromText(op.key), Json::FromText(op.value)});
+      ok.operations.push_back({std::string(LabelOf(op.kind).name), Json::FromText(op.key),
+                               JsonOrNone(op.value).value_or(Json::Missing())});
     }
   }
   return ok;
@@ -190,6 +190,14 @@ ScanResult ToScanResult(const CallResult& result, const EndpointWords& words) {
     ok.items.push_back({Json::FromText(item.key), JsonOrNone(item.value), MetaOf(item.meta)});
   }
   return ok;
+}
+
+BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointWords& words) {
+  if (!result.problem.empty()) return Failure{Failure::Kind::kInvalid, result.problem};
+  ScanResult scanned = ToScanResult(result, words);
+  if (auto* failure = std::get_if<Failure>(&scanned)) return std::move(*failure);
+  auto& ok = std::get<ScanOk>(scanned);
+  return BatchReadOk{std::move(ok.items), ok.index, std::move(ok.since), std::move(ok.served_by)};
 }
 
 CountedResult ToCountedResult(const CallResult& result, const EndpointWords& words) {

@@ -18,6 +18,7 @@ FateResult ToFateResult(const CallResult& result, const EndpointWords& words);
 MembersResult ToMembersResult(const CallResult& result, const EndpointWords& words);
 TransferResult ToTransferResult(const CallResult& result, const EndpointWords& words);
 ScanResult ToScanResult(const CallResult& result, const EndpointWords& words);
+BatchReadResult ToBatchReadResult(const CallResult& result, const EndpointWords& words);
 ChangesResult ToChangesResult(const CallResult& result, const EndpointWords& words);
 
 // One part of a count. `next` and `index` are as those of ScanOk.

@@ -100,6 +100,21 @@ TEST_F(StoreTest, WithOldNodesAloneEachNewRequestFailsAtOnce) {
   EXPECT_EQ(endpoints_.now_ms(), 3);
 }
 
+TEST_F(StoreTest, ANodeOfLevelTwoGetsNothingOfLevelThree) {
+  endpoints_.Play("n1", {Opens(), Knows(2), Finds()});
+  endpoints_.Play("n2", {Knows(2)});
+  for (const char* f : {"add", "delete", "set_ttl", "set_ttl_if_none"}) {
+    EXPECT_THAT(ErrorText(ToWriteResult(Run(Txn{{{f, "x", 1}}}), words_)), HasSubstr("upgraded"));
+  }
+  EXPECT_THAT(ErrorText(ToBatchReadResult(Run(BatchRead{{"x"}}), words_)), HasSubstr("upgraded"));
+  endpoints_.TakeSent();
+  Call read = CallOf(RywRead{.key = "x", .max_staleness = milliseconds(5)}, &session_);
+  read.plan = {{0}, endpoints_.After(100), Duration::Millis(100)};
+  read.stale_if_error = kAnyAge;
+  EXPECT_EQ(ErrorText(ToReadResult(endpoints_.Run(read), words_)), "");
+  EXPECT_THAT(endpoints_.TakeSent(), ElementsAre(Not(HasSubstr("stale_if_error"))));
+}
+
 TEST_F(StoreTest, CallsShareOneQuestionAndOthersDoNotWaitForIt) {
   endpoints_.Play("n1", {Knows(2), Finds(), Finds(), Finds()});
   Start(Read{"a", true});

@@ -27,7 +27,7 @@ ADDED = [
     ("protocol/command.h", "using Result =\n    std::variant<", "ProbeResult"),
     ("node/server/records.h", "using Record = std::variant<", "ProbeRecord"),
     ("harness/transcript/script/script.h", "using Step =\n    std::variant<", "ProbeStep"),
-    ("client/client.h", "using ReadRequest = std::variant<", "ProbeCall"),
+    ("client/requests.h", "using ReadRequest = std::variant<", "ProbeCall"),
 ]
 
 # A new field of a message: the header, the text that it is inserted behind, a file that must not compile then.

@@ -1,0 +1,87 @@
+#include "client/environment.h"
+
+#include <sys/stat.h>
+
+#include <cstdlib>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/net/address.h"
+#include "common/text/shell_word.h"
+#include "common/text/text_file.h"
+#include "common/text/trimmed.h"
+
+namespace tidemark::client {
+namespace {
+
+std::string VariableOrEmpty(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+bool NamesLocalHttpPort(const std::string& urls) {
+  const std::vector<std::string> all = absl::StrSplit(urls, ',');
+  for (const std::string& one : all) {
+    std::string_view url = Trimmed(one);
+    if (const size_t scheme = url.find("://"); scheme != url.npos) url.remove_prefix(scheme + 3);
+    if (url.ends_with('/')) url.remove_suffix(1);
+    if (url.ends_with(":7410")) url.remove_suffix(5);
+    if (url == "127.0.0.1" || url == "localhost") return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> LocalEndpoint() {
+  const std::string urls = VariableOrEmpty("TIDEMARK_URL");
+  if (urls.empty() || NamesLocalHttpPort(urls)) return Concat("127.0.0.1:", net::kClientPort);
+  return absl::InvalidArgumentError(
+      "TIDEMARK_URL names ports for HTTP, but this client speaks the line protocol: set "
+      "TIDEMARK_CONNECT to the nodes' ports for clients (--client-listen)");
+}
+
+absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
+  if (path.empty()) return "";
+  struct stat status = {};
+  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
+    return absl::InvalidArgumentError(Concat("every user of this machine can read the token in ",
+                                             path, ": chmod o-r ", ShellPath(path)));
+  }
+  const absl::StatusOr<std::string> text = ReadTextFile(path);
+  if (!text.ok()) {
+    return absl::InvalidArgumentError(
+        Concat("there is no token in ", path, ": ", MessageOf(text.status())));
+  }
+  for (const TextLine& line : TextLines(*text)) {
+    const std::string_view token = Trimmed(line.text);
+    if (!token.starts_with('#')) return std::string(token);  // no id has a #
+  }
+  return absl::InvalidArgumentError(Concat("there is no token in ", path));
+}
+
+absl::StatusOr<Options> OptionsFromEnvironment() {
+  const std::string connect = VariableOrEmpty("TIDEMARK_CONNECT");
+  const absl::StatusOr<std::string> endpoints = connect.empty() ? LocalEndpoint() : connect;
+  if (!endpoints.ok()) return endpoints.status();
+  absl::StatusOr<std::string> token = ReadAccessToken(VariableOrEmpty("TIDEMARK_TOKEN_FILE"));
+  if (!token.ok()) return token.status();
+  Options options{.endpoints = absl::StrSplit(*endpoints, ',', absl::SkipWhitespace()),
+                  .token = *std::move(token)};
+  Tls tls{VariableOrEmpty("TIDEMARK_CA"), VariableOrEmpty("TIDEMARK_CERT"),
+          VariableOrEmpty("TIDEMARK_KEY"), VariableOrEmpty("TIDEMARK_KEY_PASSWORD_FILE")};
+  if (!tls.ca.empty()) {
+    options.tls = std::move(tls);
+  } else if (!tls.certificate.empty() || !tls.key.empty()) {
+    return absl::InvalidArgumentError(
+        "TIDEMARK_CERT and TIDEMARK_KEY need TIDEMARK_CA: without it the connection is not "
+        "encrypted");
+  }
+  return options;
+}
+
+}  // namespace tidemark::client

@@ -1,0 +1,92 @@
+// The functions of Session that are made of its reads, scans and writes.
+#include <algorithm>
+#include <chrono>
+#include <random>
+#include <thread>
+#include <utility>
+#include <variant>
+
+#include "client/client.h"
+#include "client/client_impl.h"
+#include "client/prefix_deletion.h"
+#include "client/request_text.h"
+#include "common/base/overloaded.h"
+
+namespace tidemark::client {
+namespace {
+
+// Passes on what is no success.
+template <typename Result>
+Result IfWritten(WriteResult written, const auto& convert) {
+  return std::visit(Overloaded{[&](WriteOk& ok) -> Result { return convert(ok); },
+                               [](Failure& failure) -> Result { return std::move(failure); },
+                               [](Unsettled& open) -> Result { return std::move(open); }},
+                    written);
+}
+
+Json FirstResultOf(const WriteOk& ok) {
+  return ok.operations.empty() ? Json::Missing() : ok.operations.front().value;
+}
+
+// At random, so that those who have collided do not collide again.
+void PauseAfterConflict(int conflicts) {
+  thread_local std::minstd_rand random(std::random_device{}());
+  const int max_us = 2'000 << std::min(conflicts, 6);
+  std::this_thread::sleep_for(
+      std::chrono::microseconds(std::uniform_int_distribution(0, max_us)(random)));
+}
+
+}  // namespace
+
+IncrementResult Session::Increment(Json key, int64_t by,
+                                   std::optional<std::chrono::milliseconds> ttl,
+                                   std::chrono::milliseconds timeout) {
+  return IfWritten<IncrementResult>(
+      Call(IncrementOf(std::move(key), by, ttl), timeout), [](const WriteOk& ok) {
+        return IncrementOk{FirstResultOf(ok).AsInteger().value_or(0), ok.commit_index};
+      });
+}
+
+TakeResult Session::Take(Json key, std::chrono::milliseconds timeout) {
+  const Txn txn{{{"delete", std::move(key)}}};
+  return IfWritten<TakeResult>(Call(txn, timeout), [](const WriteOk& ok) {
+    const Json old = FirstResultOf(ok);
+    return TakeOk{old.is_missing() ? std::nullopt : std::optional(old), ok.commit_index};
+  });
+}
+
+UpdateResult Session::Update(
+    const Json& key, const std::function<std::optional<Json>(std::optional<Json>)>& function,
+    std::optional<std::chrono::milliseconds> ttl, std::chrono::milliseconds timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + client_->TimeFor(timeout);
+  for (int conflicts = 0;; ++conflicts) {
+    // Linearizable, because the function may decline, and then no write checks the version.
+    ReadResult read = Call(Read{.key = key, .meta = true}, timeout);
+    if (auto* failure = std::get_if<Failure>(&read)) return std::move(*failure);
+    auto& old = std::get<ReadOk>(read);
+    const std::optional<Json> value = function(std::move(old.value));
+    if (!value) return UpdateOk{};
+    const Meta meta = old.meta.value_or(Meta{});
+    Write write{key, *value, meta.mod_index, ttl};
+    // A key that is due still exists, and a write cannot say that.
+    if (!ttl && meta.ttl) write.ttl = std::max(*meta.ttl, std::chrono::milliseconds(1));
+    WriteResult written = Call(std::move(write), timeout);
+    const auto* const failure = std::get_if<Failure>(&written);
+    if (failure == nullptr || failure->reason != "index_mismatch" ||
+        std::chrono::steady_clock::now() >= deadline) {
+      return IfWritten<UpdateResult>(std::move(written), [&value](const WriteOk& ok) {
+        return UpdateOk{value, ok.commit_index};
+      });
+    }
+    PauseAfterConflict(conflicts);
+  }
+}
+
+DeletePrefixResult Session::DeletePrefix(const std::string& prefix,
+                                         std::chrono::milliseconds timeout) {
+  return DeleteByPages(
+      prefix, [&](const Scan& scan) { return Call(scan, timeout); },
+      [&](const WriteRequest& write) { return Call(write, timeout); });
+}
+
+}  // namespace tidemark::client

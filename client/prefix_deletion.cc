@@ -1,0 +1,77 @@
+#include "client/prefix_deletion.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+
+namespace tidemark::client {
+namespace {
+
+constexpr size_t kKeysPerPage = 1'000;
+
+// A single key needs no transaction, whose answer might have no room for its old value.
+WriteRequest DeletionOf(std::span<const Item> items) {
+  if (items.size() == 1) return Delete{items.front().key};
+  Txn txn;
+  for (const Item& item : items) txn.operations.push_back({"delete", item.key});
+  return txn;
+}
+
+uint64_t DeletedBy(const WriteOk& ok) {
+  if (ok.operations.empty()) return 1;
+  return static_cast<uint64_t>(std::ranges::count_if(
+      ok.operations, [](const Operation& one) { return !one.value.is_missing(); }));
+}
+
+DeletePrefixResult FailAfter(uint64_t deleted, Failure failure) {
+  if (deleted == 0) return failure;
+  return PartlyDeleted{deleted, Concat("only ", deleted, " keys were deleted: ", failure.text)};
+}
+
+}  // namespace
+
+DeletePrefixResult DeleteByPages(const std::string& prefix,
+                                 const std::function<ScanResult(const Scan&)>& scan,
+                                 const std::function<WriteResult(const WriteRequest&)>& write) {
+  if (prefix.empty()) {
+    return Failure{Failure::Kind::kInvalid, "the prefix is empty, which would delete all keys"};
+  }
+  // With a bound of zero, each page has all keys whose writes were acknowledged.
+  Scan request{.prefix = prefix,
+               .limit = kKeysPerPage,
+               .keys_only = true,
+               .max_staleness = std::chrono::milliseconds(0)};
+  uint64_t deleted = 0;
+  size_t batch = kKeysPerPage;
+  do {
+    ScanResult scanned = scan(request);
+    if (auto* failure = std::get_if<Failure>(&scanned)) return FailAfter(deleted, *failure);
+    const auto& page = std::get<ScanOk>(scanned);
+    for (std::span<const Item> left = page.items; !left.empty();) {
+      const size_t count = std::min(batch, left.size());
+      const WriteResult written = write(DeletionOf(left.first(count)));
+      if (const auto* open = std::get_if<Unsettled>(&written)) {
+        return PartlyDeleted{deleted, Concat(deleted, " keys were deleted, and perhaps ", count,
+                                             " more: ", open->text)};
+      }
+      const auto* const failure = std::get_if<Failure>(&written);
+      if (failure == nullptr) {
+        deleted += DeletedBy(std::get<WriteOk>(written));
+      } else if (failure->reason == "too_large" && count > 1) {
+        batch = count / 2;  // the answer has the old values
+        continue;
+      } else if (failure->kind != Failure::Kind::kNoSuchKey) {
+        return FailAfter(deleted, *failure);
+      }
+      left = left.subspan(count);
+      batch = std::min(kKeysPerPage, batch + batch / 8 + 1);
+    }
+    request.after = page.next;
+  } while (request.after);
+  return DeletePrefixOk{deleted};
+}
+
+}  // namespace tidemark::client

@@ -1,0 +1,19 @@
+// Deletes the keys with a prefix, for the library and for the command line.
+#ifndef TIDEMARK_CLIENT_PREFIX_DELETION_H_
+#define TIDEMARK_CLIENT_PREFIX_DELETION_H_
+
+#include <functional>
+#include <string>
+
+#include "client/requests.h"
+
+namespace tidemark::client {
+
+// Works as Session::DeletePrefix. The two functions carry out a request in one session.
+DeletePrefixResult DeleteByPages(const std::string& prefix,
+                                 const std::function<ScanResult(const Scan&)>& scan,
+                                 const std::function<WriteResult(const WriteRequest&)>& write);
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_PREFIX_DELETION_H_

@@ -1,0 +1,30 @@
+// Signals are for the program's own threads, so the library starts its threads with all blocked.
+#ifndef TIDEMARK_CLIENT_SIGNALS_BLOCKED_H_
+#define TIDEMARK_CLIENT_SIGNALS_BLOCKED_H_
+
+#include <signal.h>
+
+#include "common/base/assert.h"
+
+namespace tidemark::client {
+
+// Blocks all signals in this thread while it lives. A thread that is started meanwhile inherits
+// that.
+class SignalsBlocked {
+ public:
+  SignalsBlocked() {
+    sigset_t all;
+    sigfillset(&all);
+    TM_ASSERT(pthread_sigmask(SIG_SETMASK, &all, &before_) == 0);
+  }
+  ~SignalsBlocked() { TM_ASSERT(pthread_sigmask(SIG_SETMASK, &before_, nullptr) == 0); }
+  SignalsBlocked(const SignalsBlocked&) = delete;
+  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
+
+ private:
+  sigset_t before_;
+};
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_SIGNALS_BLOCKED_H_
