@@ -21,39 +21,125 @@ namespace {
 constexpr size_t kMaxPending = 512;
 constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 
+constexpr size_t kMaxBatchKeys = 5'000;  // with their lifetimes, all that a txn may have
+constexpr size_t kMinBatchBytes = 4'096;
+constexpr Duration kMaxCollecting = Duration::Millis(100);
+
 }  // namespace
 
 void Importer::Take(const KeyText& object) {
   if (failed()) return;
   last_ = {last_.number + 1, object.line, object.item};
-  if (!object.problem.empty()) return Fail({last_, "bad_line", std::string(object.problem)});
-  absl::StatusOr<client::Write> write = ParseKeyLine(object.text);
-  if (!write.ok()) return Fail({last_, "bad_line", MessageOf(write.status())});
-  // Writes that are under way together have no order, and the last object of a key must win.
-  while (pending_.size() >= kMaxPending || pending_bytes_ >= kMaxPendingBytes ||
-         pending_keys_.contains(write->key.text())) {
-    AwaitOldest();
+  absl::StatusOr<client::Write> write =
+      object.problem.empty() ? ParseKeyLine(object.text)
+                             : absl::InvalidArgumentError(std::string(object.problem));
+  if (!write.ok()) {
+    Finish();
+    return Fail({last_, "bad_line", MessageOf(write.status())});
   }
-  if (failed()) return;
-  const size_t bytes = write->key.text().size() + write->value.text().size();
-  if (bytes > kMaxLimits.line) return WriteAlone(*write, last_);
-  client::Call call = client::CallOf(*write, session_);
-  call.plan = Plan();
-  pending_keys_.insert(write->key.text());
-  pending_bytes_ += bytes;
-  pending_.push_back({caller_->Start(std::move(call)), last_, *std::move(write), bytes});
-  // The first write shows whether the cluster takes any, and which node does.
-  if (imported() == 0) AwaitOldest();
+  const size_t bytes = KeyBatch::BytesOf(*write);
+  if (collected_.size() == kMaxBatchKeys || collected_.bytes() + bytes > max_batch_bytes_) {
+    SendBatch();
+  }
+  // Large values gain more from being under way together than from sharing a transaction.
+  if (bytes > max_batch_bytes_ / 4) {
+    SendBatch();
+    AwaitBatch();
+    return StartWrite(last_, *std::move(write));
+  }
+  if (collected_.empty()) collected_since_ = caller_->Now();
+  collected_.Add(last_, *write);
+}
+
+void Importer::SendIfDue() {
+  if (caller_->Now() >= collected_since_ + kMaxCollecting) SendBatch();
 }
 
 void Importer::Stop(std::string reason, std::string why) {
   const bool in_array = last_.item > 0;
-  Fail({{last_.number + 1, last_.line + (in_array ? 0 : 1), in_array ? last_.item + 1 : 0},
-        std::move(reason),
-        std::move(why)});
+  const Place next = {last_.number + 1, last_.line + (in_array ? 0 : 1),
+                      in_array ? last_.item + 1 : 0};
+  Fail({collected_.empty() ? next : collected_.place(0), std::move(reason), std::move(why)});
 }
 
 void Importer::Finish() {
+  SendBatch();
+  AwaitBatch();
+  AwaitWrites();
+}
+
+// --- Transactions ---
+
+void Importer::SendBatch() {
+  if (collected_.empty()) return;
+  AwaitBatch();
+  AwaitWrites();
+  if (!failed()) {
+    std::swap(sent_, collected_);
+    client::Call call = sent_.ToCall(session_);
+    call.plan = Plan();
+    // A cluster that is being upgraded would refuse it until the time is over.
+    if (sent_.has_lifetimes() && !has_set_lifetimes_) call.plan.repeat = false;
+    batch_call_ = caller_->Start(std::move(call));
+  }
+  collected_.Clear();
+}
+
+void Importer::AwaitBatch() {
+  if (sent_.empty()) return;
+  const client::CallResult result = caller_->Await(batch_call_);
+  const client::AttemptsResult& attempts = result.attempts;
+  const client::WriteResult written = client::ToWriteResult(result, words_);
+  const bool unknown = std::holds_alternative<client::Unsettled>(written);
+  const bool may_pass_singly =
+      attempts.decided || (sent_.has_lifetimes() && !has_set_lifetimes_ && !attempts.cancelled);
+  if (std::holds_alternative<client::WriteOk>(written)) {
+    has_set_lifetimes_ |= sent_.has_lifetimes();
+    Succeed(sent_.place(0), attempts.reply->endpoint, sent_.size());
+  } else if (unknown || !may_pass_singly) {
+    if (unknown) unknown_ += sent_.size();
+    FailWrite(sent_.place(0), attempts);
+  } else if (failed()) {
+    Fail({sent_.place(0), failure_.reason, failure_.text});  // nothing more is sent after Stop
+  } else {
+    LearnFrom(attempts);
+    for (size_t i = 0; i < sent_.size(); ++i) StartWrite(sent_.place(i), sent_.write(i));
+  }
+  sent_.Clear();
+}
+
+// So that later transactions are not refused for the same reason.
+void Importer::LearnFrom(const client::AttemptsResult& refusal) {
+  const protocol::Error* const error = ReplyAs<protocol::Error>(refusal);
+  if (error != nullptr && error->limit) {
+    max_batch_bytes_ = std::min<size_t>(max_batch_bytes_, error->limit->bytes / 2);
+  }
+  const bool too_old = error == nullptr ? ReasonOf(refusal) == "too_old"
+                                        : error->reason == protocol::Reason::kLevelTooLow;
+  if (too_old || max_batch_bytes_ < kMinBatchBytes) max_batch_bytes_ = 0;
+}
+
+// --- Single writes ---
+
+void Importer::StartWrite(const Place& place, client::Write write) {
+  // Writes that are under way together have no order, and the last object of a key must win.
+  while (pending_.size() >= kMaxPending || pending_bytes_ >= kMaxPendingBytes ||
+         pending_keys_.contains(write.key.text())) {
+    AwaitOldest();
+  }
+  if (failed()) return;
+  const size_t bytes = write.key.text().size() + write.value.text().size();
+  if (bytes > kMaxLimits.line) return WriteAlone(write, place);
+  client::Call call = client::CallOf(write, session_);
+  call.plan = Plan();
+  pending_keys_.insert(write.key.text());
+  pending_bytes_ += bytes;
+  pending_.push_back({caller_->Start(std::move(call)), place, std::move(write), bytes});
+  // The first write shows whether the cluster takes any, and which node does.
+  if (imported() == 0) AwaitOldest();
+}
+
+void Importer::AwaitWrites() {
   while (!pending_.empty()) AwaitOldest();
 }
 
@@ -88,8 +174,10 @@ void Importer::WriteAlone(const client::Write& write, const Place& place) {
   FailWrite(place, result.attempts, result.remark);
 }
 
-void Importer::Succeed(const Place& place, size_t endpoint) {
-  ++(failed() && failure_.place.number < place.number ? after_ : before_);
+// --- Outcomes ---
+
+void Importer::Succeed(const Place& place, size_t endpoint, size_t count) {
+  (failed() && failure_.place.number < place.number ? after_ : before_) += count;
   std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
               endpoints_.end());
 }

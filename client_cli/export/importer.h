@@ -1,4 +1,8 @@
-// Writes the keys of an import, many at a time, and knows how far it has got.
+// Writes the keys of an import, and knows how far it has got.
+//
+// Keys go in transactions, one at a time, and the next one is collected meanwhile. A key that is
+// too large for that has a write of its own, and so has each key of a transaction that was refused:
+// the failure is then that of one line.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 
@@ -14,6 +18,7 @@
 #include "client/session_state.h"
 #include "client_cli/caller.h"
 #include "client_cli/exit_status.h"
+#include "client_cli/export/key_batch.h"
 #include "client_cli/export/key_reader.h"
 
 namespace tidemark::cli {
@@ -29,11 +34,13 @@ class Importer {
         endpoints_(std::move(endpoints)),
         timeout_(timeout) {}
 
-  // Starts the write of this object, unless the import has failed.
+  // Does nothing if the import has failed.
   void Take(const KeyText& object);
-  // The objects after those that were taken cannot be read.
+  // Sends the keys that were taken, if they have waited long for others.
+  void SendIfDue();
+  // No further object can be read, and those that were not sent yet are dropped.
   void Stop(std::string reason, std::string why);
-  // Waits for all writes.
+  // Writes all keys that were taken, and waits for that. More may be taken afterwards.
   void Finish();
 
   bool failed() const { return failure_.place.number != 0; }
@@ -46,11 +53,7 @@ class Importer {
   std::string Describe() const;
 
  private:
-  struct Place {
-    size_t number = 0;  // of the object in the file, from 1
-    size_t line = 0;
-    size_t item = 0;  // see KeyText
-  };
+  using Place = KeyPlace;
   struct Pending {
     uint64_t call = 0;
     Place place;
@@ -64,9 +67,14 @@ class Importer {
   };
 
   client::AttemptsPlan Plan() const;
+  void SendBatch();
+  void AwaitBatch();
+  void LearnFrom(const client::AttemptsResult& refusal);
+  void StartWrite(const Place& place, client::Write write);
+  void AwaitWrites();
   void AwaitOldest();
   void WriteAlone(const client::Write& write, const Place& place);
-  void Succeed(const Place& place, size_t endpoint);
+  void Succeed(const Place& place, size_t endpoint, size_t count = 1);
   void FailWrite(const Place& place, const client::AttemptsResult& attempts,
                  const std::string& remark = "");
   void Fail(Failure failure);
@@ -76,6 +84,13 @@ class Importer {
   const client::EndpointWords& words_;
   std::vector<size_t> endpoints_;
   const Duration timeout_;
+  // Half of what a cluster with the default limits takes. 0: transactions do not work.
+  size_t max_batch_bytes_ = size_t{1} << 19;
+  bool has_set_lifetimes_ = false;  // in a transaction
+  KeyBatch collected_;
+  Time collected_since_;
+  KeyBatch sent_;  // is empty unless `pending_` is
+  uint64_t batch_call_ = 0;
   std::deque<Pending> pending_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;

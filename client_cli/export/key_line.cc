@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cmath>
 #include <optional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
@@ -12,6 +13,7 @@
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
 #include "common/json/nested_limits.h"
+#include "common/json/scan.h"
 #include "protocol/command.h"
 
 namespace tidemark::cli {
@@ -30,6 +32,26 @@ uint64_t LifetimeIn(const json::Json& ttl) {
   return possible ? static_cast<uint64_t>(ms) : 0;
 }
 
+// Reads the usual line without building a tree. Returns nullopt for all others, also for good ones.
+std::optional<client::Write> ScanKeyLine(std::string_view line) {
+  constexpr size_t kMaxBytes = size_t{1} << 20;  // the scanner reserves eight times as much
+  if (line.size() > kMaxBytes) return std::nullopt;
+  const std::optional<json::JsonScan> scan = json::ScanJson(line, json::kNestedLimits.max_depth);
+  if (!scan) return std::nullopt;
+  const json::JsonView* const key = scan->root().Find("key");
+  const json::JsonView* const value = scan->root().Find("value");
+  const json::JsonView* const ttl = scan->root().Find("ttl_ms");
+  if (key == nullptr || value == nullptr) return std::nullopt;
+  if (scan->root().member_count() != (ttl == nullptr ? 2 : 3)) return std::nullopt;
+  client::Write write{client::Json::FromText(key->Canonical()),
+                      client::Json::FromText(value->Canonical())};
+  if (ttl == nullptr) return write;
+  const uint64_t ms = ttl->AsUint64().value_or(0);
+  if (ms == 0 || ms > protocol::kMaxTtlMs) return std::nullopt;
+  write.ttl = std::chrono::milliseconds(ms);
+  return write;
+}
+
 }  // namespace
 
 std::string ToKeyLine(const protocol::PageItem& item) {
@@ -42,6 +64,7 @@ std::string ToKeyLine(const protocol::PageItem& item) {
 }
 
 absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
+  if (std::optional<client::Write> usual = ScanKeyLine(line)) return *std::move(usual);
   json::ParseError error;
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits, &error);
   if (!json.ok()) return NoKeyLine(WhyNotJson(line, error));

@@ -6,12 +6,19 @@ namespace tidemark::cli {
 namespace {
 
 bool IsLineEnd(char c) { return c == '\n' || c == '\r'; }
+bool IsPlainInString(char c) { return c != '"' && c != '\\' && !IsLineEnd(c); }
 bool IsJsonSpace(char c) { return c == ' ' || c == '\t' || IsLineEnd(c); }
 
 }  // namespace
 
 void KeyReader::Take(std::string_view bytes, const Handler& handler) {
-  for (const char c : bytes) {
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    if (state_ == State::kString) {  // most bytes are in strings, and mean nothing here
+      const size_t begin = at;
+      while (at + 1 < bytes.size() && IsPlainInString(bytes[at])) ++at;
+      text_.append(bytes, begin, at - begin);
+    }
+    const char c = bytes[at];
     if (state_ == State::kBetween) {
       TakeBetween(c);
     } else if (TakeWithin(c)) {

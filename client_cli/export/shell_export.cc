@@ -1,5 +1,6 @@
 // The shell: moves keys to and from files.
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -31,6 +32,12 @@ constexpr size_t kMaxObjectBytes = 6 * (kMaxLimits.key + kMaxLimits.value);
 uint64_t BytesOfFile(int fd) {
   struct stat file = {};
   return fstat(fd, &file) == 0 && S_ISREG(file.st_mode) ? static_cast<uint64_t>(file.st_size) : 0;
+}
+
+bool IsPausing(int fd) {
+  constexpr int kPauseMs = 5;
+  pollfd input = {fd, POLLIN, 0};
+  return poll(&input, 1, kPauseMs) == 0;
 }
 
 }  // namespace
@@ -117,6 +124,10 @@ void Shell::ImportFrom(int fd, Importer* importer) {
   std::vector<char> bytes(size_t{1} << 16);
   expects_silence_ = true;
   for (uint64_t done = 0; !importer->failed();) {
+    // What a slow writer has sent so far must not wait for its next line.
+    if (IsPausing(fd)) importer->Finish();
+    importer->SendIfDue();
+    if (importer->failed()) break;
     if (!caller_->AwaitReadable(fd)) {
       importer->Stop("interrupted", "interrupted");
       break;
@@ -132,7 +143,9 @@ void Shell::ImportFrom(int fd, Importer* importer) {
       done += static_cast<uint64_t>(got);
       bar.Show(done, SoManyKeys(importer->imported()), caller_->Now());
     } else if (errno != EINTR && errno != EAGAIN) {
-      importer->Stop("cannot_read", Concat("cannot read it: ", std::strerror(errno)));
+      const std::string why = Concat("cannot read it: ", std::strerror(errno));
+      importer->Finish();
+      importer->Stop("cannot_read", why);
     }
   }
   importer->Finish();

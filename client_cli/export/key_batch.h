@@ -1,0 +1,59 @@
+// Keys of an import that are written in one transaction.
+#ifndef TIDEMARK_CLIENT_CLI_EXPORT_KEY_BATCH_H_
+#define TIDEMARK_CLIENT_CLI_EXPORT_KEY_BATCH_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/core.h"
+#include "client/requests.h"
+#include "client/session_state.h"
+
+namespace tidemark::cli {
+
+// Where an object stands in its file.
+struct KeyPlace {
+  size_t number = 0;  // of the object, from 1
+  size_t line = 0;
+  size_t item = 0;  // see KeyText
+};
+
+class KeyBatch {
+ public:
+  // At most what `write` adds to the request or to its answer.
+  static size_t BytesOf(const client::Write& write);
+
+  void Add(const KeyPlace& place, const client::Write& write);
+  void Clear();
+
+  bool empty() const { return keys_.empty(); }
+  size_t size() const { return keys_.size(); }
+  size_t bytes() const { return bytes_; }  // the sum of BytesOf
+  bool has_lifetimes() const { return has_lifetimes_; }
+  const KeyPlace& place(size_t i) const { return keys_[i].place; }
+  client::Write write(size_t i) const;
+
+  // The call only lacks its plan.
+  client::Call ToCall(client::SessionState* session) const;
+
+ private:
+  struct Key {
+    KeyPlace place;
+    size_t at = 0;  // of its text in `operations_`, where a comma and the value follow
+    size_t key_bytes = 0;
+    size_t value_bytes = 0;
+    int64_t ttl_ms = 0;  // 0: none
+  };
+
+  std::string operations_;  // as in the request
+  std::vector<Key> keys_;
+  size_t bytes_ = 0;
+  bool has_lifetimes_ = false;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_EXPORT_KEY_BATCH_H_
