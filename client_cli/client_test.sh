@@ -233,7 +233,7 @@ members grow n4
 transfer n9
 members add c1
 COMMANDS
-line 1 'line 1: error 22: the members were not changed: n2 is a member already: .*; `members` shows the present ones .*'
+line 1 'line 1: error 22: the members were not changed: n2 is a member already: remove it first, or use another name [^;]*'
 line 2 'line 2: error 22: the members were not changed: the cluster has no member n7: .*'
 line 3 'line 3: "no:address:here" is no address: .*; usage: members .*'
 line 4 'line 4: members can be added, removed, replaced, promoted and demoted, not grow; usage: members .*'

@@ -44,6 +44,15 @@ void Warn(const absl::Status& status) {
 
 }  // namespace
 
+absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session) {
+  absl::Status loaded = file->Begin(session);
+  if (!loaded.ok() || flags.session.empty()) return loaded;
+  // After the file's session, which may be of a foreign cluster, so that the user's one counts.
+  const absl::StatusOr<client::Seen> seen = client::ParseToken(flags.session);
+  if (seen.ok()) session->TakeOver(*seen);
+  return seen.status();
+}
+
 int CannotStart(std::string_view why, ExitStatus status) {
   PrintError(why);
   return status;
@@ -60,15 +69,17 @@ Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, S
 
 int Conversation::Run(ClusterControl* cluster, Duration timeout,
                       std::optional<Duration> request_timeout, bool resumed) {
-  if (const absl::Status begun = BeginSession(); !begun.ok()) {
+  if (const absl::Status begun = BeginSession(flags_, &session_file_, &session_); !begun.ok()) {
     return CannotStart(MessageOf(begun), kUsage);
   }
+  if (!flags_.session.empty()) KeepSession();
   ShellOptions options;
   options.format = FormatOfResults();
   options.raw = flags_.raw;
   options.mode = ModeOf(flags_);
   options.resumed = resumed;
   options.fail_on_missing = flags_.fail_on_missing;
+  options.stale_if_error = flags_.stale_if_error;
   options.commands_from_stdin = HasCommandsOnStdin(flags_);
   options.terminal = interactive_ && !flags_.json;
   options.has_prompt = interactive_;
@@ -93,17 +104,6 @@ OutputFormat Conversation::FormatOfResults() const {
   if (flags_.json) return OutputFormat::kJson;
   const bool for_program = !flags_.command.empty() && !IsTerminal(STDOUT_FILENO);
   return for_program || flags_.raw ? OutputFormat::kBare : OutputFormat::kText;
-}
-
-absl::Status Conversation::BeginSession() {
-  absl::Status loaded = session_file_.Begin(&session_);
-  if (!loaded.ok() || flags_.session.empty()) return loaded;
-  // After the file's session, which may be of a foreign cluster, so that the user's one counts.
-  const absl::StatusOr<client::Seen> seen = client::ParseToken(flags_.session);
-  if (!seen.ok()) return seen.status();
-  session_.TakeOver(*seen);
-  KeepSession();
-  return absl::OkStatus();
 }
 
 int Conversation::RunCommand(Shell* shell) {

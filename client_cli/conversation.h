@@ -34,8 +34,6 @@ class Conversation {
 
  private:
   OutputFormat FormatOfResults() const;
-  // Returns an error if the session that the user has named cannot be used.
-  absl::Status BeginSession();
   void Converse(LineSource* input, Shell* shell);
   int RunCommand(Shell* shell);
   int RunInput(Shell* shell);
@@ -51,6 +49,9 @@ class Conversation {
   Pump pump_;
   WaitingCaller caller_;
 };
+
+// Continues the sessions that the user has named. Returns an error if one cannot be used.
+absl::Status BeginSession(const Flags& flags, SessionFile* file, client::SessionState* session);
 
 // Reports why the client cannot begin. Returns `status`.
 int CannotStart(std::string_view why, ExitStatus status = kUnreachable);

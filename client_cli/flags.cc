@@ -1,13 +1,20 @@
 #include "client_cli/flags.h"
 
 #include "CLI/CLI.hpp"
+#include "absl/strings/numbers.h"
+#include "client/client.h"
+#include "client/environment.h"
 #include "client_cli/commands/help.h"
 #include "client_cli/commands/line.h"
 #include "client_cli/exit_status.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/process/command_line.h"
+#include "common/process/help_text.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
+#include "common/process/typed_values.h"
+#include "protocol/command.h"
 #include "protocol/environment.h"
 #include "protocol/version.h"
 
@@ -15,20 +22,22 @@ namespace tidemark::cli {
 namespace {
 
 // The name of the program stands between these two.
-constexpr char kBeforeName[] = "With a command after the flags, the client executes it and exits: ";
+constexpr char kBeforeName[] =
+    "With a command after the flags, the client executes it and exits:\n";
 constexpr char kFooter[] =
-    " --connect\n"
-    "db1:7411,db2:7411 get x. Flags may also follow its last argument. Without a command, the\n"
-    "client reads commands from stdin, one on each line; at a terminal it shows a prompt, where\n"
-    "`help` explains them.\n\nIf stdout is not a terminal, a\n"
-    "single command prints only the value that was read, the session's token after a write, or\n"
-    "the outcome after `fate`.\n\n"
+    " --connect db1:7411,db2:7411 get x. Flags may also follow its last argument. Without\n"
+    "--connect, it goes to `tidemark-node serve --dev` on this machine. `help COMMAND` explains a\n"
+    "command.\n\n"
+    "Without a command, the client reads commands from stdin, one on each line; at a terminal it\n"
+    "shows a prompt. Without --connect, these commands go to a temporary cluster.\n\n"
+    "If stdout is not a terminal, a single command prints only the value that was read, the\n"
+    "session's token after a write, or the outcome after `fate`.\n\n"
     "Exit status: 0 every command succeeded (also a read that finds no key), 1 one failed, 2\n"
     "the flags or a single command are malformed, 3 the cluster does not start or no node can\n"
     "be reached, 4 it is unknown whether a write, a transfer or a fate took effect or what a txn\n"
     "has read, the members still change, or the session token of a change could not be\n"
     "kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
-    "is the highest of their statuses.";
+    "is the highest of their statuses. `help lock` explains the status of that command.";
 
 void DescribeConnection(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";
@@ -67,7 +76,7 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
 
 void DescribeLocalCluster(CLI::App* app, Flags* flags) {
   const char* const group =
-      "Without --connect: a cluster on this machine, which stops with the client";
+      "Without --connect: a cluster that the client starts, and that stops with it";
   app->add_option("--nodes", flags->nodes,
                   "How many nodes to start: n1, n2, … [3, or those in --data-dir]")
       ->check(CLI::Range(1, kMaxFounders))
@@ -95,6 +104,21 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->group(group);
 }
 
+[[noreturn]] void Refuse(const std::string& why) {
+  throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
+}
+
+std::chrono::milliseconds MaxAgeIn(const std::string& text) {
+  if (text == "any") return client::kAnyAge;
+  std::string digits = text;
+  uint64_t ms = 0;
+  if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &ms) ||
+      ms > protocol::kMaxTtlMs) {
+    Refuse("--stale-if-error-ms needs a number of milliseconds, or any, not " + text);
+  }
+  return std::chrono::milliseconds(ms);
+}
+
 void DescribeSession(CLI::App* app, Flags* flags) {
   app->add_option(
          "--timeout-ms", flags->timeout_ms,
@@ -103,6 +127,12 @@ void DescribeSession(CLI::App* app, Flags* flags) {
          "`members … --wait` waits for the end of the change as long, or without this flag "
          "for ever")
       ->check(CLI::Range(int64_t{1}, int64_t{86'400'000}));
+  app->add_option_function<std::string>(
+         "--stale-if-error-ms",
+         [flags](const std::string& text) { flags->stale_if_error = MaxAgeIn(text); },
+         "While the cluster has no majority, reads with --max-staleness accept data that is up to "
+         "so old, and say so on stderr")
+      ->type_name("N|any");
   app->add_option("--session", flags->session,
                   "Continue the session with this token: read what it has seen, or something newer")
       ->type_name("TOKEN");
@@ -134,8 +164,16 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
       ->group(group);
 }
 
-[[noreturn]] void Refuse(const std::string& why) {
-  throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
+// Names the commands that are not only for the prompt or for a temporary cluster.
+std::string ListOfCommands() {
+  std::string list = "Commands:\n";
+  for (const CommandHelp& command : AllCommands()) {
+    const bool is_of_prompt =
+        command.name == "use" || command.name == "clear" || command.name == "exit";
+    if (is_of_prompt || !Works(command, Mode::kRemote)) continue;
+    list += HelpEntry(command.name, command.summary);
+  }
+  return list;
 }
 
 void Describe(CLI::App* app, Flags* flags) {
@@ -144,7 +182,7 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeSession(app, flags);
   DescribeScripts(app, flags);
   app->prefix_command();
-  app->footer(Concat(kBeforeName, NameOf(Program::kClient), kFooter));
+  app->footer(Concat(ListOfCommands(), "\n", kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
 }
 
@@ -193,6 +231,21 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
   return line;
 }
 
+void ConnectByDefault(const CLI::App& app, Flags* flags) {
+  // Whoever gives one of these does not mean the node that runs here.
+  for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
+    if (app.count(flag) == 0) continue;
+    Refuse(Concat("with ", flag,
+                  ", a single command needs --data-dir, because a cluster that the client starts "
+                  "stops with it"));
+  }
+  const absl::StatusOr<std::string> endpoint = client::LocalEndpoint();
+  if (!endpoint.ok()) Refuse(MessageOf(endpoint.status()));
+  flags->connect = {*endpoint};
+  flags->connects_by_default = true;
+  CheckCertificate(*flags);
+}
+
 // Takes the command out of the remaining words. Throws if the flags contradict each other.
 void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
@@ -215,10 +268,9 @@ void Finish(const CLI::App& app, Flags* flags) {
         "--replayable does not go with --data-dir, because a transcript begins with empty nodes");
   }
   if (!flags->connect.empty()) return CheckCertificate(*flags);
-  if (!first.empty() && !keeps) {
-    Refuse(
-        "a single command needs --connect or --data-dir, because a cluster that the client starts "
-        "stops with it");
+  if (!first.empty() && !keeps) return ConnectByDefault(app, flags);
+  if (IsLock(flags->command)) {
+    Refuse("lock does not go with --data-dir, because no other client can reach that cluster");
   }
   for (const char* flag : {"--ca", "--cert", "--key", "--key-password-file", "--token-file"}) {
     if (app.count(flag) > 0) Refuse(std::string(flag) + " needs --connect");

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_FLAGS_H_
 #define TIDEMARK_CLIENT_CLI_FLAGS_H_
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@ inline constexpr int kMaxFounders = 7;
 struct Flags {
   // A cluster that runs already.
   std::vector<std::string> connect;  // empty: start one on this machine
+  bool connects_by_default = false;  // the user has named no cluster for a single command
   std::string ca;
   std::string cert;
   std::string key;
@@ -31,6 +33,7 @@ struct Flags {
   bool replayable = false;
 
   std::optional<int64_t> timeout_ms;
+  std::optional<std::chrono::milliseconds> stale_if_error;
   std::string session;
   std::string session_file;
   bool json = false;
@@ -46,6 +49,11 @@ struct Flags {
 // This command needs no cluster.
 inline bool IsBackupCheck(const std::vector<std::string>& command) {
   return command.size() > 1 && command[0] == "backup" && command[1] == "check";
+}
+
+// This command needs no shell.
+inline bool IsLock(const std::vector<std::string>& command) {
+  return !command.empty() && command[0] == "lock";
 }
 
 // Reads the command line. If the client is not to go on, because the user has asked for help or has

@@ -1,5 +1,4 @@
-// The client: opens a session with a cluster, which it starts on this machine if it is not told to
-// connect to another one.
+// The client: opens a session with a cluster that runs already, or with one that it starts.
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
@@ -7,8 +6,11 @@
 
 #include "client_cli/backup/check.h"
 #include "client_cli/commands/help.h"
+#include "client_cli/default_port.h"
+#include "client_cli/exit_status.h"
 #include "client_cli/flags.h"
 #include "client_cli/local/local_session.h"
+#include "client_cli/lock/lock_command.h"
 #include "client_cli/remote/remote_session.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
@@ -35,8 +37,12 @@ int main(int argc, char** argv) {
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
     if (IsBackupCheck(flags->command)) {
       status = RunBackupCheck(*flags);
+    } else if (flags->connect.empty()) {
+      status = RunLocalSession(*flags);
     } else {
-      status = flags->connect.empty() ? RunLocalSession(*flags) : RunRemoteSession(*flags);
+      status = IsLock(flags->command) ? RunUnderLock(*flags) : RunRemoteSession(*flags);
+      const bool has_failed = status == kFailed || status == kUnreachable;
+      if (flags->connects_by_default && has_failed) AdviseIfNoNodeListens();
     }
   }
   return tidemark::FinishStdout(name, status);

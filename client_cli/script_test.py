@@ -22,7 +22,7 @@ class Case(unittest.TestCase):
 
     def local(self, *words: str, given: str = "", status: int = 0) -> str:
         done = subprocess.run([*LOCAL, *words], input=given.encode(), capture_output=True, check=False)
-        self.errors = done.stderr.decode()
+        self.errors = re.sub(r"\Anote: this cluster is temporary.*\n", "", done.stderr.decode())
         self.assertEqual(done.returncode, status, done)
         return done.stdout.decode()
 

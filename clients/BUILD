@@ -19,6 +19,7 @@ filegroup(
         ],
     ),
     visibility = [
+        "//client_cli:__pkg__",
         "//examples/web:__pkg__",
         "//node/net/replica/tests:__pkg__",
         "//packaging:__pkg__",

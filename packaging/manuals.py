@@ -82,7 +82,7 @@ def read_help(program: pathlib.Path, *words: str) -> Command:
         elif heading == "Subcommands:":
             for name, summary in entries_in(block):
                 command.commands.append(dataclasses.replace(read_help(program, *words, name), summary=summary))
-        else:
+        elif heading != "Commands:":  # those are the client's, and commands_of_client knows more about them
             command.options += [option_of(left, text, heading[:-1]) for left, text in entries_in(block)]
     return command
 

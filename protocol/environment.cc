@@ -27,7 +27,8 @@ constexpr char kOfNode[] =
     "RECORD RECORD_BYTES REQUEST_TIMEOUT_MS SEGMENT_BYTES SNAPSHOT_LOG_BYTES "
     "SNAPSHOT_SEND_BYTES_PER_S STALE_IF_ERROR_MS TOKENS FROM PREFIX";
 constexpr char kOfClient[] = "CA CERT CONNECT KEY KEY_PASSWORD_FILE SESSION_FILE TOKEN_FILE";
-constexpr char kOfPackages[] = "URL";  // for Python and JavaScript
+constexpr char kOfPackages[] = "URL";                      // for Python and JavaScript
+constexpr char kOfLock[] = "FENCING_TOKEN SESSION_TOKEN";  // the client sets them for a command
 
 std::vector<std::string> NamesIn(const char* list) { return absl::StrSplit(list, ' '); }
 
@@ -71,6 +72,7 @@ std::vector<std::string> UnknownVariables(VariablesOf program) {
     if (!variable.starts_with(kPrefix) || !is_set || IsOfAService(variable)) continue;
     const std::string_view name = variable.substr(kPrefix.size());
     if (IsIn(kOfNode, name) || IsIn(kOfClient, name) || IsIn(kOfPackages, name)) continue;
+    if (IsIn(kOfLock, name)) continue;
     const std::vector<std::string> own =
         NamesIn(program == VariablesOf::kNode ? kOfNode : kOfClient);
     const auto nearest =

@@ -85,13 +85,7 @@ std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::
 
 std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_view name) {
   const std::optional<Word> word = TakeOption(name, "a time");
-  if (!word) return std::nullopt;
-  const std::optional<std::chrono::milliseconds> time = ParseTime(word->text);
-  if (!time) {
-    ReportError(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
-                       word->text));
-  }
-  return time;
+  return word ? ToTime(word->text, name) : std::nullopt;
 }
 
 std::optional<client::Json> Arguments::TakeKeyOption(std::string_view name) {
@@ -137,6 +131,31 @@ uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_
   return ToNumber(Text(what), kind, max);
 }
 
+int64_t Arguments::Integer(std::string_view what) {
+  const std::string text = Text(what);
+  std::string digits = text;
+  int64_t number = 0;
+  if (!MakeDecimal(&digits, /*is_signed=*/true).empty() || !absl::SimpleAtoi(digits, &number)) {
+    ReportError(Concat(what, " must be a whole number that fits into 64 bits, not ", text));
+  }
+  return number;
+}
+
+std::chrono::milliseconds Arguments::Time(std::string_view name) {
+  return ToTime(Text("the time"), name).value_or(std::chrono::milliseconds(0));
+}
+
+std::vector<std::string> Arguments::TakeProgram() {
+  const auto dashes = std::find(words_.begin(), words_.end(), Word{"--"});
+  std::vector<std::string> program;
+  for (auto word = dashes; word != words_.end(); ++word) {
+    if (word != dashes) program.push_back(word->text);
+  }
+  words_.erase(dashes, words_.end());
+  if (program.empty()) ReportError("there must be a command after --");
+  return program;
+}
+
 void Arguments::ReportError(std::string what) {
   if (wrong_.empty()) wrong_ = std::move(what);
 }
@@ -167,6 +186,16 @@ json::Json Arguments::ToValue(const Word& word) {
   if (json.ok()) return *std::move(json);
   ReportError(MessageOf(json.status()));
   return json::Json::String("");
+}
+
+std::optional<std::chrono::milliseconds> Arguments::ToTime(const std::string& text,
+                                                           std::string_view name) {
+  const std::optional<std::chrono::milliseconds> time = ParseTime(text);
+  if (!time) {
+    ReportError(
+        Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ", text));
+  }
+  return time;
 }
 
 uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max) {

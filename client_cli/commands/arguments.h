@@ -53,6 +53,11 @@ class Arguments {
   std::string Prefix();
   client::Json Value(std::string_view what);
   uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex);
+  int64_t Integer(std::string_view what);
+  // Takes a time with its unit, which follows `name`.
+  std::chrono::milliseconds Time(std::string_view name);
+  // Takes the word -- and all words after it, which stay as they are. To be called first.
+  std::vector<std::string> TakeProgram();
 
   void ReportError(std::string what);
   absl::StatusOr<Command> Finish(Command command);
@@ -64,6 +69,7 @@ class Arguments {
   std::string ToText(Word word);
   // Returns an empty string after an error.
   json::Json ToValue(const Word& word);
+  std::optional<std::chrono::milliseconds> ToTime(const std::string& text, std::string_view name);
   uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max);
 
   const CommandHelp& help_;

@@ -12,6 +12,7 @@
 #include "client_cli/commands/help.h"
 #include "client_cli/commands/key_commands.h"
 #include "client_cli/commands/pasted.h"
+#include "client_cli/commands/txn_commands.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
@@ -84,52 +85,16 @@ absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
   return arguments.Finish(client::WriteRequest(Delete{arguments.Value("the key"), if_index}));
 }
 
-client::Operation TakeOperation(Arguments* arguments) {
-  client::Operation operation;
-  operation.f = absl::AsciiStrToLower(arguments->Text("r, w or append"));
-  if (operation.f == "if_index") {
-    operation.key = arguments->Value("the key");
-    operation.value = arguments->Number("the index", "an index");
-    return operation;
-  }
-  if (operation.f != "r" && operation.f != "w" && operation.f != "append") {
-    arguments->ReportError(Concat("an operation must be r, w or append, not ", operation.f));
-  }
-  operation.key = arguments->Value("the key");
-  if (operation.f != "r") operation.value = arguments->Value("the value");
-  return operation;
-}
-
-// Reads operations from a list such as [["r", "x", null], ["w", "y", 1]].
-std::vector<client::Operation> TakeOperations(Arguments* arguments) {
-  std::vector<client::Operation> operations;
-  const absl::StatusOr<json::Json> list = json::ParseJson(arguments->Value("the list").text());
-  for (const json::Json& one : list->is_array() ? list->items() : std::vector<json::Json>()) {
-    if (!one.is_array() || one.items().size() != 3 || !one.items()[0].is_string()) {
-      arguments->ReportError(
-          Concat("an operation must be [\"r\", KEY, null], [\"w\", KEY, VALUE] or [\"append\", "
-                 "KEY, VALUE], not ",
-                 one.Spaced()));
-      break;
-    }
-    const std::vector<json::Json>& parts = one.items();
-    operations.push_back({parts[0].string_value(), client::Json::FromText(parts[1].Canonical()),
-                          client::Json::FromText(parts[2].Canonical())});
-  }
-  return operations;
-}
-
-absl::StatusOr<Command> ParseTxn(Arguments& arguments) {
-  Txn txn;
-  const Word* first = arguments.Peek();
-  if (first != nullptr && first->text.starts_with('[')) {
-    txn.operations = TakeOperations(&arguments);
-  } else {
-    do {
-      txn.operations.push_back(TakeOperation(&arguments));
-    } while (!arguments.empty());
-  }
-  return arguments.Finish(client::WriteRequest(std::move(txn)));
+absl::StatusOr<Command> ParseLock(Arguments& arguments) {
+  LockAndRun lock;
+  lock.words = arguments.TakeProgram();
+  arguments.KeepAsValues(1, {"--ttl", "--max-wait"});
+  lock.ttl = arguments.TakeTimeOption("--ttl").value_or(lock.ttl);
+  if (lock.ttl.count() < 100) arguments.ReportError("--ttl must be at least 100ms");
+  lock.max_wait = arguments.TakeTimeOption("--max-wait");
+  arguments.RefuseOtherOptions();
+  lock.name = arguments.Text("the name");
+  return arguments.Finish(std::move(lock));
 }
 
 absl::StatusOr<Command> ParseUse(Arguments& arguments) {
@@ -328,17 +293,44 @@ absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finis
 
 Parser ParserOf(std::string_view name) {
   static const auto& parsers = *new std::map<std::string_view, Parser>{
-      {"write", ParseWrite},     {"read", ParseRead},       {"get", ParseRywRead},
-      {"cas", ParseCas},         {"delete", ParseDelete},   {"txn", ParseTxn},
-      {"fate", ParseFate},       {"use", ParseUse},         {"status", ParseStatus},
-      {"kill", ParseKill},       {"restart", ParseRestart}, {"partition", ParsePartition},
-      {"heal", ParseHeal},       {"help", ParseHelp},       {"exit", ParseExit},
-      {"session", ParseSession}, {"members", ParseMembers}, {"transfer", ParseTransfer},
-      {"record", ParseRecord},   {"diagram", ParseDiagram}, {"lag", ParseLag},
-      {"hold", ParseHold},       {"keys", ParseKeys},       {"scan", ParseScan},
-      {"count", ParseCount},     {"watch", ParseWatch},     {"export", ParseExport},
-      {"import", ParseImport},   {"health", ParseHealth},   {"backup", ParseBackup},
-      {"ping", ParsePing},       {"clear", ParseClear},     {"limit", ParseLimit},
+      {"write", ParseWrite},
+      {"read", ParseRead},
+      {"get", ParseRywRead},
+      {"cas", ParseCas},
+      {"delete", ParseDelete},
+      {"txn", ParseTxn},
+      {"fate", ParseFate},
+      {"use", ParseUse},
+      {"status", ParseStatus},
+      {"kill", ParseKill},
+      {"restart", ParseRestart},
+      {"partition", ParsePartition},
+      {"heal", ParseHeal},
+      {"help", ParseHelp},
+      {"exit", ParseExit},
+      {"session", ParseSession},
+      {"members", ParseMembers},
+      {"transfer", ParseTransfer},
+      {"record", ParseRecord},
+      {"diagram", ParseDiagram},
+      {"lag", ParseLag},
+      {"hold", ParseHold},
+      {"keys", ParseKeys},
+      {"scan", ParseScan},
+      {"count", ParseCount},
+      {"watch", ParseWatch},
+      {"export", ParseExport},
+      {"import", ParseImport},
+      {"health", ParseHealth},
+      {"backup", ParseBackup},
+      {"ping", ParsePing},
+      {"clear", ParseClear},
+      {"limit", ParseLimit},
+      {"mget", ParseBatchRead},
+      {"increment", ParseIncrement},
+      {"take", ParseTake},
+      {"delete-prefix", ParseDeletePrefix},
+      {"lock", ParseLock},
   };
   return parsers.at(name);
 }

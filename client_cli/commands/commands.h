@@ -51,8 +51,18 @@ struct Ping {
   bool operator==(const Ping&) const = default;
 };
 
+// A transaction of which only the result of the first operation is shown: `increment` and `take`.
+struct Exchange {
+  Txn txn;
+  bool operator==(const Exchange&) const = default;
+};
+
 // --- Commands about many keys, which take several requests ---
 
+struct DeleteKeys {
+  std::string prefix;
+  bool operator==(const DeleteKeys&) const = default;
+};
 struct ListKeys {
   client::Scan scan;
   std::optional<uint64_t> limit = {};  // of all pages together
@@ -81,6 +91,13 @@ struct Import {
 
 // --- Commands that the client carries out itself ---
 
+struct LockAndRun {
+  std::string name;
+  std::chrono::milliseconds ttl = client::LockOptions().ttl;
+  std::optional<std::chrono::milliseconds> max_wait = {};
+  std::vector<std::string> words = {};  // of the program
+  bool operator==(const LockAndRun&) const = default;
+};
 struct Use {
   std::string node;
   bool operator==(const Use&) const = default;
@@ -182,7 +199,8 @@ using Command =
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
                  Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
                  CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup,
-                 WriteFromFile, Pasted, Ping, Clear, DataLimit>;
+                 WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead, Exchange,
+                 DeleteKeys, LockAndRun>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

@@ -174,11 +174,13 @@ TEST(Commands, TxnInWordsOrAsJson) {
             R"("session": {}})");
   EXPECT_EQ(Asks(R"(txn [["r","x",null]])"),
             R"({"type": "txn", "txn": [["r", "x", null]], "session": {}})");
-  EXPECT_EQ(Refused(R"(txn [["r", "x"]])").substr(0, 40),
-            R"(an operation must be ["r", KEY, null], [)");
-  EXPECT_EQ(Refused("txn"), "r, w or append is missing; usage: txn r KEY | w KEY VALUE | append …");
+  EXPECT_EQ(Refused(R"(txn [["r", "x"]])").substr(0, 45),
+            R"(an operation must be like ["r", KEY, null], [)");
+  EXPECT_EQ(Refused("txn"), "the operation is missing; usage: txn r KEY | w KEY VALUE | append …");
   EXPECT_EQ(Refused("txn r x w y").substr(0, 20), "the value is missing");
-  EXPECT_EQ(Refused("txn q x").substr(0, 43), "an operation must be r, w or append, not q;");
+  EXPECT_EQ(Refused("txn q x").substr(0, 92),
+            "an operation must be r, w, append, add, delete, set_ttl, set_ttl_if_none or if_index, "
+            "not q;");
 }
 
 TEST(Commands, OfTheClient) {

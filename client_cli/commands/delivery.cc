@@ -26,7 +26,9 @@ void BeginAfterLastAsked(const client::AttemptsResult& attempts, std::vector<siz
 bool Reads(const client::WriteRequest& write) {
   const auto* txn = std::get_if<client::Txn>(&write);
   return txn != nullptr && std::any_of(txn->operations.begin(), txn->operations.end(),
-                                       [](const client::Operation& one) { return one.f == "r"; });
+                                       [](const client::Operation& one) {
+                                         return one.f == "r" || one.f == "add" || one.f == "delete";
+                                       });
 }
 
 std::string FateCommandOf(const client::WriteId& write) {

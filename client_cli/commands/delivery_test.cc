@@ -125,7 +125,8 @@ TEST_F(DeliveryTest, WithoutAClientIdNothingIsWritten) {
 
 TEST_F(DeliveryTest, WhatNoRequestCanSayIsNotSent) {
   EXPECT_EQ(delivery_.Deliver("txn", client::Txn{{{"read", "x"}}}, {0, 1, 2}), kFailed);
-  EXPECT_EQ(told_, Lines{R"(syntax: an operation must be "r", "w" or "append", not "read")"});
+  EXPECT_EQ(told_, Lines{R"(syntax: an operation must be "r", "w", "append", "add", "delete", )"
+                         R"("set_ttl", "set_ttl_if_none" or "if_index", not "read")"});
 }
 
 TEST_F(DeliveryTest, NobodyGivesAClientId) {

@@ -101,6 +101,13 @@ const std::vector<CommandHelp>& AllCommands() {
        "                   with 0 the read is linearizable\n"
        "    --if-behind wait|redirect|fail\n"
        "                   what a follower does that lacks entries\n"},
+      {"mget",
+       {"batch_read"},
+       "mget KEY … [--meta] …",
+       "Read up to 1000 keys from one state",
+       "  Like get, it shows what this session has seen, or something newer. There is a line for\n"
+       "  each key, in the order in which you name them.\n"
+       "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
       {"keys",
        {},
        "keys [PREFIX] [--limit N] …",
@@ -150,16 +157,51 @@ const std::vector<CommandHelp>& AllCommands() {
        "delete KEY",
        "Delete a key; error 20 if it does not exist",
        "    --if-index N   only if the key was last changed at this index\n"},
+      {"delete-prefix",
+       {},
+       "delete-prefix PREFIX",
+       "Delete the keys that begin with PREFIX",
+       "  It deletes page by page, so it is not atomic: readers see it half done, and keys that "
+       "are\n"
+       "  written meanwhile may remain.\n"},
+      {"increment",
+       {"incr"},
+       "increment KEY [N] [--ttl TIME]",
+       "Add 1 or N to an integer, and show the sum",
+       "  A missing key counts as 0, and N may be negative. The key keeps its lifetime.\n"
+       "    --ttl TIME     give the key this lifetime if it has none, as a rate limit needs\n"},
+      {"take",
+       {},
+       "take KEY",
+       "Delete a key, and show its value",
+       "  Of several clients, exactly one gets the value. For the others the key is missing, "
+       "which\n"
+       "  is a failure only with --fail-on-missing.\n"},
       {"txn",
        {},
        "txn r KEY | w KEY VALUE | append …",
-       "Execute several operations at once: r, w and append",
+       "Execute several operations at once",
        "  They succeed or fail together, at one place in the log. Write them as words or as JSON:\n"
        "    txn r x w y 1 append z 2\n"
        "    txn [[\"r\", \"x\", null], [\"w\", \"y\", 1], [\"append\", \"z\", 2]]\n"
+       "  Further operations:\n"
+       "    add KEY N                 add to an integer, and show the sum\n"
+       "    delete KEY                delete the key, and show its value\n"
+       "    set_ttl KEY TIME          give the key a lifetime; in JSON, a number of milliseconds\n"
+       "    set_ttl_if_none KEY TIME  the same, unless it has one\n"
        "  With if_index KEY N, they are executed only if that key was last changed at index N,\n"
        "  or, for 0, does not exist:\n"
        "    txn if_index lock 17 w x 1\n"},
+      {"lock",
+       {},
+       "lock NAME … -- COMMAND …",
+       "Run a program while holding a lock (not at the prompt)",
+       "  It waits for the lock, which is the key NAME, and renews it until the program ends. The\n"
+       "  program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its exit status becomes\n"
+       "  the client's. If the lock may have been lost, the program's process group is ended, and\n"
+       "  the status is 4.\n"
+       "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
+       "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"},
       {"fate",
        {},
        "fate WRITER SEQ [TAG]",

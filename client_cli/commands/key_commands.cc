@@ -6,6 +6,7 @@
 #include "client/token.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "protocol/query.h"
 
 namespace tidemark::cli {
 namespace {
@@ -82,6 +83,28 @@ absl::StatusOr<Command> ParseScan(Arguments& arguments) {
 
 absl::StatusOr<Command> ParseCount(Arguments& arguments) {
   return arguments.Finish(CountKeys{TakeSelection(&arguments)});
+}
+
+absl::StatusOr<Command> ParseBatchRead(Arguments& arguments) {
+  client::BatchRead read;
+  read.meta = arguments.TakeFlag("--meta");
+  read.prefer_follower = !arguments.TakeFlag("--leader");
+  read.max_staleness = arguments.TakeTimeOption("--max-staleness");
+  read.if_behind = TakeIfBehind(&arguments);
+  arguments.RefuseOtherOptions();
+  do {
+    read.keys.push_back(arguments.Value("the key"));
+  } while (!arguments.empty());
+  if (read.keys.size() > protocol::kMaxBatchKeys) {
+    arguments.ReportError(Concat("at most ", protocol::kMaxBatchKeys,
+                                 " keys can be read at once, not ", read.keys.size()));
+  }
+  return arguments.Finish(std::move(read));
+}
+
+absl::StatusOr<Command> ParseDeletePrefix(Arguments& arguments) {
+  arguments.RefuseOtherOptions();
+  return arguments.Finish(DeleteKeys{arguments.Text("the prefix")});
 }
 
 absl::StatusOr<Command> ParseWatch(Arguments& arguments) {

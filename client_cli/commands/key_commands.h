@@ -14,6 +14,8 @@ namespace tidemark::cli {
 absl::StatusOr<Command> ParseKeys(Arguments& arguments);
 absl::StatusOr<Command> ParseScan(Arguments& arguments);
 absl::StatusOr<Command> ParseCount(Arguments& arguments);
+absl::StatusOr<Command> ParseBatchRead(Arguments& arguments);
+absl::StatusOr<Command> ParseDeletePrefix(Arguments& arguments);
 absl::StatusOr<Command> ParseWatch(Arguments& arguments);
 absl::StatusOr<Command> ParseExport(Arguments& arguments);
 absl::StatusOr<Command> ParseImport(Arguments& arguments);

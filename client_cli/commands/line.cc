@@ -27,9 +27,17 @@ bool IsComplete(const std::vector<Word>& words) {
 // A script may have this word from anybody, who must not choose its endpoints with `--connect=…`.
 bool StandsForAKey(const std::vector<Word>& words, size_t at) {
   const CommandHelp* const help = FindCommand(words.front().text);
+  if (help != nullptr && help->name == "mget") return true;
   if (at != 1 || help == nullptr) return false;
   return help->usage.find("KEY") != std::string_view::npos ||
-         help->usage.find("[PREFIX]") != std::string_view::npos;
+         help->usage.find("PREFIX") <= help->name.size() + 2 || help->name == "lock";
+}
+
+// The words after the -- of `lock` are those of another program.
+size_t EndOfOwnWords(const std::vector<Word>& words) {
+  const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
+  if (help == nullptr || help->name != "lock") return words.size();
+  return static_cast<size_t>(std::ranges::find(words, Word{"--"}) - words.begin());
 }
 
 std::optional<size_t> ValuesInALine(const std::string& name) {
@@ -72,7 +80,7 @@ std::string WarningAboutLine(const std::vector<Word>& words) {
 std::vector<std::string> TakeTrailingOptions(std::vector<Word>* words,
                                              const ValuesOfOption& values_of) {
   std::vector<std::string> taken;
-  for (size_t at = words->size(); at-- > 1;) {
+  for (size_t at = EndOfOwnWords(*words); at-- > 1;) {
     if (!LooksLikeOption((*words)[at])) continue;
     const std::string& text = (*words)[at].text;
     const size_t equals = text.find('=');

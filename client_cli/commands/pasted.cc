@@ -22,11 +22,12 @@ void RemoveMember(std::string_view name, json::Json* body) {
   std::erase_if(body->mutable_members(), [name](const auto& one) { return one.first == name; });
 }
 
-// Nodes of earlier releases would carry out the request without these.
-bool HasNewFields(const json::Json& body) {
+// Nodes of earlier releases would carry out the request without these fields.
+uint32_t LevelOfFields(const json::Json& body) {
+  if (body.Find("stale_if_error_ms") != nullptr) return client::kBatchLevel;
   constexpr std::string_view kFields[] = {"if_index", "if_exists", "ttl_ms", "max_staleness_ms"};
-  return std::ranges::any_of(kFields,
-                             [&body](std::string_view name) { return body.Find(name) != nullptr; });
+  const auto has = [&body](std::string_view name) { return body.Find(name) != nullptr; };
+  return std::ranges::any_of(kFields, has) ? 2 : 0;
 }
 
 }  // namespace
@@ -57,13 +58,13 @@ absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
 }
 
 bool OnlyReads(const Pasted& request) {
-  return HasType(request.body,
-                 {"read", "ryw_read", "scan", "changes", "status", "members", "echo"});
+  return HasType(request.body, {"read", "ryw_read", "batch_read", "scan", "changes", "status",
+                                "members", "echo"});
 }
 
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {
   json::Json body = request.body;
-  client::Call call{.level = HasNewFields(body) ? 2U : 0U};
+  client::Call call{.level = LevelOfFields(body)};
   const json::Json* const own = body.Find("session");
   if (own == nullptr || *own == json::Json::Object()) {
     call.session = session;
@@ -75,7 +76,8 @@ client::Call CallOfPasted(const Pasted& request, client::SessionState* session) 
     // Other requests need the index only if the token does not prove it.
     const std::optional<client::Seen> seen = session->seen();
     const bool is_beyond_token = seen && seen->index > seen->tokens.back().index;
-    if (is_less && (is_beyond_token || HasType(body, {"ryw_read", "scan", "changes"}))) {
+    if (is_less &&
+        (is_beyond_token || HasType(body, {"ryw_read", "batch_read", "scan", "changes"}))) {
       RemoveMember("last_write_index", &body);
       body.mutable_members().emplace_back("last_write_index", json::Json::Number(index));
     }

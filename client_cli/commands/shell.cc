@@ -14,6 +14,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"
+#include "common/process/names.h"
 #include "common/text/streams.h"
 
 namespace tidemark::cli {
@@ -28,8 +29,8 @@ constexpr bool kIsAmong = (std::is_same_v<T, Types> || ...);
 bool NeedsSession(const Command& command) {
   return std::visit(
       []<typename T>(const T&) {
-        return kIsAmong<T, client::ReadRequest, ListKeys, CountKeys, WatchKeys, Export, TakeBackup,
-                        Pasted, ShowSession>;
+        return kIsAmong<T, client::ReadRequest, client::BatchRead, ListKeys, CountKeys, WatchKeys,
+                        Export, TakeBackup, Pasted, ShowSession>;
       },
       command);
 }
@@ -69,6 +70,7 @@ bool Shell::Execute(const Line& line) {
   if (line.json) out_.set_format(OutputFormat::kJson);
   fails_on_missing_ = options_.fail_on_missing || line.fail_on_missing;
   with_semicolon_ = line.with_semicolon;
+  was_stale_ = false;
   if (!line.warning.empty()) out_.Hint(Concat(out_.Where(), "warning: ", line.warning));
   const size_t printed = out_.printed();
   if (!line.command.ok()) {
@@ -81,7 +83,8 @@ bool Shell::Execute(const Line& line) {
     PrintNodeEvents();
   }
   // A program can then count on a line for each read.
-  const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count";
+  const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count" ||
+                         line.name == "increment" || line.name == "take";
   if (reads_one && out_.printed() == printed && out_.is_raw() && !options_.one_command &&
       !options_.terminal) {
     out_.PrintLine("");
@@ -118,6 +121,11 @@ void Shell::Do(const Clear&) {
   if (!options_.has_prompt) return;
   std::fputs("\033[H\033[2J", stdout);
   std::fflush(stdout);
+}
+
+void Shell::Do(const LockAndRun&) {
+  out_.Fail("not_possible", Concat("lock works only as a single command: ",
+                                   NameOf(Program::kClient), " lock NAME -- COMMAND"));
 }
 
 void Shell::Do(const Exit&) { exit_ = true; }

@@ -4,6 +4,7 @@
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -40,6 +41,7 @@ struct ShellOptions {
   Mode mode = Mode::kAny;
   bool resumed = false;          // the cluster has data of an earlier start
   bool fail_on_missing = false;  // a read that finds no key fails
+  std::optional<std::chrono::milliseconds> stale_if_error;  // see client::Call
   bool commands_from_stdin = false;
   bool terminal = false;     // a user can read news at once
   bool has_prompt = false;   // which shows the node in use
@@ -107,6 +109,10 @@ class Shell final : public Host, private Reporter {
   void Do(const Pasted& request);
   void Do(const Ping& ping);
   void Do(const Fate& fate);
+  void Do(const Exchange& exchange);
+  void Do(const client::BatchRead& request);
+  void Do(const DeleteKeys& command);
+  void Do(const LockAndRun& command);
   void Do(const ListKeys& list);
   void Do(const CountKeys& command);
   void Do(const WatchKeys& watch);
@@ -166,6 +172,9 @@ class Shell final : public Host, private Reporter {
   client::Call PlannedRead(client::Call call, Duration timeout) const;
   void ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt = "");
   void ReportReply(const Asked& asked, const client::Reply& reply) override;
+  void ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const json::Json& body);
+  // Warns once for each command if a reply is stale.
+  void NoteStaleness(const protocol::Reply& reply);
   void ReportFailure(std::string_view reason, const std::string& text,
                      const std::optional<client::WriteId>& unsettled) override;
 
@@ -233,6 +242,8 @@ class Shell final : public Host, private Reporter {
   bool chosen_ = false;        // by `use`
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;
+  bool exchanges_ = false;        // the command is an Exchange
+  bool was_stale_ = false;        // a reply to this command
   bool expects_silence_ = false;  // a node is asked to wait
   bool has_changed_ = false;
   Streamed stdout_has_ = Streamed::kNothing;

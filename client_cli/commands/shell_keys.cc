@@ -1,4 +1,4 @@
-// The shell: lists, counts and watches keys.
+// The shell: reads, lists, counts, deletes and watches many keys.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -6,8 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "client/prefix_deletion.h"
 #include "client/reply.h"
 #include "client/request_text.h"
+#include "client/results.h"
 #include "client_cli/commands/shell.h"
 #include "client_cli/output/keys.h"
 #include "client_cli/output/progress_bar.h"
@@ -63,6 +65,7 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
       return false;
     }
     options_.on_answer();
+    NoteStaleness(attempts.reply->typed);
     answered = attempts.reply->endpoint;
     NoteWhoAnswered(*answered, attempts.took.ToMillis());
     scan.after.reset();
@@ -127,6 +130,64 @@ void Shell::Do(const CountKeys& command) {
                       {"index", json::Json::Number(index)}});
     return false;
   });
+}
+
+void Shell::Do(const client::BatchRead& request) {
+  const uint64_t need = session_->index();
+  const client::AttemptsResult attempts =
+      caller_->Run(PlannedRead(client::CallOf(request, session_), options_.timeout)).attempts;
+  const auto* const ok = ReplyAs<protocol::ScanOk>(attempts);
+  if (ok == nullptr) return Report(attempts, need);
+  options_.on_answer();
+  NoteStaleness(attempts.reply->typed);
+  NoteWhoAnswered(attempts.reply->endpoint, attempts.took.ToMillis());
+  const bool bare = out_.format() == OutputFormat::kBare;
+  std::string lines;
+  uint64_t found = 0;
+  for (const protocol::PageItem& item : ok->page.items) {
+    const bool missing = item.value.empty();
+    if (!missing) ++found;
+    AddLine(missing ? Shown(item.key) + (bare ? "" : "   does not exist") : RenderItem(item, bare),
+            &lines);
+  }
+  if (fails_on_missing_ && found < ok->page.items.size()) out_.RaiseExitStatus(kFailed);
+  if (out_.format() == OutputFormat::kJson) return out_.PrintLine(attempts.reply->body.Spaced());
+  const Asked asked{nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis()};
+  if (!bare) AddLine(RenderServed(SoManyKeys(found), asked, ok->served), &lines);
+  out_.PrintLine(lines);
+}
+
+void Shell::Do(const DeleteKeys& command) {
+  std::optional<size_t> answered;
+  client::AttemptsResult last;
+  const auto run = [&](client::Call call) {
+    call = Planned(std::move(call), answered ? EndpointsFrom(*answered) : Endpoints(),
+                   options_.timeout);
+    call.plan.repeat = answered.has_value();  // an election does not end what has begun
+    client::CallResult result = caller_->Run(std::move(call));
+    if (result.attempts.decided) answered = result.attempts.reply->endpoint;
+    last = result.attempts;
+    return result;
+  };
+  const client::DeletePrefixResult result = client::DeleteByPages(
+      command.prefix,
+      [&](const client::Scan& scan) {
+        return client::ToScanResult(run(client::CallOf(scan, session_)), cluster_->words());
+      },
+      [&](const client::WriteRequest& write) {
+        return client::ToWriteResult(run(client::CallOf(write, session_)), cluster_->words());
+      });
+  if (std::holds_alternative<client::Failure>(result)) return Report(last, 0);
+  options_.on_answer();
+  has_changed_ = true;
+  if (const auto* part = std::get_if<client::PartlyDeleted>(&result)) {
+    out_.RaiseExitStatus(kUnknown);
+    return out_.ReportError("partly_deleted", part->text,
+                            {{"count", json::Json::Number(part->count)}});
+  }
+  const uint64_t count = std::get<client::DeletePrefixOk>(result).count;
+  out_.Print(out_.format() == OutputFormat::kBare ? Concat(count) : "deleted " + SoManyKeys(count),
+             {TypeMember("delete_prefix_ok"), {"count", json::Json::Number(count)}});
 }
 
 std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {

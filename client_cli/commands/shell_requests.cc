@@ -6,6 +6,7 @@
 #include "client/reply.h"
 #include "client/request_text.h"
 #include "client_cli/commands/shell.h"
+#include "client_cli/output/keys.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"
@@ -97,6 +98,26 @@ client::Call Shell::Planned(client::Call call, std::vector<size_t> endpoints,
 }
 
 void Shell::Do(const client::WriteRequest& request) { Deliver(request); }
+
+void Shell::Do(const Exchange& exchange) {
+  exchanges_ = true;
+  Deliver(exchange.txn);
+  exchanges_ = false;
+}
+
+void Shell::ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const json::Json& body) {
+  const protocol::TxnOp& result = ok.ops.front();
+  const bool missing = result.value.empty();
+  if (missing && fails_on_missing_) out_.RaiseExitStatus(kFailed);
+  if (out_.format() == OutputFormat::kJson) return out_.PrintLine(body.Spaced());
+  const std::string text = missing
+                               ? Concat(out_.Where(), "key ", Shown(result.key), " does not exist")
+                               : Shown(result.value);
+  if (out_.format() == OutputFormat::kBare)
+    return missing ? PrintError(text) : out_.PrintLine(text);
+  out_.PrintLine(RenderCommitted(text, asked, ok.commit_index),
+                 missing ? Tone::kError : Tone::kAnswer);
+}
 
 bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
@@ -302,7 +323,18 @@ client::Call Shell::PlannedRead(client::Call call, Duration timeout) const {
   const bool stays = options_.has_prompt || chosen_;
   call = Planned(std::move(call), stays ? std::vector{in_use_} : Endpoints(), timeout);
   if (chosen_) call.plan.then_all = false;
+  call.stale_if_error = options_.stale_if_error;
   return call;
+}
+
+void Shell::NoteStaleness(const protocol::Reply& reply) {
+  const std::optional<protocol::Staleness> mark = client::StalenessIn(reply);
+  if (!mark || std::exchange(was_stale_, true)) return;
+  out_.Hint(
+      Concat(out_.Where(),
+             "warning: this answer is stale, because the node has no contact with a majority; ",
+             mark->age ? Concat("it is at most ", mark->age->ToMillis(), " ms old")
+                       : "its age is unknown"));
 }
 
 void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_view doubt) {
@@ -326,6 +358,10 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   const bool error = client::IsError(reply.typed);
   const uint64_t commit_index = client::CommitIndexIn(reply.typed);
   if (commit_index > 0) committed_at_ = commit_index;
+  NoteStaleness(reply.typed);
+  const auto* const txn = std::get_if<protocol::TxnOk>(&reply.typed.body);
+  if (exchanges_ && txn != nullptr && !txn->ops.empty())
+    return ReportExchange(asked, *txn, reply.body);
   const bool failed = error || asked.lacks_result;
   if (out_.format() == OutputFormat::kBare && !failed) {
     const std::optional<client::Seen> seen = session_->seen();
@@ -334,6 +370,8 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   Asked reported = asked;
   reported.completes = completes_change_;
   reported.recovery_hint = cluster_->RecoveryHint();
+  reported.own_cluster = options_.mode != Mode::kRemote;
+  reported.one_command = options_.one_command;
   const std::string text = Concat(error ? out_.Where() : "", RenderReply(reported, reply.typed));
   if (out_.format() == OutputFormat::kText) {
     const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);

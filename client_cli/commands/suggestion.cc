@@ -14,11 +14,29 @@ namespace {
 
 // What other stores and shells call our commands.
 constexpr std::pair<std::string_view, std::string_view> kHabits[] = {
-    {"ls", "keys"},     {"list", "keys"},     {"rm", "delete"},         {"remove", "delete"},
-    {"info", "status"}, {"dbsize", "count"},  {"monitor", "watch"},     {"subscribe", "watch"},
-    {"multi", "txn"},   {"begin", "txn"},     {"mget", "txn"},          {"mset", "txn"},
-    {"exists", "get"},  {"select", "scan"},   {"insert", "write"},      {"cls", "clear"},
-    {"q", "exit"},      {"changes", "watch"}, {"ttl", "get KEY --meta"}};
+    {"ls", "keys"},
+    {"list", "keys"},
+    {"rm", "delete"},
+    {"remove", "delete"},
+    {"info", "status"},
+    {"dbsize", "count"},
+    {"monitor", "watch"},
+    {"subscribe", "watch"},
+    {"multi", "txn"},
+    {"begin", "txn"},
+    {"get_many", "mget"},
+    {"getdel", "take"},
+    {"incrby", "increment"},
+    {"decr", "increment KEY -1"},
+    {"mset", "txn"},
+    {"exists", "get"},
+    {"select", "scan"},
+    {"insert", "write"},
+    {"cls", "clear"},
+    {"q", "exit"},
+    {"changes", "watch"},
+    {"ttl", "get KEY --meta"},
+    {"expire", "txn set_ttl KEY TIME"}};
 
 // Counts the letters that were added, left out, replaced, or swapped with the next one.
 size_t TypingErrors(std::string_view typed, std::string_view meant) {

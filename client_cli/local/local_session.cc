@@ -12,6 +12,7 @@
 
 #include "client_cli/commands/help.h"
 #include "client_cli/conversation.h"
+#include "client_cli/default_port.h"
 #include "client_cli/local/harness_program.h"
 #include "client_cli/local/kept_cluster.h"
 #include "client_cli/local/local_cluster.h"
@@ -147,6 +148,7 @@ int RunLocalSession(const Flags& flags) {
     std::filesystem::create_directories(folder, error);
     if (error) return CannotStart(Concat("cannot make ", folder, ": ", error.message()));
   }
+  if (!kept) WarnOfTemporaryCluster();
   return flags.replayable ? RunReplayable(flags, options, timing)
                           : RunInRealTime(flags, options, timing, kept ? &*kept : nullptr);
 }

@@ -1,5 +1,6 @@
 #include "client_cli/output/advice.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -10,6 +11,7 @@ namespace {
 
 using protocol::Reason;
 
+// These take the place of the node's advice, which is written for programs.
 constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kTokenLostHistory,
      "the cluster has lost data that this session has seen; `session reset` continues with the "
@@ -20,34 +22,67 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kOutcomeForgotten, "`read` shows the current value"},
     {Reason::kSeqReused, "`session reset` gets a new client id"},
     {Reason::kCancelled, "you can safely repeat it"},
-    {Reason::kMembershipRefused, "`members` shows the present ones"},
-    {Reason::kNoQuorum, "here that is the flag --force"},
-    {Reason::kRemoved, "`use` continues with another node"},
+    {Reason::kNoQuorum, "start the voters that are down, or add --force"},
     {Reason::kIndexMismatch, "`get KEY --meta` shows the present value"},
     {Reason::kCompacted,
      "the changes are compacted: `scan` shows the present state, and `watch` without --since "
      "begins now"},
-    {Reason::kDataFull, "here that is the command `limit`"},
-    {Reason::kLevelTooLow, "`status` shows the nodes' versions"},
-    {Reason::kNotBootstrapped,
-     "a new cluster cannot start until all of its nodes run and reach each other: use `restart` "
-     "and `heal`"},
+    {Reason::kDataFull, "delete keys, or raise the limit with the command `limit`"},
 };
 
-}  // namespace
+// A node's advice follows the words that say what has become of the request.
+constexpr std::string_view kBeforeAdvice[] = {
+    "nothing was done:",     "nothing was done.", "may still happen:", "may have happened:",
+    "may have been before:", "was not executed:", "never will;",       "(--change-history-bytes):"};
 
-std::string Advice(const protocol::Error& error, const std::string& recovery_hint) {
+std::string_view WithoutAdvice(std::string_view text) {
+  for (const std::string_view words : kBeforeAdvice) {
+    const size_t at = text.find(words);
+    if (at != text.npos) text = text.substr(0, at + words.size() - 1);
+  }
+  return text;
+}
+
+// Returns an empty text if the client knows no better advice than the node.
+std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
+  // The end of the node's text says why the change may still be made.
+  if (error.reason == Reason::kNoQuorum && error.code == protocol::ErrorCode::kIndefinite)
+    return "";
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }
-  if (error.code == protocol::ErrorCode::kIndefinite && error.write_id) {
+  if (error.code == protocol::ErrorCode::kIndefinite && error.write_id && !asked.opening) {
     const protocol::TaggedWriteName& write = *error.write_id;
     return FateCommand(write.writer, write.seq, write.tag) + " shows its outcome";
   }
   if (error.code != protocol::ErrorCode::kUnavailable) return "";
-  if (error.retry_after_ms) return Concat("try again in ", *error.retry_after_ms, " ms");
-  return recovery_hint.empty() ? "`status` shows which nodes run and which one leads"
-                               : recovery_hint;
+  if (error.reason == Reason::kRemoved) {
+    return asked.one_command ? "" : "`use` continues with another node";
+  }
+  if (error.reason == Reason::kNotBootstrapped && !asked.own_cluster) {
+    return "a new cluster begins when all of its nodes run with --bootstrap and reach each other";
+  }
+  const bool node_advises = WithoutAdvice(error.text).size() < error.text.size();
+  if (error.retry_after_ms) {
+    return node_advises ? "" : Concat("try again in ", *error.retry_after_ms, " ms");
+  }
+  if (!asked.recovery_hint.empty()) return asked.recovery_hint;
+  const bool lacks_leader = error.reason == Reason::kNoLeader || error.reason == Reason::kTimedOut;
+  return node_advises && !lacks_leader ? "" : "`status` shows which nodes run and which one leads";
+}
+
+}  // namespace
+
+std::string WithAdvice(const protocol::Error& error, const Asked& asked) {
+  const std::string advice = OwnAdvice(error, asked);
+  // What a node advises about the unknown outcome of `open` does not concern the user's write.
+  const bool replaces =
+      !advice.empty() || (asked.opening && error.code == protocol::ErrorCode::kIndefinite);
+  return Concat(replaces ? WithoutAdvice(error.text) : std::string_view(error.text),
+                asked.opening
+                    ? "; nothing was written: the client had only asked for a client id so far"
+                    : "",
+                advice.empty() ? "" : "; ", advice);
 }
 
 std::string FateCommand(uint64_t writer, uint64_t seq, uint64_t tag) {

@@ -5,14 +5,14 @@
 #include <cstdint>
 #include <string>
 
+#include "client_cli/output/asked.h"
 #include "protocol/requests.h"
 
 namespace tidemark::cli {
 
-// Returns what the user can do about `error`; empty if the node's own text is enough.
-// `recovery_hint` is the advice that would bring back a leader (ClusterControl::RecoveryHint); may
-// be empty.
-std::string Advice(const protocol::Error& error, const std::string& recovery_hint);
+// Returns the text of `error` with one piece of advice: the client's if it knows a command that
+// helps here, and otherwise the node's.
+std::string WithAdvice(const protocol::Error& error, const Asked& asked);
 
 // Returns the command that asks for the outcome of a write. It has the tag, because this client may
 // end now, and another one does not know it.

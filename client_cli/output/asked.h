@@ -17,6 +17,8 @@ struct Asked {
   bool lacks_result = false;  // the reply does not say what the command was to print
   bool completes = false;     // the client waits until the change of the members is made
   std::string recovery_hint = "";  // what would bring back a leader, if the client knows
+  bool own_cluster = false;        // the client has started it
+  bool one_command = false;        // no further command follows
 };
 
 }  // namespace tidemark::cli

@@ -18,6 +18,10 @@ bool IsAddressOf(const protocol::MemberState& member, const std::string& endpoin
   return address.ok() && net::ToString(*address) == member.client_address;
 }
 
+bool IsReplica(const Probe& probe) {
+  return probe.status && probe.status->role == protocol::Role::kReplica;
+}
+
 bool IsOfAnotherCluster(const Probe& probe, const Probe* informed) {
   return informed != nullptr && probe.status && probe.status->commit_index &&
          probe.status->cluster != informed->status->cluster;
@@ -28,6 +32,7 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (!probe.status) return probe.problem.empty() ? "it has not told its status" : probe.problem;
   const protocol::StatusOk& status = *probe.status;
   if (IsOfAnotherCluster(probe, informed)) return "it belongs to another cluster";
+  if (IsReplica(probe)) return probe.problem;
   if (status.diverged) return "its state differs from the others'";
   if (informed == nullptr && !status.commit_index) {
     return "there is no cluster yet: all nodes must run, and at the first start have --bootstrap "
@@ -36,6 +41,10 @@ std::string ProblemOf(const Probe& probe, const Probe* informed) {
   if (status.unlisted) return "the cluster does not count it: it has yet to join or to catch up";
   if (probe.problem.empty()) return "";
   return status.leader.empty() ? "it knows no leader" : probe.problem;
+}
+
+std::string RoleOf(const Health::Node& node) {
+  return node.is_replica ? "replica" : RenderRole(node.role);
 }
 
 std::string_view StateOf(const Health& health) {
@@ -74,6 +83,7 @@ const Probe* ProbeOf(const protocol::MemberState& member, const std::vector<Prob
   const Probe* const informed = NewestMembersView(probes);
   const Probe* silent = nullptr;
   for (const Probe& probe : probes) {
+    if (IsReplica(probe)) continue;  // it may have any name
     if (probe.status) {
       if (probe.name == member.node && !IsOfAnotherCluster(probe, informed)) return &probe;
     } else if (probe.name == member.node || IsAddressOf(member, probe.name)) {
@@ -108,6 +118,10 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
   for (const Probe& probe : probes) {
     const bool foreign = IsOfAnotherCluster(probe, informed);
     if (foreign) health.healthy = false;
+    if (IsReplica(probe)) {
+      health.nodes.push_back({probe.name, std::nullopt, ProblemOf(probe, informed), true});
+      continue;
+    }
     if (!foreign && !reported.insert(probe.name).second) continue;
     const std::string problem = ProblemOf(probe, informed);
     health.nodes.push_back(
@@ -120,7 +134,7 @@ std::string RenderHealth(const Health& health) {
   std::vector<std::vector<std::string>> rows;
   for (const Health::Node& node : health.nodes) {
     const std::string ready = node.name == health.leader ? "ready, leads" : "ready";
-    rows.push_back({node.name, node.role ? RenderRole(node.role) : "-",
+    rows.push_back({node.name, node.role || node.is_replica ? RoleOf(node) : "-",
                     node.problem.empty() ? ready : "not ready: " + node.problem});
   }
   return Concat(RenderTable(rows), "\n", StateOf(health), ": ", Verdict(health));
@@ -131,7 +145,7 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
   std::vector<Json> nodes;
   for (const Health::Node& node : health.nodes) {
     std::vector<Json::Member> row = {{"node", Json::String(OneLine(node.name))},
-                                     {"role", Json::String(RenderRole(node.role))},
+                                     {"role", Json::String(RoleOf(node))},
                                      {"ready", Json::Bool(node.problem.empty())}};
     if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
     nodes.push_back(Json::Object(std::move(row)));

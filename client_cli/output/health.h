@@ -30,6 +30,7 @@ struct Health {
     std::string name;
     std::optional<MemberRole> role;  // nullopt: it is no member
     std::string problem;             // empty: it is ready
+    bool is_replica = false;
   };
   std::vector<Node> nodes;
   std::string leader;

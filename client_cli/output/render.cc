@@ -242,13 +242,8 @@ std::string Render(const Asked& asked, const protocol::MembersOk& ok) {
 // --- Errors ---
 
 std::string Render(const Asked& asked, const protocol::Error& error) {
-  std::string text = Concat("error ", static_cast<int>(error.code), ": ", OneLine(error.text));
-  const std::string advice = Advice(error, asked.recovery_hint);
-  if (asked.opening) {
-    text += "; nothing was written: the client had only asked for a client id so far";
-  } else if (!advice.empty()) {
-    ConcatTo(&text, "; ", advice);
-  }
+  const std::string text =
+      Concat("error ", static_cast<int>(error.code), ": ", OneLine(WithAdvice(error, asked)));
   return error.served ? WithServer(text, asked, *error.served) : Concat(text, " ", By(asked));
 }
 
@@ -348,6 +343,10 @@ std::string RenderBare(const Asked& asked, const protocol::Reply& reply, const s
 std::string RenderServed(std::string_view text, const Asked& asked,
                          const protocol::Served& served) {
   return WithServer(text, asked, served);
+}
+
+std::string RenderCommitted(std::string_view text, const Asked& asked, Index index) {
+  return WithOrigin(text, OkAt(index, asked));
 }
 
 std::string RenderTable(const std::vector<Row>& rows) { return InRows(rows); }

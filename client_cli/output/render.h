@@ -22,6 +22,9 @@ std::string RenderReply(const Asked& asked, const protocol::Reply& reply);
 // Returns `text`, and after it who has served the read.
 std::string RenderServed(std::string_view text, const Asked& asked, const protocol::Served& served);
 
+// Returns `text`, and after it where the write has taken effect.
+std::string RenderCommitted(std::string_view text, const Asked& asked, Index index);
+
 // Returns a line for each row, aligned in columns.
 std::string RenderTable(const std::vector<std::vector<std::string>>& rows);
 

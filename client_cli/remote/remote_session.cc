@@ -1,9 +1,6 @@
 #include "client_cli/remote/remote_session.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
 #include <iterator>
 #include <memory>
@@ -14,42 +11,17 @@
 
 #include "absl/strings/str_join.h"
 #include "client/client.h"
+#include "client/environment.h"
 #include "client_cli/cluster_control.h"
 #include "client_cli/conversation.h"
 #include "client_cli/remote/remote_nodes.h"
 #include "client_cli/terminal/signals.h"
-#include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
-#include "common/text/shell_word.h"
-#include "common/text/text_file.h"
-#include "common/text/trimmed.h"
 #include "protocol/limits.h"
 
 namespace tidemark::cli {
 namespace {
-
-// A node answers within 10 s by default.
-constexpr Duration kTimeout = Duration::Millis(12'000);
-
-absl::StatusOr<std::string> ReadToken(const std::string& path) {
-  if (path.empty()) return "";
-  struct stat status = {};
-  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
-    return absl::InvalidArgumentError(Concat("every user of this machine can read the token in ",
-                                             path, ": chmod o-r ", ShellPath(path)));
-  }
-  const absl::StatusOr<std::string> text = ReadTextFile(path);
-  if (!text.ok()) {
-    return absl::InvalidArgumentError(
-        Concat("there is no token in ", path, ": ", MessageOf(text.status())));
-  }
-  for (const TextLine& line : TextLines(*text)) {
-    const std::string_view token = Trimmed(line.text);
-    if (!token.starts_with('#')) return std::string(token);  // no id has a #
-  }
-  return absl::InvalidArgumentError(Concat("there is no token in ", path));
-}
 
 // Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
 // by its address, and so is one that is a second way to the same node.
@@ -94,16 +66,24 @@ void Greet(const std::vector<std::string>& names) {
 
 }  // namespace
 
-int RunRemoteSession(const Flags& flags) {
+absl::StatusOr<client::Options> ClientOptionsOf(const Flags& flags) {
   client::Options options;
   options.endpoints = flags.connect;
   if (!flags.ca.empty()) {
     options.tls = client::Tls{flags.ca, flags.cert, flags.key, flags.key_password_file};
   }
-  absl::StatusOr<std::string> token = ReadToken(flags.token_file);
-  if (!token.ok()) return CannotStart(MessageOf(token.status()), kUsage);
+  absl::StatusOr<std::string> token = client::ReadAccessToken(flags.token_file);
+  if (!token.ok()) return token.status();
   options.token = *std::move(token);
   options.max_reply_bytes = MaxPeerLineBytes(kMaxLimits);  // whatever a cluster can have
+  if (flags.timeout_ms) options.timeout = std::chrono::milliseconds(*flags.timeout_ms);
+  return options;
+}
+
+int RunRemoteSession(const Flags& flags) {
+  const absl::StatusOr<client::Options> given = ClientOptionsOf(flags);
+  if (!given.ok()) return CannotStart(MessageOf(given.status()), kUsage);
+  const client::Options& options = *given;
   Signals signals;
   ClusterControl cluster({options.endpoints});
   const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options, &cluster);
@@ -111,7 +91,7 @@ int RunRemoteSession(const Flags& flags) {
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
   if (NeedsNames(flags.command)) FindNames(&cluster, conversation.caller());
   if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
-  const Duration timeout = flags.timeout_ms ? Duration::Millis(*flags.timeout_ms) : kTimeout;
+  const Duration timeout = Duration::Millis(options.timeout.count());
   return conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
                           /*resumed=*/false);
 }

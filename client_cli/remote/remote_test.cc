@@ -664,7 +664,7 @@ TEST(ClientCli, WrongUseIsExplained) {
   const auto refused = [](const std::string& arguments) {
     return RunningClient(arguments).Finish();
   };
-  EXPECT_THAT(refused("get x"), HasSubstr("a single command needs --connect"));
+  EXPECT_THAT(refused("--nodes 1 get x"), HasSubstr("a single command needs --data-dir"));
   EXPECT_THAT(refused("--connect a --bogus get x"), HasSubstr("unknown flag --bogus"));
   EXPECT_THAT(refused("--token-file x"), HasSubstr("--token-file needs --connect"));
   for (const char* flag : {"--cert", "--key"}) {

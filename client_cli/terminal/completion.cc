@@ -11,6 +11,9 @@
 namespace tidemark::cli {
 namespace {
 
+constexpr std::string_view kOperationWords[] = {"r",      "w",       "append",          "add",
+                                                "delete", "set_ttl", "set_ttl_if_none", "if_index"};
+
 std::vector<std::string> CommandNames(Mode mode) {
   std::vector<std::string> names;
   for (const CommandHelp& command : AllCommands()) {
@@ -36,6 +39,10 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
     return {"--leader", "--explain",       "--index",    "--max-wait",
             "--meta",   "--max-staleness", "--if-behind"};
   }
+  if (command == "mget") return {"--leader", "--meta", "--max-staleness", "--if-behind"};
+  if (command == "increment") return {"--ttl"};
+  if (command == "lock") return {"--ttl", "--max-wait"};
+  if (command == "txn") return {std::begin(kOperationWords), std::end(kOperationWords)};
   if (command == "read") return {"--meta"};
   if (command == "write") return {"--ttl", "--if-index", "--file", "--json-file"};
   if (command == "delete") return {"--if-index"};
@@ -102,14 +109,16 @@ std::optional<std::string> KeyBefore(std::string_view line_before_cursor) {
   }
   const std::string_view command = NameOfCommand(words->front().text);
   const std::string& last = words->back().text;
-  if (command == "txn" && IsAmong(last, {"r", "w", "append", "if_index"})) return typed;
-  const bool takes_prefix = IsAmong(command, {"keys", "scan", "count", "watch"});
+  if (command == "txn" && std::ranges::count(kOperationWords, last) > 0) return typed;
+  if (command == "mget" && !IsAmong(last, {"--max-staleness", "--if-behind"})) return typed;
+  const bool takes_prefix = IsAmong(command, {"keys", "scan", "count", "watch", "delete-prefix"});
   if (takes_prefix && IsAmong(last, {"--start", "--end", "--after", "--key"})) return typed;
   if (command == "export" && last == "--prefix") return typed;
   const bool is_first = std::all_of(words->begin() + 1, words->end(), [](const Word& one) {
     return IsAmong(one.text, {"--leader", "--explain", "--meta", "--reverse", "--keys-only"});
   });
-  if (is_first && (takes_prefix || IsAmong(command, {"get", "read", "write", "delete", "cas"}))) {
+  if (is_first && (takes_prefix || IsAmong(command, {"get", "read", "write", "delete", "cas",
+                                                     "increment", "take"}))) {
     return typed;
   }
   return std::nullopt;

@@ -1,0 +1,55 @@
+#include "client_cli/default_port.h"
+
+#include <fstream>
+#include <sstream>
+#include <string>
+
+#include "absl/strings/ascii.h"
+#include "client_cli/output/printer.h"
+#include "common/base/concat.h"
+#include "common/net/address.h"
+
+namespace tidemark::cli {
+namespace {
+
+// Looks at the kernel's tables, so that a server which the user has not named gets no connection.
+bool IsDefaultPortInUse() {
+  std::string port = ":";
+  AppendHex(net::kClientPort, 4, &port);
+  absl::AsciiStrToUpper(&port);
+  for (const char* path : {"/proc/net/tcp", "/proc/net/tcp6"}) {
+    std::ifstream table(path);
+    std::string line;
+    std::getline(table, line);  // the heading
+    while (std::getline(table, line)) {
+      std::string number, local, remote, state;
+      std::istringstream(line) >> number >> local >> remote >> state;
+      if (state != "0A") break;  // sockets that listen come first
+      if (!local.ends_with(port)) continue;
+      // 127.0.0.1, or all addresses.
+      if (local.starts_with("0100007F") || local.find_first_not_of('0') == local.find(':')) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+void WarnOfTemporaryCluster() {
+  const char* const advice =
+      IsDefaultPortInUse() ? "; to use the node that runs on this machine, add --connect localhost"
+                           : "";
+  Printer(OutputFormat::kText, /*terminal=*/false)
+      .Hint(Concat("note: this cluster is temporary, and its data ends with the client", advice));
+}
+
+void AdviseIfNoNodeListens() {
+  if (IsDefaultPortInUse()) return;
+  PrintError(
+      "no node listens on this machine: start one with `tidemark-node serve --dev`, or name your "
+      "cluster with --connect");
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,206 @@
+#include "client_cli/lock/supervisor.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <string_view>
+#include <system_error>
+#include <thread>
+
+#include "absl/cleanup/cleanup.h"
+#include "client_cli/exit_status.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr int kForwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+// As in a shell.
+constexpr int kCannotExecute = 126;
+constexpr int kNotFound = 127;
+
+int OrThrow(int result, const char* what) {
+  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
+  return result;
+}
+
+// Returns a descriptor for the signals, and the mask before. Ctrl-Z is among them: it would stop
+// this process, but not the command.
+int TakeSignals(sigset_t* before) {
+  signal(SIGCHLD, SIG_DFL);  // otherwise the command's status would be discarded
+  sigset_t taken;
+  sigemptyset(&taken);
+  for (const int number : {SIGCHLD, SIGTSTP, SIGTTIN, SIGTTOU}) sigaddset(&taken, number);
+  for (const int number : kForwarded) {
+    struct sigaction action = {};
+    sigaction(number, nullptr, &action);
+    if (action.sa_handler != SIG_IGN) sigaddset(&taken, number);
+  }
+  pthread_sigmask(SIG_BLOCK, &taken, before);
+  return OrThrow(signalfd(-1, &taken, SFD_NONBLOCK | SFD_CLOEXEC), "cannot wait for signals");
+}
+
+// A process that kills a group when this process has died, which the end of a pipe tells it.
+class Guard {
+ public:
+  Guard() {
+    int ends[2];
+    OrThrow(pipe2(ends, O_CLOEXEC), "cannot create a pipe");
+    pid_ = OrThrow(fork(), "cannot start a process");
+    if (pid_ == 0) {
+      close(ends[1]);
+      pid_t group = 0;
+      while (read(ends[0], &group, sizeof group) > 0) {
+      }
+      if (group > 0) kill(-group, SIGKILL);
+      _exit(0);
+    }
+    setpgid(pid_, pid_);  // so that it survives the end of our own group
+    close(ends[0]);
+    pipe_ = ends[1];
+  }
+  ~Guard() {
+    kill(pid_, SIGKILL);
+    waitpid(pid_, nullptr, 0);
+    close(pipe_);
+  }
+  Guard(const Guard&) = delete;
+  Guard& operator=(const Guard&) = delete;
+
+  void Watch(pid_t group) const {
+    [[maybe_unused]] const ssize_t written = write(pipe_, &group, sizeof group);
+  }
+
+ private:
+  pid_t pid_ = 0;
+  int pipe_ = -1;
+};
+
+// Lends the terminal to a group. That is done only when the command has asked for it, because
+// other programs of our pipeline may need it too.
+class LentTerminal {
+ public:
+  explicit LentTerminal(pid_t group) : group_(group), fd_(open("/dev/tty", O_RDWR | O_CLOEXEC)) {}
+  ~LentTerminal() {
+    if (fd_ < 0) return;
+    if (tcgetpgrp(fd_) == group_) tcsetpgrp(fd_, getpgrp());
+    close(fd_);
+  }
+  LentTerminal(const LentTerminal&) = delete;
+  LentTerminal& operator=(const LentTerminal&) = delete;
+
+  // Returns false while this process is in the background.
+  bool Lend() const {
+    return fd_ >= 0 && tcgetpgrp(fd_) == getpgrp() && tcsetpgrp(fd_, group_) == 0;
+  }
+
+ private:
+  const pid_t group_;
+  const int fd_;
+};
+
+// Returns an errno, or 0.
+int Spawn(const Supervisor::Job& job, const sigset_t& mask, pid_t* pid) {
+  std::vector<char*> words;
+  for (const std::string& word : job.words) words.push_back(const_cast<char*>(word.c_str()));
+  words.push_back(nullptr);
+  std::vector<char*> variables;
+  for (const std::string& one : job.variables) variables.push_back(const_cast<char*>(one.c_str()));
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view name(*entry, std::strcspn(*entry, "=") + 1);
+    const auto replaces = [name](const std::string& one) { return one.starts_with(name); };
+    if (std::ranges::none_of(job.variables, replaces)) variables.push_back(*entry);
+  }
+  variables.push_back(nullptr);
+  sigset_t ignored_by_us;
+  sigemptyset(&ignored_by_us);
+  sigaddset(&ignored_by_us, SIGXFSZ);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  posix_spawnattr_setsigmask(&attributes, &mask);
+  posix_spawnattr_setsigdefault(&attributes, &ignored_by_us);
+  posix_spawnattr_setflags(&attributes,
+                           POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+  const int error =
+      posix_spawnp(pid, words.front(), nullptr, &attributes, words.data(), variables.data());
+  posix_spawnattr_destroy(&attributes);
+  return error;
+}
+
+void ForwardSignals(int signals, pid_t group) {
+  signalfd_siginfo info;
+  while (read(signals, &info, sizeof info) == sizeof info) {
+    const int number = static_cast<int>(info.ssi_signo);
+    if (std::ranges::count(kForwarded, number) == 0) continue;
+    kill(-group, number);
+    kill(-group, SIGCONT);  // a stopped process would not act on it
+  }
+}
+
+// The leader is reaped last, so that the number of the group is not given out meanwhile.
+void EndGroup(pid_t group, std::chrono::milliseconds grace) {
+  kill(-group, SIGTERM);
+  kill(-group, SIGCONT);
+  std::this_thread::sleep_for(grace);
+  kill(-group, SIGKILL);
+  kill(group, SIGKILL);  // it may have left its group
+  waitpid(group, nullptr, 0);
+}
+
+}  // namespace
+
+Supervisor::Supervisor()
+    : wake_fd_(OrThrow(eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC), "cannot create an eventfd")) {}
+
+Supervisor::~Supervisor() { close(wake_fd_); }
+
+void Supervisor::Wake() const { eventfd_write(wake_fd_, 1); }
+
+Supervisor::Result Supervisor::Run(const Job& job) const {
+  constexpr int kAskForTerminalMs = 200;
+  sigset_t mask;
+  const int signals = TakeSignals(&mask);
+  const absl::Cleanup closes = [signals] { close(signals); };
+  const Guard guard;
+  if (job.must_end()) return {.was_ended = true};
+  pid_t pid = 0;
+  if (const int error = Spawn(job, mask, &pid); error != 0) {
+    return {.status = error == ENOENT ? kNotFound : kCannotExecute,
+            .problem = Concat("cannot start ", job.words.front(), ": ", std::strerror(error))};
+  }
+  guard.Watch(pid);
+  const LentTerminal terminal(pid);
+  bool wants_terminal = false;
+  while (!job.must_end()) {
+    int status = 0;
+    if (waitpid(pid, &status, WNOHANG | WUNTRACED) == pid) {
+      if (WIFEXITED(status)) return {WEXITSTATUS(status)};
+      if (WIFSIGNALED(status)) return {kSignalled + WTERMSIG(status)};
+      wants_terminal = WSTOPSIG(status) == SIGTTIN || WSTOPSIG(status) == SIGTTOU;
+      // No shell would notice that Ctrl-Z has stopped it, and take the terminal back.
+      if (WSTOPSIG(status) == SIGTSTP) kill(-pid, SIGCONT);
+    }
+    if (wants_terminal && terminal.Lend()) {
+      wants_terminal = false;
+      kill(-pid, SIGCONT);
+    }
+    pollfd fds[] = {{signals, POLLIN, 0}, {wake_fd_, POLLIN, 0}};
+    poll(fds, 2, wants_terminal ? kAskForTerminalMs : -1);
+    ForwardSignals(signals, pid);
+    eventfd_t wakes = 0;
+    eventfd_read(wake_fd_, &wakes);
+  }
+  EndGroup(pid, job.grace);
+  return {.was_ended = true};
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,60 @@
+"""The client without --connect. The test runs in a network namespace, where the default ports are its own."""
+
+import fcntl
+import os
+import re
+import socket
+import struct
+import subprocess
+import sys
+import unittest
+
+from loopback import NODE, TIMEOUT, Stack
+from served import CLIENT
+
+UNSHARE = ["unshare", "-rn"]
+
+
+class Newcomer(unittest.TestCase):
+    def client(self, *words, given="", status=0, **variables):
+        done = subprocess.run([CLIENT, *words], input=given, capture_output=True, text=True, check=False, timeout=TIMEOUT,
+                              env={**os.environ, **variables})
+        self.assertEqual(done.returncode, status, done)
+        return done.stdout, done.stderr
+
+    def test_without_a_node(self):
+        for words, status in (["get", "x"], 3), (["write", "x", "1"], 3), (["status"], 1), (["--timeout-ms=100", "lock", "l", "--", "true"], 3):
+            self.assertIn("tidemark-node serve --dev", self.client(*words, status=status)[1])
+        self.assertNotIn("--dev", self.client("gte", "x", status=2)[1])
+        self.assertRegex(self.client("--nodes=1", given="write x 1")[1], r"^note: this cluster is temporary[^-]*$")
+
+    def test_with_a_node(self):
+        stack = self.enterContext(Stack())
+        stack.start([NODE, "serve", "--dev", "--data-dir", stack.dir / "data"], 7411)
+        self.client("write", "x", "kept", "--timeout-ms=60000")
+        self.assertRegex(self.client("--nodes=1", given="write x lost")[1], "temporary.*--connect localhost")
+        self.assertEqual(self.client("read", "x"), ('"kept"\n', ""))
+        self.assertNotIn("--dev", self.client("delete", "none", status=1)[1])
+        self.assertIn("set TIDEMARK_CONNECT", self.client("get", "x", status=2, TIDEMARK_URL="db1")[1])
+
+    def test_help_lists_the_commands_for_a_real_cluster(self):
+        listed = set(re.findall(r"^  ([a-z][a-z-]*) ", self.client("--help")[0], re.MULTILINE))
+        self.assertLessEqual({"get", "scan", "lock", "delete-prefix", "backup", "health"}, listed)
+        self.assertNotIn("heal", listed)
+
+    def test_a_real_cluster_gets_one_piece_of_advice_that_fits(self):
+        stack = self.enterContext(Stack())
+        stack.start([NODE, "serve", "--id=n1", "--cluster=n1=127.0.0.1:7412,n2=127.0.0.1:7422", "--in-memory", "--bootstrap",
+                     "--request-timeout-ms=100"], 7411)
+        self.assertRegex(self.client("read", "x", status=1)[1], r"nothing was done; a new cluster begins [^;`]*$")
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["--inside"]:
+        with socket.socket() as any_socket:
+            fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))    # SIOCSIFFLAGS, IFF_UP
+        unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    elif subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
+        print("SKIPPED: no network namespace")
+    else:
+        os.execvp(UNSHARE[0], [*UNSHARE, sys.executable, "-B", sys.argv[0], "--inside", *sys.argv[1:]])
