@@ -138,7 +138,8 @@ void Subscription::Take(const protocol::FeedOk& page) {
                                                                std::string(status.message())));
   }
   if (++received_ == 1) port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
-  compacted_at_.reset();
+  // An upstream that is no further than the copy does not show that anybody has the changes.
+  if (page.position.index > page.after || loads()) compacted_at_.reset();
   // On a slow link, the answers about freshness wait for the pages before them.
   if (!page.complete) progress_at_ = store_.now();
   if (loads()) return loading_->loaded() ? FinishLoad() : void();
