@@ -178,6 +178,14 @@ class Campaign {
             sums_.clients.expiries, sums_.clients.bounded, sums_.clients.mismatches,
             simulation::PlayedText(sums_.played))
             .c_str());
+    const simulation::ReplicaCounters& replicas = sums_.replicas;
+    if (replicas.loads > 0) {
+      std::printf("%s",
+                  Concat("replicas: ", replicas.local, " answers from copies (", replicas.lost,
+                         " of a lost history), ", replicas.forwarded, " requests forwarded, ",
+                         replicas.loads, " copies loaded, ", replicas.drops, " dropped\n")
+                      .c_str());
+    }
     if (arguments_.seeds == 1) {
       std::printf("trace hash %016llx\n", static_cast<unsigned long long>(last_.trace_hash));
     }
@@ -256,6 +264,7 @@ int Simulate(SimulateArguments* arguments) {
   settings.faults = *faults;
   if (arguments->workload == "registers") settings.workload = simulation::Workload::kRegisters;
   if (arguments->workload == "store") settings.workload = simulation::Workload::kStore;
+  if (arguments->workload == "replicas") settings.workload = simulation::Workload::kReplicas;
   settings.liveness = !arguments->no_liveness;
   auto without_faults = simulation::ParseRanges(arguments->without_faults);
   if (!without_faults.ok()) {
@@ -290,9 +299,9 @@ void AddWhatIsSimulated(CLI::App* simulate, SimulateArguments* arguments) {
                        Concat("all, none, or some of: ", simulation::FaultNames(), " [all]"));
   simulate
       ->add_option("--workload", arguments->workload,
-                   "registers, or store, which adds versions, expiry, scans, changes and bounds on "
-                   "staleness [drawn from the seed]")
-      ->check(CLI::IsMember({"registers", "store"}));
+                   "registers; store, which adds versions, expiry, scans, changes and bounds on "
+                   "staleness; or replicas, which also adds read replicas [drawn from the seed]")
+      ->check(CLI::IsMember({"registers", "store", "replicas"}));
   simulate
       ->add_option("--operations-per-second", settings->operations_per_second,
                    "How many operations all clients together begin in a simulated second [100]")

@@ -33,6 +33,7 @@ enum class EventKind : uint8_t {
   kPhase,       // faults end, healing is judged, …
   kUpgrade,     // the next node gets the new program, or the leader learns that all have it
   kGreedy,      // greedy readers begin, or send their next scan; `what`: how many
+  kReplica,     // something happens to a read replica or to one of its connections
 };
 
 struct Event {

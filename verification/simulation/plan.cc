@@ -7,6 +7,7 @@
 #include "verification/simulation/chance.h"
 #include "verification/simulation/faults/mix.h"
 #include "verification/simulation/faults/profiles.h"
+#include "verification/simulation/replicas/replicas.h"
 
 namespace tidemark::simulation {
 namespace {
@@ -152,7 +153,9 @@ std::vector<InjectionKind> DrawInjections(uint32_t faults, int nodes, Random* ra
 void DrawStore(const Settings& settings, Plan* plan) {
   Random random = Chance(settings.seed, 30, 0);
   const bool drawn = ChancePercent(&random, 50) && settings.workload == Workload::kDrawn;
-  if (plan->rewinds || (!drawn && settings.workload != Workload::kStore)) return;
+  const bool asked =
+      settings.workload == Workload::kStore || settings.workload == Workload::kReplicas;
+  if (plan->rewinds || (!drawn && !asked)) return;
   StorePlan& store = plan->store.emplace();
   store.percent = static_cast<int>(random.Between(20, 80));
   store.expiring_percent = static_cast<int>(random.Between(5, 90));
@@ -211,6 +214,7 @@ Plan DrawPlan(const Settings& settings) {
   DrawMix(settings, &plan);
   DrawStore(settings, &plan);
   DrawGreedyReaders(settings, &plan);
+  DrawReplicas(settings, &plan);
   plan.options.raft.limits.line = storage::MaxLineBytesFor({plan.segment_bytes});
   return plan;
 }

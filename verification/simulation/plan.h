@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/base/random.h"
@@ -54,6 +55,14 @@ struct StorePlan {
 struct GreedyPlan {
   int node = 0;
   bool prefer_follower = true;
+};
+
+struct ReplicaPlan {
+  std::string prefix;
+  std::vector<int> upstreams;  // as endpoints (replica_counters.h)
+  int beside = 0;              // the node whose side of a partition it shares
+  int64_t starts_us = 0;
+  size_t change_history_bytes = 0;
 };
 
 // What becomes slow, and stays so.
@@ -140,6 +149,9 @@ struct Plan {
   int spares = 0;          // machines after the `nodes`, for second processes of a name
   std::optional<StorePlan> store;
   std::optional<GreedyPlan> greedy;
+  std::vector<ReplicaPlan> replicas;
+  int replica_percent = 0;     // of the clients' requests go to one
+  bool feeds_as_json = false;  // their messages are also converted to JSON and back
 
   bool Has(InjectionKind kind) const {
     return std::find(injections.begin(), injections.end(), kind) != injections.end();

@@ -24,6 +24,7 @@ struct NodeState {
 class Recorder {
  public:
   virtual ~Recorder() = default;
+  // In these two, `node` may also be a replica (replica_counters.h).
   virtual void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) = 0;
   virtual void Replied(int64_t now_us, int node, const protocol::Reply& reply) = 0;
   // A message between nodes is on its way, under a number that no other message on its way has.

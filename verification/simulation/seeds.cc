@@ -69,10 +69,10 @@ int RunSeeds(const Batch& batch) {
               static_cast<unsigned long long>(sums.programs.statuses));
   std::printf("played: %s\n", PlayedText(sums.played).c_str());
   // If nothing happened, the run proves nothing.
-  const bool idle = did.session_reads < batch.seeds || sums.elections < batch.seeds ||
-                    did.tokens < batch.seeds || did.once_writes < batch.seeds ||
-                    did.pages < batch.seeds || did.changes < batch.seeds ||
-                    did.expiries < batch.seeds || did.bounded < batch.seeds;
+  const bool idle =
+      did.session_reads < batch.seeds || sums.elections < batch.seeds || did.tokens < batch.seeds ||
+      did.once_writes < batch.seeds || did.pages < batch.seeds || did.changes < batch.seeds ||
+      did.expiries < batch.seeds || did.bounded < batch.seeds || sums.replicas.local < batch.seeds;
   return status.ok() && failed == 0 && !idle ? 0 : 1;
 }
 

@@ -62,9 +62,10 @@ constexpr size_t Place(Fault fault) { return static_cast<size_t>(std::countr_zer
 
 // What clients ask for.
 enum class Workload : uint8_t {
-  kDrawn,      // one of the others, by the seed
+  kDrawn,      // by the seed
   kRegisters,  // reads, writes, cas, deletes and transactions
   kStore,      // also versions, conditions, expiry, scans, changes and bounds on staleness
+  kReplicas,   // the same, also at read replicas; of the others, only kDrawn has any
 };
 
 struct Settings {

@@ -9,6 +9,7 @@
 #include "verification/simulation/chance.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/machines/connections.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/units.h"
 
 namespace tidemark::simulation {
@@ -53,9 +54,11 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, ForkPolicy*
         Connections::World{machines_, network_, now_us_, &chance_, &events_});
     for (int i = 0; i < plan_.founders; ++i) NotifyHosts(&machines_[static_cast<size_t>(i)]);
   }
+  if (!plan_.replicas.empty()) AddReplicas();
   if (plan_.programs.percent == 0) return;
-  programs_ = std::make_unique<Programs>(Programs::World{
-      plan_, machines_, network_, now_us_, &chance_, &events_, &histories_, &safety_checker_});
+  programs_ = std::make_unique<Programs>(Programs::World{plan_, machines_, network_, now_us_,
+                                                         &chance_, &events_, &histories_,
+                                                         &safety_checker_, replicas_.get()});
 }
 
 Simulation::~Simulation() = default;
@@ -92,6 +95,7 @@ Result Simulation::Run() {
   result_.ended_us = now_us_;
   result_.clients = clients_.counters();
   if (programs_ != nullptr) result_.programs = programs_->counters();
+  if (replicas_ != nullptr) result_.replicas = replicas_->counters();
   result_.played[Place(kDoubling)] = result_.clients.doubled;
   result_.played[Place(kSharing)] = result_.clients.together + result_.programs.together;
   result_.played[Place(kLargeValues)] = result_.clients.large;
@@ -163,7 +167,7 @@ void Simulation::FailLivelock() {
 void Simulation::Mix(uint64_t word) { result_.trace_hash = HashStep(result_.trace_hash, word); }
 
 void Simulation::Dispatch(const Event& event) {
-  Machine* const machine = &machines_[event.node];
+  Machine* const machine = IsReplica(event.node) ? nullptr : &machines_[event.node];
   switch (event.kind) {
     case EventKind::kMessage:
       return Deliver(event.node, event.what);
@@ -208,6 +212,8 @@ void Simulation::Dispatch(const Event& event) {
       return Upgrade();
     case EventKind::kGreedy:
       return SendGreedyScans(event.what);
+    case EventKind::kReplica:
+      return replicas_->Pass(event);
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;
@@ -277,7 +283,9 @@ void Simulation::BeginRequest() {
     return programs_->Invoke(ordinal, &random);
   }
   Attempt* const attempt = clients_.Invoke(ordinal, now_us_);
-  if (attempt != nullptr) SendRequest(attempt, &random);
+  if (attempt == nullptr) return;
+  if (replicas_ != nullptr) ChooseReplica(attempt);
+  SendRequest(attempt, &random);
 }
 
 // The network may lose the request or deliver it twice.
@@ -294,19 +302,22 @@ void Simulation::SendRequest(Attempt* attempt, Random* random) {
 }
 
 void Simulation::Arrive(Attempt* attempt) {
+  if (attempt->replica) return Hand(*attempt->replica, clients_.Request(*attempt));
   Machine* const machine = &machines_[static_cast<size_t>(attempt->node)];
   if (!machine->up()) return;
   attempt->boot_id = machine->boot_id;
-  protocol::ClientRequest request = clients_.Request(*attempt);
-  if (recorder_ != nullptr) recorder_->Requested(now_us_, attempt->node, request);
-  Feed(machine, std::move(request));
+  Hand(attempt->node, clients_.Request(*attempt));
 }
 
 void Simulation::PassProgram(const Event& event) {
   std::optional<protocol::ClientRequest> request = programs_->Pass(event);
-  if (!request) return;
-  if (recorder_ != nullptr) recorder_->Requested(now_us_, event.node, *request);
-  Feed(&machines_[event.node], *std::move(request));
+  if (request) Hand(event.node, *std::move(request));
+}
+
+void Simulation::Hand(int endpoint, protocol::ClientRequest&& request) {
+  if (recorder_ != nullptr) recorder_->Requested(now_us_, endpoint, request);
+  if (IsReplica(endpoint)) return replicas_->Ask(endpoint, std::move(request));
+  Feed(&machines_[static_cast<size_t>(endpoint)], std::move(request));
 }
 
 }  // namespace tidemark::simulation

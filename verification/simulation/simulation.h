@@ -32,6 +32,7 @@
 #include "verification/simulation/machines/network.h"
 #include "verification/simulation/plan.h"
 #include "verification/simulation/recorder.h"
+#include "verification/simulation/replicas/replica_counters.h"
 #include "verification/simulation/settings.h"
 #include "verification/simulation/slots.h"
 
@@ -39,6 +40,8 @@ namespace tidemark::simulation {
 
 class Connections;
 class Programs;
+class Replicas;
+struct Origin;
 
 struct Result {
   std::optional<check::Violation> violation;
@@ -49,6 +52,7 @@ struct Result {
   int64_t ended_us = 0;     // in simulated time
   Clients::Counters clients;
   ProgramCounters programs;
+  ReplicaCounters replicas;
   uint64_t events = 0;
   uint64_t messages = 0;
   uint64_t elections = 0;
@@ -144,6 +148,7 @@ class Simulation {
   void SendRequest(Attempt* attempt, Random* random);
   void Arrive(Attempt* attempt);
   void PassProgram(const Event& event);
+  void Hand(int endpoint, protocol::ClientRequest&& request);
   bool Over() const { return safety_checker_.violation().has_value() || done_; }
   void FailLivelock();
   void EndMoment();
@@ -170,8 +175,15 @@ class Simulation {
   bool Launched(const Machine& machine) const;
   void Post(int64_t arrives_us, int to, server::PeerMessage&& message);
   void Reply(Machine* machine, protocol::Reply&& reply);
+  void PostAnswer(protocol::Reply&& reply, int64_t sent_us);
   void PlanWake(Machine* machine);
   bool ThroughCodec(server::PeerMessage* message);
+
+  // replica_clients.cc: requests at read replicas
+  void AddReplicas();
+  void ChooseReplica(Attempt* attempt);
+  void ReplyOfReplica(int endpoint, protocol::Reply&& reply, const Origin& origin);
+  std::array<bool, kMaxNodes> NodesThatFeed() const;
 
   // observe.cc: judges what a machine did
   void Observe(Machine* machine, const server::Output& out);
@@ -398,6 +410,7 @@ class Simulation {
   CoverageObserver coverage_observer_;
   safety::HistoryTree histories_;
   std::unique_ptr<Programs> programs_;  // null if the run has none
+  std::unique_ptr<Replicas> replicas_;  // likewise
   size_t next_reseed_ = 0;
   uint32_t next_operation_ = 1;
   uint32_t next_injection_ = 0;
@@ -417,6 +430,7 @@ class Simulation {
   };
   std::unique_ptr<Copy> copy_;
   std::optional<check::History> former_;
+  int64_t replaced_at_us_ = 0;
   bool odd_states_ = false;     // whether there was one
   int64_t burst_until_us_ = 0;  // until then clients send many times as many requests
 

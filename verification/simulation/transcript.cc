@@ -46,9 +46,10 @@ void TranscriptRecorder::Advance(int64_t now_us) {
   now_ms_ = ms;
 }
 
-void TranscriptRecorder::Started(int nodes) {
+void TranscriptRecorder::Started(int nodes, size_t replicas) {
   std::string names;
   for (int i = 1; i <= nodes; ++i) ConcatTo(&names, i > 1 ? ", " : "", "\"n", i, "\"");
+  for (size_t i = 1; i <= replicas; ++i) ConcatTo(&names, ", \"r", i, "\"");
   Print(Concat(R"({"start": [)", names, "]}"));
 }
 
@@ -59,13 +60,13 @@ void TranscriptRecorder::Note(const std::string& text) {
 void TranscriptRecorder::Requested(int64_t now_us, int node,
                                    const protocol::ClientRequest& request) {
   Advance(now_us);
-  PrintMessage(protocol::RequestLine(Concat("n", node + 1), request), Concat(now_us));
+  PrintMessage(protocol::RequestLine(EndpointName(node), request), Concat(now_us));
 }
 
 void TranscriptRecorder::Replied(int64_t now_us, int node, const protocol::Reply& reply) {
   Advance(now_us);
   std::string line;
-  protocol::AppendReply(Concat("n", node + 1), replies_[node]++, reply, /*stock=*/false, &line);
+  protocol::AppendReply(EndpointName(node), replies_[node]++, reply, /*stock=*/false, &line);
   PrintMessage(std::move(line), Concat(now_us));
 }
 
@@ -139,7 +140,8 @@ absl::Status WriteTranscript(const Settings& settings, const std::string& title,
   if (pid == 0) {
     TranscriptRecorder recorder(out);
     recorder.Note(title);
-    recorder.Started(DrawPlan(settings).founders);
+    const Plan plan = DrawPlan(settings);
+    recorder.Started(plan.founders, plan.replicas.size());
     const Result result = Simulation(settings, &recorder).Run();
     if (result.violation) recorder.Violated(*result.violation);
     const bool written = std::ferror(out) == 0;

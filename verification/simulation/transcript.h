@@ -28,7 +28,7 @@ class TranscriptRecorder final : public Recorder {
 
   // Writes a note, or the line that starts the nodes.
   void Note(const std::string& text);
-  void Started(int nodes);
+  void Started(int nodes, size_t replicas);
   void Requested(int64_t now_us, int node, const protocol::ClientRequest& request) override;
   void Replied(int64_t now_us, int node, const protocol::Reply& reply) override;
   void Sent(int64_t now_us, uint32_t number) override;

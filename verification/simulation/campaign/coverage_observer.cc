@@ -8,6 +8,7 @@
 #include "common/base/overloaded.h"
 #include "verification/simulation/campaign/coverage_points.h"
 #include "verification/simulation/clients/program_counters.h"
+#include "verification/simulation/replicas/replica_counters.h"
 
 namespace tidemark::simulation {
 namespace {
@@ -242,7 +243,8 @@ void CoverageObserver::NoteSnapshots(const Machine& machine, const server::Outpu
 void CoverageObserver::NoteReplies(const server::Output& out, Observation observation) {
   Notes& notes = NotesOf(observation.machine);
   for (const protocol::Reply& reply : out.replies) {
-    if (IsProgram(reply.to) || IsGreedyReader(reply.to)) continue;  // coverage points need the call
+    // Coverage points need the call.
+    if (IsProgram(reply.to) || IsGreedyReader(reply.to) || IsFromReplica(reply.to)) continue;
     NoteReply(reply);
     observation.reply = &reply;
     Look(Number(When::kReplies), observation);

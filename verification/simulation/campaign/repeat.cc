@@ -23,10 +23,9 @@ std::string RepeatCommand(const Settings& settings) {
   if (settings.faults != usual.faults) {
     ConcatTo(&command, " --faults=", FormatFaults(settings.faults));
   }
-  if (settings.workload != usual.workload) {
-    command +=
-        settings.workload == Workload::kStore ? " --workload=store" : " --workload=registers";
-  }
+  if (settings.workload == Workload::kRegisters) command += " --workload=registers";
+  if (settings.workload == Workload::kStore) command += " --workload=store";
+  if (settings.workload == Workload::kReplicas) command += " --workload=replicas";
   if (settings.storm) command += " --storm";
   if (!settings.liveness) command += " --no-liveness";
   if (!settings.reseeds.empty()) {

@@ -50,6 +50,11 @@ void VisitCounts(ResultType& result, Visit visit) {
   visit(result.programs.served);
   visit(result.programs.refused);
   visit(result.programs.statuses);
+  visit(result.replicas.local);
+  visit(result.replicas.forwarded);
+  visit(result.replicas.loads);
+  visit(result.replicas.drops);
+  visit(result.replicas.lost);
 }
 
 }  // namespace

@@ -382,7 +382,8 @@ void Clients::NothingDone(const Attempt& attempt) {
 
 void Clients::LeftOpen(const Attempt& attempt, const protocol::Error& error) {
   Call* const call = attempt.call;
-  if (!attempt.asks_fate) {
+  // A replica that has lost its upstream does not know the write's name.
+  if (!attempt.asks_fate && (error.write_id || !attempt.replica)) {
     if (!error.write_id || (call->once && *error.write_id != call->once->Tagged())) {
       return Fail(*call, "error codes", "was left open under a name that is not its own");
     }

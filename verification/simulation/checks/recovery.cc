@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -18,6 +19,8 @@ constexpr int64_t kSettleUs = 3'000 * kMs;
 // Within this time the members agree with what was asked for. Two incarnations of one name may have
 // to wait for each other.
 constexpr int64_t kMembersChangeUs = 60'000 * kMs;
+// A replica may first try upstreams that are cut off, and so may each replica before it in a chain.
+constexpr int64_t kReplicasCatchUpUs = 40'000 * kMs;
 // What a slow cluster gets in addition (SlowPlan::hop_us). Elections may fail several times before
 // the timeouts are long enough.
 constexpr int64_t kMayTakeHops = 20;
@@ -129,7 +132,11 @@ void Simulation::JudgeEnd() {
   const bool changes = MembersMustChange() &&
                        now_us_ - settles_since_us_ < Stretched(kMembersChangeUs, kMayTakeInAllHops);
   const int64_t settle_us = Stretched(kSettleUs, kSettleHops);
-  if (goes_on || changes) return events_.Push(now_us_ + settle_us, EventKind::kPhase, 0, 0);
+  const bool replicas_lag = replicas_ != nullptr && !replicas_->WhatLags(NodesThatFeed()).empty() &&
+                            now_us_ - progress_at_us_ < Stretched(kReplicasCatchUpUs, kMayTakeHops);
+  if (goes_on || changes || replicas_lag) {
+    return events_.Push(now_us_ + settle_us, EventKind::kPhase, 0, 0);
+  }
   done_ = true;
   JudgeMembers();
   JudgeSpares();
@@ -170,6 +177,7 @@ void Simulation::JudgeEnd() {
         absl::StrCat(first->id, " ends at index ", a.applied().value(), " and ", machine.id, " at ",
                      b.applied().value(), ", and their states differ"));
   }
+  if (replicas_ != nullptr && result_.lost == 0) replicas_->JudgeEnd(NodesThatFeed());
 }
 
 void Simulation::JudgeMembers() {

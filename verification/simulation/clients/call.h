@@ -102,6 +102,7 @@ struct Attempt {
   int64_t asked_us = 0;
   uint32_t boot_id = 0;   // the node's, when the request arrived there; 0 if it has not arrived
   bool answered = false;  // the node has answered, whether or not the answer reaches the client
+  std::optional<int> replica;  // that gets the request in place of `node`
 };
 
 }  // namespace tidemark::simulation

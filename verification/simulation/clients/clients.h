@@ -85,6 +85,8 @@ class Clients {
   void Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
   void Answered(const Attempt& attempt, const protocol::Reply& reply, int64_t sent_us);
+  // Checks an answer from a replica's copy of the `former` history, at `index`. No client gets it.
+  void CheckLostCopy(const Call& call, const safety::Past& former, uint64_t index);
   // To be called when the log was replaced by the one that the reference executor has now. Both
   // have the same entries up to `common`. Sessions keep what they were told and repeat the calls
   // that have no answer. REQUIRES: no answer is under way.

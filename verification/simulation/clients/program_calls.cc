@@ -103,6 +103,11 @@ client::AttemptsPlan Programs::DrawAttempts(Random* random) const {
   std::vector<size_t> nodes(static_cast<size_t>(plan.nodes));
   std::iota(nodes.begin(), nodes.end(), size_t{0});
   std::rotate(nodes.begin(), nodes.begin() + random->Between(0, plan.nodes - 1), nodes.end());
+  for (size_t i = 0; i < plan.replicas.size() && ChancePercent(random, plan.replica_percent); ++i) {
+    const auto replica =
+        static_cast<size_t>(kMaxNodes + random->Between(1, std::ssize(plan.replicas)) - 1);
+    if (std::ranges::count(nodes, replica) == 0) nodes.insert(nodes.begin(), replica);
+  }
   return {std::move(nodes), Time{world_.now_us} + plan.client_timeout,
           plan.programs.attempt_timeout,
           /*repeat=*/true};

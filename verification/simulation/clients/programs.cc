@@ -9,6 +9,7 @@
 #include "node/wire/gateway.h"
 #include "protocol/reply_codec.h"
 #include "verification/simulation/chance.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/units.h"
 
 namespace tidemark::simulation {
@@ -21,8 +22,9 @@ constexpr int64_t kLatestReplyUs = 1'500 * kMs;
 
 Programs::Programs(const World& world) : world_(world) {
   const ProgramPlan& plan = world_.plan.programs;
+  const int endpoints = world_.replicas == nullptr ? world_.plan.nodes : kMaxEndpoints;
   for (size_t i = 0; i < plan.count; ++i) {
-    Program& program = programs_.emplace_back(i, static_cast<size_t>(world_.plan.nodes));
+    Program& program = programs_.emplace_back(i, static_cast<size_t>(endpoints));
     while (program.sessions.size() < plan.sessions) {
       program.sessions.push_back(std::make_shared<Session>());
     }
@@ -42,13 +44,19 @@ std::optional<protocol::ClientRequest> Programs::Pass(const Event& event) {
                         },
                         [&](const Connects&) { Accept(program, event.node); },
                         [&](const Asks& asks) {
-                          const bool same = world_.machines[event.node].boot_id == asks.boot_id;
+                          const bool same = BootOf(event.node) == asks.boot_id;
                           if (same) request = Decode(*program, asks.body);
                         },
                         [&](const client::Event& news) { program->core.Handle(news, now); }},
              note.what);
   CarryOut(program);
   return request;
+}
+
+// Returns 0 if the node accepts no connections.
+uint32_t Programs::BootOf(size_t node) const {
+  if (world_.replicas != nullptr) return world_.replicas->BootOf(static_cast<int>(node));
+  return world_.machines[node].BootForClients();
 }
 
 void Programs::CarryOut(Program* program) {
@@ -61,7 +69,7 @@ void Programs::CarryOut(Program* program) {
   for (auto& [node, body] : out.messages) {
     if (world_.network.LosesClients(world_.chance)) Break(program, node);
     if (!program->connections[node].open) continue;
-    ToNode(program, node, {program->number, Asks{world_.machines[node].boot_id, std::move(body)}});
+    ToNode(program, node, {program->number, Asks{BootOf(node), std::move(body)}});
   }
   for (const client::CallResult& result : out.results) Finish(program, result);
   PlanWake(program);
@@ -88,10 +96,8 @@ void Programs::ToProgram(Program* program, size_t node, client::Event event, int
                       notes_.Put({program->number, std::move(event)}));
 }
 
-// A second cluster is not observed, so its answers could not be judged.
 void Programs::Accept(Program* program, size_t node) {
-  const Machine& machine = world_.machines[node];
-  if (!machine.up() || machine.is_second_cluster) {
+  if (BootOf(node) == 0) {
     return ToProgram(program, node, client::Disconnected{node, "Connection refused"});
   }
   program->connections[node].open = true;
@@ -104,8 +110,8 @@ void Programs::Break(Program* program, size_t node) {
   ToProgram(program, node, client::Disconnected{node, "Connection reset by peer"});
 }
 
-void Programs::Stopped(const Machine& machine) {
-  for (Program& program : programs_) Break(&program, static_cast<size_t>(machine.number));
+void Programs::Stopped(int node) {
+  for (Program& program : programs_) Break(&program, static_cast<size_t>(node));
 }
 
 std::optional<protocol::ClientRequest> Programs::Decode(const Program& program,
@@ -121,13 +127,13 @@ std::optional<protocol::ClientRequest> Programs::Decode(const Program& program,
   return std::nullopt;
 }
 
-void Programs::Replied(const Machine& machine, const protocol::Reply& reply) {
+void Programs::Replied(int endpoint, const NodeId& id, const protocol::Reply& reply) {
   Program* const program = &programs_[static_cast<size_t>(reply.to.client.back() - '1')];
-  const auto node = static_cast<size_t>(machine.number);
+  const auto node = static_cast<size_t>(endpoint);
   if (world_.network.LosesClients(world_.chance)) Break(program, node);
   if (!program->connections[node].open) return;
   client::LineReceived received{node, ""};
-  protocol::AppendReply(machine.id, /*msg_id=*/0, reply, /*stock=*/false, &received.line);
+  protocol::AppendReply(id, /*msg_id=*/0, reply, /*stock=*/false, &received.line);
   const bool late = Roll(world_.chance, world_.plan.programs.late_permille);
   ToProgram(program, node, std::move(received), late ? Draw(world_.chance, 0, kLatestReplyUs) : 0);
 }

@@ -29,10 +29,14 @@
 #include "verification/simulation/machines/machine.h"
 #include "verification/simulation/machines/network.h"
 #include "verification/simulation/plan.h"
+#include "verification/simulation/replicas/replica_counters.h"
 #include "verification/simulation/slots.h"
 
 namespace tidemark::simulation {
 
+class Replicas;
+
+// Here a `node` may also be a read replica.
 class Programs {
  public:
   // What it refers to must outlive the programs.
@@ -45,6 +49,7 @@ class Programs {
     EventQueue* events;
     safety::HistoryTree* histories;
     safety::SafetyChecker* safety_checker;  // collects the violations
+    const Replicas* replicas;               // null if the run has none
   };
 
   explicit Programs(const World& world);
@@ -55,9 +60,9 @@ class Programs {
   // Handles an EventKind::kProgram. Returns the request that arrives at `event.node`, if one does.
   std::optional<protocol::ClientRequest> Pass(const Event& event);
   // REQUIRES: IsProgram(reply.to).
-  void Replied(const Machine& machine, const protocol::Reply& reply);
+  void Replied(int endpoint, const NodeId& id, const protocol::Reply& reply);
   // To be called when the node's process has ended, and with it its connections.
-  void Stopped(const Machine& machine);
+  void Stopped(int node);
   // From now on nodes may refuse sessions.
   void HistoryMayBeLost() { may_be_refused_ = true; }
 
@@ -102,7 +107,7 @@ class Programs {
     std::vector<std::shared_ptr<Session>> sessions;
     std::map<uint64_t, Pending> pending;  // by the core's number of the call
     client::ClientCore core;
-    std::array<Connection, kMaxNodes> connections;
+    std::array<Connection, kMaxEndpoints> connections;
     Time wakes = Time::Never();
   };
 
@@ -119,6 +124,7 @@ class Programs {
   };
 
   // programs.cc: the connections
+  uint32_t BootOf(size_t node) const;
   void CarryOut(Program* program);
   void ToNode(Program* program, size_t node, Note note);
   void ToProgram(Program* program, size_t node, client::Event event, int64_t late_us = 0);

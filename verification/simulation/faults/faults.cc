@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 #include "verification/simulation/units.h"
 
@@ -93,7 +94,9 @@ void Simulation::BeginInjection() {
   if (ordinal < left_out.size() && left_out[ordinal]) return;
   const int64_t kinds = static_cast<int64_t>(plan_.injections.size());
   ++result_.faults;
-  Do(ordinal, plan_.injections[static_cast<size_t>(random.Between(0, kinds - 1))], &random);
+  const InjectionKind kind = plan_.injections[static_cast<size_t>(random.Between(0, kinds - 1))];
+  Do(ordinal, kind, &random);
+  if (replicas_ != nullptr) replicas_->Inject(kind, &random);
 }
 
 int Simulation::Leader() const {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -41,6 +42,7 @@ void Simulation::EndFaults(const Machine* heals_last) {
   }
   network_.Heal(reachable);
   BreakRest(reachable, &random);
+  if (replicas_ != nullptr) replicas_->Heal();
   for (Machine& machine : machines_) {
     if (reachable[static_cast<size_t>(machine.number)]) Recover(&machine);
   }

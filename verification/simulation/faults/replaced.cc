@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "node/storage/node_storage.h"
 #include "verification/simulation/clients/programs.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -118,6 +119,8 @@ void Simulation::ReplaceHistory(safety::SafetyChecker&& safety_checker,
   clients_.Close();
   if (safety_checker_.violation()) return;
   former_ = clients_.history();
+  replaced_at_us_ = now_us_;
+  if (replicas_ != nullptr) replicas_->HistoryIsReplaced();
   safety_checker_ = std::move(safety_checker);
   reference_ = std::move(reference);
   clients_.HistoryReplaced(common);

@@ -21,6 +21,9 @@ struct Machine {
   explicit Machine(uint64_t segment_bytes) : disk(segment_bytes) {}
 
   bool up() const { return server != nullptr; }
+  // Returns 0 if it accepts no connections. A second cluster is not observed, so its answers could
+  // not be judged.
+  uint32_t BootForClients() const { return up() && !is_second_cluster ? boot_id : 0; }
   Member member() const { return {id, disk.incarnation()}; }
 
   int number = 0;

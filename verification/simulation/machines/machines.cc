@@ -11,6 +11,7 @@
 #include "verification/simulation/chance.h"
 #include "verification/simulation/clients/programs.h"
 #include "verification/simulation/machines/connections.h"
+#include "verification/simulation/replicas/replicas.h"
 #include "verification/simulation/simulation.h"
 
 namespace tidemark::simulation {
@@ -115,7 +116,8 @@ void Simulation::Start(Machine* machine) {
 
 void Simulation::Stop(Machine* machine) {
   if (!rewound_) coverage_observer_.Stops(*machine);
-  if (programs_ != nullptr) programs_->Stopped(*machine);
+  if (programs_ != nullptr) programs_->Stopped(machine->number);
+  if (replicas_ != nullptr) replicas_->Stopped(machine->number);
   if (connections_ != nullptr) connections_->Stopped(*machine);
   machine->server = nullptr;
   machine->host.reset();
@@ -287,10 +289,11 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
 
 void Simulation::Reply(Machine* machine, protocol::Reply&& reply) {
   if (IsGreedyReader(reply.to)) return TakeGreedyAnswer(machine);
+  if (IsFromReplica(reply.to)) return replicas_->Replied(std::move(reply), {now_us_});
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
   if (IsProgram(reply.to)) {
     // The codec may assert on a reply that was found wrong, and would hide what is wrong with it.
-    if (!Over()) programs_->Replied(*machine, reply);
+    if (!Over()) programs_->Replied(machine->number, machine->id, reply);
     return;
   }
   const uint32_t ordinal = static_cast<uint32_t>(reply.to.request);
@@ -300,9 +303,14 @@ void Simulation::Reply(Machine* machine, protocol::Reply&& reply) {
   if (machine->is_second_cluster) {
     return JudgeSecond(*machine, clients_.attempt(ordinal), reply);
   }
+  PostAnswer(std::move(reply), now_us_);
+}
+
+void Simulation::PostAnswer(protocol::Reply&& reply, int64_t sent_us) {
+  const uint32_t ordinal = static_cast<uint32_t>(reply.to.request);
   Random random = Chance(settings_.seed, 7, ordinal);
   if (phase_ == Phase::kFaults && network_.LosesClients(&random)) return;
-  const uint32_t place = answers_.Put({ordinal, now_us_, std::move(reply)});
+  const uint32_t place = answers_.Put({ordinal, sent_us, std::move(reply)});
   events_.Push(now_us_ + network_.ClientDelay(&random).us, EventKind::kReply, 0, place);
 }
 

@@ -1,0 +1,95 @@
+// What is required of read replicas after the faults: they have the cluster's state, and serve it.
+#include <algorithm>
+
+#include "common/base/concat.h"
+#include "verification/simulation/replicas/replicas.h"
+
+namespace tidemark::simulation {
+
+std::vector<int> Replicas::Connected(const std::array<bool, kMaxNodes>& healthy) const {
+  std::vector<int> connected;
+  const auto feeds = [&](int upstream) {
+    return IsReplica(upstream) ? std::ranges::count(connected, upstream) > 0
+                               : healthy[static_cast<size_t>(upstream)];
+  };
+  for (size_t round = 0; round < hosts_.size(); ++round) {
+    for (const Host& host : hosts_) {
+      if (!feeds(host.endpoint) && std::ranges::any_of(host.plan->upstreams, feeds)) {
+        connected.push_back(host.endpoint);
+      }
+    }
+  }
+  return connected;
+}
+
+std::string Replicas::WhatLags(const std::array<bool, kMaxNodes>& healthy) const {
+  const safety::Past& past = world_.reference.past();
+  for (const int endpoint : Connected(healthy)) {
+    const Host& host = HostAt(endpoint);
+    const replica::Copy* const copy = host.core->copy();
+    if (copy == nullptr) return Concat(host.name, " has no copy");
+    if (copy->position() != past.At(past.last_index())) {
+      return Concat(host.name, " is at index ", copy->position()->index, " of ", past.last_index(),
+                    past.Holds(*copy->position()) ? "" : ", in a history that was lost");
+    }
+    // In a slow cluster, a round can take longer than the usual bound.
+    if (!world_.plan.slow && !IsReady(endpoint)) return Concat(host.name, " is not fresh");
+    if (host.core->statistics(host.clock.Read(now_us())).open_requests > 0) {
+      return Concat(host.name, " leaves a request waiting");
+    }
+  }
+  return "";
+}
+
+void Replicas::JudgeEnd(const std::array<bool, kMaxNodes>& healthy) {
+  if (const std::string lag = WhatLags(healthy); !lag.empty()) {
+    return world_.safety_checker->Fail("replicas catch up",
+                                       Concat(lag, ", although it can reach a healthy node"));
+  }
+  for (const int endpoint : Connected(healthy)) {
+    Host* const host = &HostAt(endpoint);
+    if (const std::string fault = FaultOfCopy(*host); !fault.empty()) {
+      world_.safety_checker->Fail("convergence", Concat("the copy of ", host->name, " ", fault));
+    } else if (!ServesAtOnce(host)) {
+      world_.safety_checker->Fail(
+          "replicas catch up",
+          Concat(host->name, " does not answer the newest token from its copy"));
+    }
+  }
+}
+
+std::string Replicas::FaultOfCopy(const Host& host) const {
+  const safety::ReferenceExecutor& reference = world_.reference;
+  const replica::Copy& copy = *host.core->copy();
+  const uint64_t index = reference.last_index();
+  check::KeyRange range;
+  if (!host.plan->prefix.empty()) range.KeepPrefix(host.plan->prefix);
+  const std::vector<std::string> keys = reference.KeysAt(range, index);
+  for (const std::string& key : keys) {
+    const safety::ReferenceExecutor::Version& version = reference.VersionAt(key, index);
+    const kv::Item* const item = copy.data().ItemOf(key);
+    if (item == nullptr) return Concat("lacks the key ", key);
+    if (item->text() != *version.value || copy.MetaOf(*item) != reference.MetaAt(version, index)) {
+      return Concat("has another version of the key ", key);
+    }
+  }
+  // A copy cannot tell that it was loaded from a corrupted state, which has one more key.
+  const size_t extra = copy.data().size() - keys.size();
+  const bool may_be_odd = world_.plan.Has(InjectionKind::kOddState);
+  return extra <= (may_be_odd ? 1 : 0) ? "" : Concat("has ", extra, " keys too many");
+}
+
+bool Replicas::ServesAtOnce(Host* host) const {
+  const safety::Past& past = world_.reference.past();
+  const std::string& prefix = host->plan->prefix;
+  const protocol::RywReadRequest read{.key = prefix.empty() ? "0" : prefix,
+                                      .prefer_follower = true};
+  replica::Input input =
+      protocol::ClientRequest{{"last", 0, /*in_session=*/true}, read, past.At(past.last_index())};
+  const replica::Output& out = host->core->Step(host->clock.Read(now_us()), {&input, 1});
+  return std::ranges::any_of(out.replies, [](const protocol::Reply& reply) {
+    return reply.to.client == "last" && ServerOf(reply.body) != nullptr;
+  });
+}
+
+}  // namespace tidemark::simulation
