@@ -1,6 +1,6 @@
 #include "node/net/replica/replica_driver.h"
 
-#include <string_view>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -13,22 +13,22 @@
 namespace tidemark::net {
 namespace {
 
-// The kind is that by which the log limits repetitions.
-std::pair<logging::Level, std::string_view> LevelAndKindOf(replica::Event::Kind kind) {
+// As states, so that the last lines of the log say whether the replica has an upstream and a copy.
+logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
   using Kind = replica::Event::Kind;
   switch (kind) {
     case Kind::kFollows:
-      return {logging::Level::kInfo, "follows"};
+      return {logging::Level::kInfo, std::move(text), "upstream"};
     case Kind::kLoaded:
-      return {logging::Level::kInfo, "loaded"};
+      return {logging::Level::kInfo, std::move(text), "copy"};
     case Kind::kUpstreamLost:
-      return {logging::Level::kWarning, "upstream lost"};
+      return {logging::Level::kWarning, std::move(text), "upstream", /*recurs=*/true};
     case Kind::kCopyDropped:
-      return {logging::Level::kWarning, "copy dropped"};
+      return {logging::Level::kWarning, std::move(text), "copy"};
     case Kind::kMisconfigured:
       break;
   }
-  return {logging::Level::kError, "misconfigured"};
+  return {logging::Level::kError, std::move(text), "upstream", /*recurs=*/true};
 }
 
 }  // namespace
@@ -89,8 +89,7 @@ void ReplicaDriver::CarryOut(replica::Output* out) {
   clients_->HandOver();
   upstreams_->CarryOut(out);
   for (const replica::Event& event : out->events) {
-    const auto [level, kind] = LevelAndKindOf(event.kind);
-    log_->Emit(Now(), {level, Concat(side_.id, ": ", OneLine(event.text, 1'000))}, kind);
+    log_->Emit(Now(), NoticeOf(event.kind, Concat(side_.id, ": ", OneLine(event.text, 1'000))));
   }
   if (!out->discarded.empty())
     threads_.back()->loop()->Post([copies = std::move(out->discarded)] {});

@@ -46,6 +46,15 @@ class Upstreams(FleetTest):
         wait_for(replica.is_ready)
         self.assertEqual(replica.read("x", session), (1, "r1"))
 
+    def test_the_last_line_of_the_log_says_that_the_upstream_is_back(self):
+        (node,) = self.cluster()
+        replica = self.replica([node])
+        node.kill()
+        wait_for(lambda: replica.metrics()["replica_upstream_changes_total"] > 4)
+        node.start(*node.flags)
+        wait_for(lambda: replica.log().endswith(f"r1: follows {node.client}\n"))
+        self.assertLessEqual(replica.log().count("Connection refused"), 2)
+
     def test_a_subscriber_that_stands_still_holds_up_nobody_and_then_reloads(self):
         (node,) = self.cluster("--change-history-bytes=2000000")
         node.write("gone", 1)
