@@ -43,8 +43,12 @@ Problem ParseStaleIfError(const std::string& text, std::optional<Duration>* age)
   return "";
 }
 
-// REQUIRES: `side->client_listen` is set.
+// REQUIRES: `side->client_listen` and `side->http.stale_if_error` are set.
 Problem ParseHttp(const ClientFlags& flags, ClientSide* side) {
+  if (flags.http_listen.empty() && side->http.stale_if_error) {
+    return "--stale-if-error-ms applies to reads over HTTP, and needs --http-listen. On the line "
+           "protocol, give a request stale_if_error_ms";
+  }
   if (flags.http_listen.empty()) return "";
   Problem problem =
       ParseListen("--http-listen", flags.http_listen, kHttpPort, &side->http_listen.emplace());

@@ -111,6 +111,10 @@ Problem ParseUpstreams(const ReplicaFlags& flags, ReplicaOptions* options) {
   UpstreamOptions& upstreams = options->upstreams = flags.upstreams;
   upstreams.insecure_network = flags.clients.security.insecure_network;
   for (const std::string& text : flags.from) {
+    if (text.find('=') != std::string::npos) {
+      return Concat("--from: \"", OneLine(text, 100),
+                    "\" is no address: write HOST:PORT without a name, with the port for clients");
+    }
     Address address;
     Problem problem = ParseListen("--from", std::string(Trimmed(text)), kClientPort, &address);
     if (!problem.empty()) return problem;
