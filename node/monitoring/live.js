@@ -213,8 +213,10 @@ function drawShares(card, recent) {
     line.textContent = `${percent < 1 ? "< 1" : Math.round(percent)} % ${text}`;
     for (const element of [part, line]) element.style.setProperty("--share", `var(--${served})`);
   }
-  const idle = linearizable > 0 ? "" : "No reads";
-  say(".wait", inSession > 0 ? `Wait: ${recent.wait(0.5)} median, ${recent.wait(0.99)} p99` : idle, card);
+  const idle = inSession + linearizable > 0 ? "" : "No reads";
+  // A replica has no waits for the reads that it forwards.
+  const timed = recent.rise((metrics) => metrics.sum("session_read_wait_seconds_count"));
+  say(".wait", timed > 0 ? `Wait: ${recent.wait(0.5)} median, ${recent.wait(0.99)} p99` : idle, card);
 }
 
 /**

@@ -146,6 +146,7 @@ class Page(unittest.TestCase):
         self.assertEqual(self.texts("#prevented, .role, .term, .loads, .lag, .subscribers"), ["", "replica", "", "1", "0", ""])
         self.assertRegex(self.texts("#age")[0], r"^[\d.]+ s$")
         wait_for(lambda: replica.get("/v1/keys/b", Tidemark_Session="new") and self.texts(".shares") == ["100 % its upstream"])
+        self.assertEqual(self.texts(".wait"), [""])
         if outputs := os.environ.get("TEST_UNDECLARED_OUTPUTS_DIR"):
             self.browser.save_screenshot(str(pathlib.Path(outputs) / "live_replica.png"))
         node.kill()
