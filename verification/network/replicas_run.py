@@ -238,7 +238,7 @@ def judge(calls: list[Call], backup: Json, fleet: Fleet) -> bool:
     logs = "".join(fleet.processes[name].log() for name in REPLICAS)
     print(f"{len(calls):,} requests, of which {sum(not call.cluster for call in calls):,} got an error and {verdicts} of "
           f"those a verdict. Kills by tier: {fleet.kills}. The replicas logged {logs.count('has loaded')} loads and "
-          f"{logs.count('has dropped its copy')} dropped copies, and served {own:,} of {len(reads):,} reads from their "
+          f"{logs.count('its copy, because')} dropped copies, and served {own:,} of {len(reads):,} reads from their "
           f"own copies ({share:.0%}).")
     if share < fleet.options.least_share:
         problems.append("too few reads were served from copies")

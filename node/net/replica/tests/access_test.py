@@ -80,6 +80,22 @@ class Access(ReplicaTest):
         self.assertEqual(node.read("x", strong.write("x", 3)), (3, "n1"))
         self.assertEqual(len(node.ask(type="members")["members"]), 1)
 
+    def test_rights_per_prefix_hold_for_the_caller_and_for_the_replica(self):
+        flag = self.token_flag("read:a/,write:b/")
+        node = self.guarded_node()
+        for key in "a/mine/x", "a/other", "b/x", "c":
+            session = node.write(key, key)
+        callers = [self.new_token("own", name, access) for name, access in (("all", "write"), ("app", "write:a/mine/"))]
+        replica = self.replica([node], flag, "--prefix=a/", f"--tokens={self.dir}/own", "--insecure-network")
+        for replica.token, allowed in zip(callers, [{"a/mine/x": "r1", "a/other": "r1", "b/x": "n1"}, {"a/mine/x": "r1"}]):
+            for key in "a/mine/x", "a/other", "b/x", "c":
+                if key in allowed:
+                    self.assertEqual(replica.read(key, session), (key, allowed[key]))
+                else:
+                    self.assertEqual(replica.ask(type="ryw_read", key=key, session=session).get("reason"), "access_denied", key)
+            self.assertEqual(replica.ask(type="write", key="a/mine/x", value=0).get("reason"), "access_denied")
+        self.assertEqual(replica.metrics()["replica_loads_total"], 1)  # a refused request is no refused token
+
     def test_a_revoked_token_drops_the_copy_and_a_new_one_needs_no_restart(self):
         flag = self.token_flag("read")
         node = self.guarded_node()
@@ -99,6 +115,17 @@ class WrongUpstreams(ReplicaTest):
     def test_a_needless_access_token_does_no_harm(self):
         (node,) = self.cluster()
         self.assertEqual(self.replica([node], self.token_flag("read")).read("x", node.write("x", 1)), (1, "r1"))
+
+    def test_a_prefix_beyond_the_rights_of_its_token(self):
+        flag = self.token_flag("read:a/b/")
+        node = self.guarded_node()
+        node.write("a/x", 1)
+        for flags in ["--prefix=a/"], []:
+            replica = self.replica([node], flag, *flags, ready=False)
+            wait_for(lambda replica=replica: "needs a --prefix within these" in replica.why_not_ready())
+            wait_for(lambda replica=replica: "needs a --prefix within these" in replica.log())
+            self.assertIn(replica.ask(type="ryw_read", key="a/x", session={}).get("code"), (10, 11))
+            self.assertEqual(replica.metrics()["replica_has_copy"], 0)
 
     def test_a_prefix_beyond_that_of_the_upstream(self):
         (node,) = self.cluster()
