@@ -111,7 +111,7 @@ def read_replicas(totals: Mapping[str, float], costs: Mapping[str, float]) -> st
         Bar(name, total, TIDEMARK) for name, total in totals.items()]}, TOP, winner="")
     cost, y = panel({"The leader's CPU time for a write, measured": [
         Bar(name, us, colour(name)) for name, us in costs.items()]}, y, " µs", winner="")
-    return document(f"{most} serve {short(totals[most])} reads a second, at {rounded(costs[most]) / alone:.2f}× the leader's cost",
+    return document(f"{most} serve {short(totals[most])} reads/s (computed) at {rounded(costs[most]) / alone:.2f}× the leader's cost",
                     "Three voters take 1,000 writes a second. The reads assume one core for each replica.", reads + cost, y)
 
 

@@ -60,7 +60,7 @@ class Charts(unittest.TestCase):
 
     def test_reads_and_costs_of_replicas_have_a_scale_each(self):
         chart = charts.read_replicas({"1 replica": 1e5, "50 replicas": 4e6}, {"alone": 100, "50 replicas": 105, "10 learners": 200})
-        self.assertEqual(texts(chart)[0], "50 replicas serve 4,000,000 reads a second, at 1.05× the leader's cost")
+        self.assertEqual(texts(chart)[0], "50 replicas serve 4,000,000 reads/s (computed) at 1.05× the leader's cost")
         self.assertEqual(chart.count(f'width="{charts.LONGEST_BAR}.0"'), 2)
 
     def test_only_etcd_has_its_colour(self):

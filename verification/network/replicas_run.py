@@ -289,7 +289,8 @@ def main() -> int:
         for client in clients:
             client.result()
         fleet.check_processes(list(fleet.processes))
-        return 0 if judge(calls, backup, fleet) else 1
+        passed = judge(calls, backup, fleet)
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":
