@@ -139,8 +139,14 @@ std::vector<OpenRequest> Forwards::Use(ConnectionId connection) {
   std::vector<OpenRequest> again;
   for (auto at = open_.begin(); at != open_.end();) {
     const auto here = at++;
-    if (here->second.connection == 0 || !IsWrite(here->second.request))
+    const bool was_sent = here->second.connection != 0;
+    if (was_sent && IsWrite(here->second.request)) continue;
+    // Only the first replica repeats a read. In a cycle, each copy would be repeated in turn.
+    if (was_sent && here->second.request.hops > 0) {
+      Fail(Remove(here), "the upstream was left before it had answered");
+    } else {
       again.push_back(Remove(here));
+    }
   }
   return again;
 }

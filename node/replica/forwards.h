@@ -32,8 +32,8 @@ class Forwards {
   // While there is no connection, the request waits for one.
   void Add(OpenRequest&& open);
   // Forwards on this connection from now on. Zero: there is none. Returns the requests that wait
-  // and the reads that are under way, which are to be decided again. The former connection stays
-  // open until its writes are answered.
+  // and its own clients' reads that are under way, which are to be decided again. The former
+  // connection stays open until its writes are answered.
   std::vector<OpenRequest> Use(ConnectionId connection);
   // Returns the requests for changes, whose replies are ignored from now on.
   std::vector<OpenRequest> TakeWatches();
