@@ -1,6 +1,6 @@
 # A read replica without I/O.
 
-load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:node_users"])
 
@@ -41,5 +41,19 @@ bundled_library(
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
+    ],
+)
+
+bundled_tests(
+    name = "tests",
+    size = "small",
+    visibility = ["//verification/mutants:__pkg__"],
+    deps = [
+        ":replica",
+        "//common/base",
+        "//node/replica/testing:fleet",
+        "//node/server",
+        "//protocol",
+        "//third_party:gtest_main",
     ],
 )

@@ -1,0 +1,135 @@
+// What becomes of the requests that a replica forwards.
+#include <optional>
+
+#include "node/replica/testing/replica_fixture.h"
+
+namespace tidemark::replica::testing {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::Reply;
+using protocol::WriteRequest;
+
+class ReplicaForwards : public ReplicaFixture {
+ protected:
+  ReplicaForwards() {
+    StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
+    fleet_.on_request = [this](const Ends&, const protocol::ClientRequest& request) {
+      if (request.hops > 0) sent_.push_back(request);
+    };
+  }
+  void HoldRepliesOfN2() {
+    fleet_.holds = [](const Ends& ends, const Reply& reply) {
+      return ends.upstream == "n2" && (Is<protocol::WriteOk>(reply) || Is<protocol::ReadOk>(reply));
+    };
+  }
+
+  std::vector<protocol::ClientRequest> sent_;
+};
+
+TEST_F(ReplicaForwards, AWriteIsNeverSentTwiceNotEvenWithAnId) {
+  const auto opened =
+      std::get<protocol::OpenOk>(Ask("r1", WriteRequest{protocol::OpenClient{}}).body);
+  WriteRequest once = WriteOf("y", "2");
+  once.once = protocol::WriteId{opened.client, 1, 1, opened.key};
+  sent_.clear();
+  HoldRepliesOfN2();
+  const int64_t writes[] = {Send("r1", WriteOf("x", "1")), Send("r1", once)};
+  fleet_.Advance(100);
+  fleet_.Kill("n2");
+  for (const int64_t write : writes) {
+    const Reply reply = Await(write, 5);
+    EXPECT_EQ(AsError(reply.body).code, ErrorCode::kIndefinite) << Listed(reply.body);
+    EXPECT_FALSE(AsError(reply.body).write_id);
+  }
+  fleet_.Advance(2'000);
+  EXPECT_EQ(sent_.size(), 2u);
+  const Reply fate = Ask("r1", WriteRequest{protocol::Fate{once.once->Tagged()}});
+  EXPECT_EQ(server::testing::FateIn(fate.body).kind, protocol::Fated::Kind::kCommitted);
+}
+
+TEST_F(ReplicaForwards, AReadIsSentAgainToTheNextUpstream) {
+  HoldRepliesOfN2();
+  const int64_t read = Send("r1", protocol::ReadRequest{Text("x")});
+  fleet_.Advance(100);
+  fleet_.Kill("n2");
+  EXPECT_EQ(Listed(Await(read, 200).body), "0");
+}
+
+TEST_F(ReplicaForwards, ACycleDoesNotMultiplyARead) {
+  fleet_.Start({.name = "r2", .upstreams = {"r3"}});
+  fleet_.Start({.name = "r3", .upstreams = {"r2"}});
+  fleet_.delay_ms = 10;
+  const int64_t read = Send("r2", protocol::ReadRequest{Text("x")});
+  fleet_.Advance(10'000);
+  EXPECT_EQ(AsError(Await(read, 0).body).code, ErrorCode::kUnavailable);
+  EXPECT_LE(sent_.size(), 16 * (StatisticsOf("r2").upstream_changes + 1));
+}
+
+TEST_F(ReplicaForwards, AWriteGetsItsAnswerFromAnUpstreamThatWasLeft) {
+  HoldRepliesOfN2();
+  const int64_t write = Send("r1", WriteOf("x", "1"));
+  fleet_.on_reply = [](const Ends& ends, Reply* reply) {
+    return ends.upstream != "n2" || !Is<protocol::FreshnessOk>(*reply);
+  };
+  ASSERT_TRUE(fleet_.AdvanceUntil([&] { return StatisticsOf("r1").upstream == "n3"; }));
+  fleet_.holds = nullptr;
+  EXPECT_TRUE(Is<protocol::WriteOk>(Await(write)));
+  EXPECT_EQ(sent_.size(), 1u);
+}
+
+TEST_F(ReplicaForwards, AWriteThatWasNeverSentGetsADefiniteError) {
+  fleet_.Kill("n2");
+  fleet_.Kill("n3");
+  fleet_.Advance(10);
+  const Reply reply = Ask("r1", WriteOf("x", "1"));
+  EXPECT_EQ(AsError(reply.body).code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(Has(AsError(reply.body).text, "Connection refused; nothing was done"));
+  EXPECT_TRUE(sent_.empty());
+}
+
+TEST_F(ReplicaForwards, ARequestCountsItsHops) {
+  StartReady({.name = "r2", .upstreams = {"r1"}});
+  const auto ask = [&](uint64_t hops) {
+    return Await(fleet_.Send("r2", {.body = WriteOf("x", "1"), .hops = hops}));
+  };
+  EXPECT_TRUE(Is<protocol::WriteOk>(ask(14)));
+  const Reply refused = ask(15);
+  EXPECT_EQ(AsError(refused.body).code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(Has(AsError(refused.body).text, "r1: the request has passed 16 replicas"));
+}
+
+TEST_F(ReplicaForwards, AdministrativeRequestsAreRefused) {
+  const protocol::RequestBody requests[] = {
+      WriteRequest{protocol::ChangeMember{protocol::ChangeMember::Kind::kRemove, "n3"}},
+      WriteRequest{protocol::SetLimit{100}}, protocol::TransferRequest{},
+      protocol::BackupRequest{}};
+  for (const protocol::RequestBody& request : requests)
+    EXPECT_EQ(AsError(AskNow("r1", request).body).code, ErrorCode::kNotSupported);
+  EXPECT_TRUE(sent_.empty());
+  EXPECT_TRUE(Is<protocol::MembersOk>(Ask("r1", protocol::MembersRequest{})));
+}
+
+TEST_F(ReplicaForwards, AReplyThatDoesNotFitIsNotPassedOn) {
+  fleet_.on_reply = [](const Ends&, Reply* reply) {
+    if (Is<protocol::WriteOk>(*reply)) reply->body = protocol::ReadOk{"1"};
+    if (auto* const batch = std::get_if<protocol::ScanOk>(&reply->body)) batch->page.items.clear();
+    return true;
+  };
+  EXPECT_EQ(AsError(Ask("r1", WriteOf("x", "1")).body).code, ErrorCode::kIndefinite);
+  const protocol::ScanRequest batch{.scan = {.keys = {Text("x")}}, .prefer_follower = false};
+  EXPECT_TRUE(Has(Listed(Ask("r1", batch).body), "does not fit the request"));
+}
+
+TEST_F(ReplicaForwards, AStopAnswersEverything) {
+  HoldRepliesOfN2();
+  const int64_t write = Send("r1", WriteOf("x", "1"));
+  const int64_t read = Send("r1", protocol::ReadRequest{Text("x")});
+  fleet_.Give("r1", Stopping{});
+  EXPECT_EQ(AsError(Await(write, 0).body).code, ErrorCode::kIndefinite);
+  EXPECT_EQ(AsError(Await(read, 0).body).code, ErrorCode::kUnavailable);
+  EXPECT_EQ(fleet_.replica("r1").open_requests(), 0u);
+}
+
+}  // namespace
+}  // namespace tidemark::replica::testing

@@ -1,0 +1,151 @@
+// How old a replica takes its copy to be, and what it answers during an outage.
+#include <optional>
+
+#include "node/replica/testing/replica_fixture.h"
+
+namespace tidemark::replica::testing {
+namespace {
+
+using protocol::FreshnessOk;
+using protocol::Reason;
+using protocol::Reply;
+
+protocol::ReadBounds OrStale(Duration age, int64_t bound_ms = 1'000) {
+  return {.max_staleness = Duration::Millis(bound_ms), .stale_if_error = age};
+}
+
+// Returns the mark of a stale answer.
+std::optional<protocol::Staleness> StaleMarkOf(const Reply& reply) {
+  const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body);
+  return ok != nullptr && !ok->bounds.max_staleness ? ok->bounds.stale : std::nullopt;
+}
+
+class ReplicaFreshness : public ReplicaFixture {
+ protected:
+  ReplicaFreshness() { StartReady({.name = "r1", .upstreams = {"n2"}}); }
+  int64_t AgeMs(const NodeId& name) { return StatisticsOf(name).age.value().ToMillis(); }
+};
+
+TEST_F(ReplicaFreshness, ReadsWithTheUsualBoundNeverWaitAlongAChain) {
+  StartReady({.name = "r2", .upstreams = {"r1"}});
+  StartReady({.name = "r3", .upstreams = {"r2"}});
+  for (int i = 0; i < 50; ++i) {
+    fleet_.Advance(70);
+    ASSERT_EQ(ServerOf(AskNow("r3", ReadOf("x", Within(1'000)))), "r3");
+  }
+}
+
+TEST_F(ReplicaFreshness, AShortBoundMakesTheChainRenewItsFreshness) {
+  StartReady({.name = "r2", .upstreams = {"r1"}});
+  fleet_.Advance(100);
+  const protocol::ReadBounds bounds = Within(1, protocol::IfBehind::kWait);
+  EXPECT_EQ(ServerOf(Await(Send("r2", ReadOf("x", bounds)), 20)), "r2");
+}
+
+TEST_F(ReplicaFreshness, AnAnswerThatWasLongUnderWayIsOld) {
+  const Time until = fleet_.now() + Duration::Millis(1'200);
+  bool has_one = false;
+  fleet_.on_reply = [&](const Ends&, Reply* reply) {
+    return !Is<FreshnessOk>(*reply) || !std::exchange(has_one, true);
+  };
+  fleet_.holds = [&](const Ends&, const Reply&) { return fleet_.now() < until; };
+  fleet_.Advance(1'210);
+  EXPECT_GT(AgeMs("r1"), 900);
+}
+
+TEST_F(ReplicaFreshness, PagesProveNothing) {
+  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
+  fleet_.Advance(1'000);
+  ASSERT_TRUE(AwaitCovered("r1", Set("x", "1")));
+  EXPECT_GT(AgeMs("r1"), 1'000);
+  EXPECT_EQ(AsError(Ask("r1", ReadOf("x", Within(1'000))).body).reason, Reason::kStale);
+}
+
+TEST_F(ReplicaFreshness, AnAnswerCountsOnlyWhenTheCopyCoversItsPosition) {
+  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<protocol::FeedOk>(*reply); };
+  Set("x", "1");
+  fleet_.Advance(1'200);
+  EXPECT_EQ(Listed(Ask("r1", ReadOf("x", Within(1'000))).body), "1");
+  EXPECT_EQ(StatisticsOf("r1").lag, 1u);
+}
+
+TEST_F(ReplicaFreshness, ACycleNeverLooksFresh) {
+  StartReady({.name = "r2", .upstreams = {"n3", "r3"}});
+  StartReady({.name = "r3", .upstreams = {"r2"}});
+  fleet_.Kill("n3");
+  for (int seconds = 1; seconds <= 10; ++seconds) {
+    fleet_.Advance(1'000);
+    EXPECT_GE(AgeMs("r2"), seconds * 1'000);
+    EXPECT_GE(AgeMs("r3"), seconds * 1'000);
+  }
+  EXPECT_TRUE(Has(fleet_.log("r2"), "the upstream r3 is itself fed by this replica"));
+  EXPECT_EQ(AsError(Ask("r3", ReadOf("x", Within(1'000))).body).reason, Reason::kStale);
+}
+
+TEST_F(ReplicaFreshness, InAnOutageOnlyTheFirstStaleReadWaits) {
+  const protocol::Session token = *CopyOf("r1")->position();
+  const protocol::RywReadRequest read = ReadOf("x", OrStale(Duration::Millis(60'000), 10));
+  fleet_.Advance(100);
+  KillNodes();
+  const int64_t first = Send("r1", read, token);
+  fleet_.Advance(900);
+  EXPECT_EQ(fleet_.Answer(first), nullptr) << "it may still be an election";
+  EXPECT_TRUE(StaleMarkOf(Await(first, 200)));
+  fleet_.Advance(10'000);
+  const Reply later = AskNow("r1", read, token);
+  EXPECT_EQ(Listed(later.body), "0");
+  ASSERT_TRUE(StaleMarkOf(later));
+  EXPECT_GT(StaleMarkOf(later)->age, Duration::Millis(11'000));
+
+  for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
+  ASSERT_TRUE(AwaitReady("r1"));
+  fleet_.Advance(1'000);
+  const Reply after = Ask("r1", read, token);
+  EXPECT_EQ(Listed(after.body), "0");
+  EXPECT_FALSE(StaleMarkOf(after));
+}
+
+TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
+  protocol::ReadBounds bounds = OrStale(protocol::kAnyAge, 1);
+  bounds.if_behind = protocol::IfBehind::kWait;
+  fleet_.delay_ms = 20;
+  fleet_.Advance(2'000);
+  // The question of the second read leaves some time after it has come.
+  ASSERT_EQ(ServerOf(Ask("r1", ReadOf("x", bounds))), "r1");
+  fleet_.holds = [](const Ends&, const Reply&) { return true; };
+  EXPECT_TRUE(StaleMarkOf(Ask("r1", ReadOf("x", bounds))));
+}
+
+TEST_F(ReplicaFreshness, AnOutageRelaxesNothingButTheBound) {
+  HoldPages();
+  const protocol::Session ahead = Set("x", "1");
+  KillNodes();
+  fleet_.Advance(5'000);
+  const protocol::ReadBounds any = OrStale(protocol::kAnyAge);
+  const auto reason = [&](protocol::RequestBody body, const Token& token = {}) {
+    return AsError(Ask("r1", std::move(body), token).body).reason;
+  };
+  EXPECT_EQ(Listed(AskNow("r1", ReadOf("x", any)).body), "0");
+  EXPECT_EQ(reason(ReadOf("x", any), ahead), Reason::kNoLeader);
+  EXPECT_EQ(reason(ReadOf("x", OrStale(protocol::kAnyAge, 0))), Reason::kNoLeader);
+  EXPECT_EQ(reason(ReadOf("x", Within(1'000))), Reason::kStale);
+  EXPECT_EQ(reason(ReadOf("x", OrStale(Duration::Millis(4'000)))), Reason::kStale);
+  EXPECT_EQ(reason(ChangesOf("", std::nullopt, 0, any)), Reason::kStale);
+  EXPECT_EQ(WhyNotReady("r1", any), "");
+  EXPECT_TRUE(Has(WhyNotReady("r1"), "cannot show that its copy is fresh"));
+}
+
+TEST_F(ReplicaFreshness, ACopyThatWasNeverFreshHasAnUnknownAge) {
+  fleet_.Kill("n1");
+  fleet_.Kill("n2");
+  fleet_.Start({.name = "r2", .upstreams = {"n3"}});
+  fleet_.Advance(3'000);
+  EXPECT_EQ(StatisticsOf("r2").age, std::nullopt);
+  EXPECT_EQ(StaleMarkOf(AskNow("r2", ReadOf("x", OrStale(protocol::kAnyAge)))),
+            protocol::Staleness{});
+  EXPECT_EQ(AsError(Ask("r2", ReadOf("x", OrStale(Duration::Millis(3'600'000)))).body).reason,
+            Reason::kStale);
+}
+
+}  // namespace
+}  // namespace tidemark::replica::testing
