@@ -73,13 +73,13 @@ class Lock(Served):
             self.assertEqual(self.client("count"), "0\n")
 
     def test_a_lost_lock_ends_the_group(self):
-        holder = self.hold("--ttl", "3s", "--", *STUBBORN)
+        holder = self.hold("--ttl", "6s", "--", *STUBBORN)
         self.client("write", "l", "another")
         self.assertIn("may have been lost: its key was changed or deleted; the command was ended", holder.communicate(timeout=TIMEOUT)[1])
         self.assertEqual((holder.returncode, self.client("read", "l")), (4, '"another"\n'))
 
     def test_the_group_does_not_outlive_a_killed_client(self):
-        holder = self.hold("--ttl", "1s", "--", *STUBBORN)
+        holder = self.hold("--ttl", "3s", "--", *STUBBORN)
         holder.kill()
         holder.communicate(timeout=TIMEOUT)
         self.client("lock", "l", "--", "true")

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -109,7 +108,7 @@ class LentTerminal {
 };
 
 // Returns an errno, or 0.
-int Spawn(const Supervisor::Job& job, const sigset_t& mask, pid_t* pid) {
+int Spawn(const Supervisor::Job& job, const sigset_t& mask, const Guard& guard, pid_t* pid) {
   std::vector<char*> words;
   for (const std::string& word : job.words) words.push_back(const_cast<char*>(word.c_str()));
   words.push_back(nullptr);
@@ -121,18 +120,24 @@ int Spawn(const Supervisor::Job& job, const sigset_t& mask, pid_t* pid) {
     if (std::ranges::none_of(job.variables, replaces)) variables.push_back(*entry);
   }
   variables.push_back(nullptr);
-  sigset_t ignored_by_us;
-  sigemptyset(&ignored_by_us);
-  sigaddset(&ignored_by_us, SIGXFSZ);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setsigmask(&attributes, &mask);
-  posix_spawnattr_setsigdefault(&attributes, &ignored_by_us);
-  posix_spawnattr_setflags(&attributes,
-                           POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-  const int error =
-      posix_spawnp(pid, words.front(), nullptr, &attributes, words.data(), variables.data());
-  posix_spawnattr_destroy(&attributes);
+  int errors[2];  // closed by a successful exec
+  OrThrow(pipe2(errors, O_CLOEXEC), "cannot create a pipe");
+  *pid = OrThrow(fork(), "cannot start a process");
+  int error = 0;
+  if (*pid == 0) {
+    setpgid(0, 0);
+    // Before the exec, or the command would go on unguarded if its parent died right now.
+    guard.Watch(getpid());
+    signal(SIGXFSZ, SIG_DFL);  // which our programs ignore
+    sigprocmask(SIG_SETMASK, &mask, nullptr);
+    execvpe(words.front(), words.data(), variables.data());
+    error = errno;
+    [[maybe_unused]] const ssize_t written = write(errors[1], &error, sizeof error);
+    _exit(kCannotExecute);
+  }
+  close(errors[1]);
+  if (read(errors[0], &error, sizeof error) > 0) waitpid(*pid, nullptr, 0);
+  close(errors[0]);
   return error;
 }
 
@@ -173,11 +178,10 @@ Supervisor::Result Supervisor::Run(const Job& job) const {
   const Guard guard;
   if (job.must_end()) return {.was_ended = true};
   pid_t pid = 0;
-  if (const int error = Spawn(job, mask, &pid); error != 0) {
+  if (const int error = Spawn(job, mask, guard, &pid); error != 0) {
     return {.status = error == ENOENT ? kNotFound : kCannotExecute,
             .problem = Concat("cannot start ", job.words.front(), ": ", std::strerror(error))};
   }
-  guard.Watch(pid);
   const LentTerminal terminal(pid);
   bool wants_terminal = false;
   while (!job.must_end()) {
