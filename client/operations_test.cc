@@ -120,7 +120,7 @@ TEST_F(OperationsTest, ALockIsRenewedUntilAnotherHasItsKey) {
   Watcher watcher = Succeeded(session_.Watch({.key = "lock"}));
   std::promise<std::string> loss;
   HeldLock held = Succeeded(session_.Lock(
-      "lock", {.ttl = milliseconds(3'000), .on_lost = [&](auto why) { loss.set_value(why); }}));
+      "lock", {.ttl = milliseconds(6'000), .on_lost = [&](auto why) { loss.set_value(why); }}));
   for (size_t writes = 0; writes < 2;) writes += Succeeded(watcher.Next()).changes.size();
   EXPECT_FALSE(held.lost());
   Succeeded(session_.Call(Write{"lock", "another"}));

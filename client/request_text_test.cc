@@ -16,7 +16,7 @@ TEST(RequestText, AChangeOfTheMembersSaysWhichOnesItsCallerKnows) {
 
 TEST(RequestText, WhatNoMessageCanSayIsInvalid) {
   SessionState session;
-  for (const WriteRequest& request : {WriteRequest(Txn{{{"w", "x", 1}, {"delete", "x"}}}),
+  for (const WriteRequest& request : {WriteRequest(Txn{{{"w", "x", 1}, {"remove", "x"}}}),
                                       WriteRequest(ChangeMember{.node = "n3", .changed_at = 0})}) {
     ClientCore core(1);
     core.Start(CallOf(request, &session), Time{});

@@ -119,8 +119,10 @@ TEST_F(DeliveryTest, WhatIsForgottenStaysUnknown) {
 TEST_F(DeliveryTest, WithoutAClientIdNothingIsWritten) {
   for (const char* name : {"n1", "n2", "n3"}) nodes_.Play(name, {Replies{1, kNoLeader}});
   EXPECT_EQ(Write(), kFailed);
-  EXPECT_EQ(told_, Lines{"error 11: no leader; nothing was written: the client had only asked for "
-                         "a client id so far (n3, 3 ms)"});
+  EXPECT_EQ(
+      told_,
+      Lines{"error 11: no leader; nothing was written: the client had only asked for "
+            "a client id so far; `status` shows which nodes run and which one leads (n3, 3 ms)"});
 }
 
 TEST_F(DeliveryTest, WhatNoRequestCanSayIsNotSent) {

@@ -195,7 +195,7 @@ const std::vector<CommandHelp>& AllCommands() {
       {"lock",
        {},
        "lock NAME … -- COMMAND …",
-       "Run a program while holding a lock (not at the prompt)",
+       "Run a program under a lock (not at the prompt)",
        "  It waits for the lock, which is the key NAME, and renews it until the program ends. The\n"
        "  program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its exit status becomes\n"
        "  the client's. If the lock may have been lost, the program's process group is ended, and\n"
