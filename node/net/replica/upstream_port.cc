@@ -35,6 +35,21 @@ std::string AuthLine(const std::string& token) {
   return line + "}\n";
 }
 
+// With the encoder's spaces, a value that fitted into the client's line could exceed
+// max_line_bytes.
+std::string WithoutSpaces(std::string line) {
+  size_t kept = 0;
+  bool in_string = false;
+  bool escaped = false;
+  for (const char c : line) {
+    if (c == '"' && !escaped) in_string = !in_string;
+    escaped = c == '\\' && !escaped;
+    if (in_string || c != ' ') line[kept++] = c;
+  }
+  line.resize(kept);
+  return line;
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
@@ -147,7 +162,7 @@ void UpstreamPort::Run(const replica::Output& out) {
     if (found == links_.end()) continue;  // the core is told that it was lost
     Link& link = found->second;
     ConcatTo(link.connection ? link.connection->unsent() : &link.unsent,
-             protocol::RequestLine("", request), "\n");
+             WithoutSpaces(protocol::RequestLine("", request)), "\n");
     if (link.connection && std::ranges::count(used, link.connection) == 0)
       used.push_back(link.connection);
   }

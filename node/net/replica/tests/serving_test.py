@@ -1,6 +1,7 @@
 """What a read replica answers from its copy, and what it forwards."""
 import concurrent.futures
 import contextlib
+import json
 import unittest
 
 from fleet import NEW, FleetTest, as_text
@@ -67,6 +68,13 @@ class Serving(FleetTest):
         self.assertEqual((read.json, read.headers["Tidemark-Served-By"]), (7, "n1"))
         deleted = replica.web.ask("DELETE", "/v1/keys/x")
         self.assertEqual(replica.web.get("/v1/keys/x", deleted.session).status, 404)
+
+    def test_it_forwards_a_value_that_fits_only_without_spaces(self):
+        (node,) = self.cluster()
+        replica = self.replica([node])
+        value = ['a \\', ' " b ', {" c": " "}, *[1] * 500_000]
+        self.assertEqual(replica.web.put("x%20y", json.dumps(value, separators=(",", ":")).encode()).status, 200)
+        self.assertTrue(node.ask(type="read", key="x y")["value"] == value)
 
     def test_batch_reads_and_scans_equal_those_of_the_node(self):
         (node,) = self.cluster()
