@@ -25,7 +25,8 @@ const { Client, Session } = require("./clients/js");
     await db.increment("count");
     console.log(JSON.stringify([await flags.get("flags/beta"), ...await Promise.all([db.get("count"), db.get("flags/beta")])]));
   });
-  flags.close();
+  console.log((await db.read("early", { session: new Session("new") })).servedBy);
+  db.close();
 })();
 """
 
@@ -95,11 +96,8 @@ class Clients(FleetTest):
     def setUp(self):
         super().setUp()
         (self.node,) = self.cluster()
+        self.node.write("early", 0)
         self.sidecar = self.replica([self.node])
-
-    def assert_it_has_served_reads(self):
-        metrics = self.sidecar.metrics()
-        self.assertGreater(sum(metrics[f'session_reads_total{{served="{how}"}}'] for how in ("at_once", "waited")), 0)
 
     def test_the_command_line(self):
         script = "write a/x 1; get a/x --if-behind wait; read a/x; count a/; status"
@@ -119,15 +117,14 @@ class Clients(FleetTest):
         with tidemark.session():
             db.put("flags/beta", True)
             self.assertEqual((db.increment("count"), flags.get("flags/beta")), (1, True))
-            self.sidecar.read("count", self.node.write("other", 0))
             self.assertEqual((db.get("count"), db.count(prefix="flags/")), (1, 1))
-        self.assert_it_has_served_reads()
+        with tidemark.session("new"):
+            self.assertEqual(db.read("early").served_by, "r1")
 
     @unittest.skipUnless(shutil.which("node"), "Node.js is not installed")
     def test_javascript(self):
         done = run("node", "-e", JAVASCRIPT, TIDEMARK_URL=self.sidecar.http)
-        self.assertEqual(done.stdout, "[true,1,true]\n", done.stderr)
-        self.assert_it_has_served_reads()
+        self.assertEqual(done.stdout, "[true,1,true]\nr1\n", done.stderr)
 
 
 if __name__ == "__main__":
