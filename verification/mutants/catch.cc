@@ -115,6 +115,7 @@ simulation::Batch BatchFor(const Mutant& mutant, const Flags& flags) {
   using simulation::Workload;
   const Workload usual = flags.control ? Workload::kDrawn : Workload::kRegisters;
   settings.workload = flags.store || mutant.store ? Workload::kStore : usual;
+  if (mutant.replicas) settings.workload = Workload::kReplicas;
   settings.max_events = kMaxEvents;
   const bool calm = flags.calm || mutant.calm;
   settings.liveness = !calm;

@@ -26,7 +26,7 @@ EDIT = ("file", "function", "old", "new")
 CATCHERS = ("expect", "script", "search")
 TEXTS = EDIT + ("name", "rule", "hurts", "script", "search")
 NUMBERS = ("first_seed", "nodes", "seconds", "rate")
-FLAGS = ("storm", "calm", "store")
+FLAGS = ("storm", "calm", "store", "replicas")
 LISTS = ("expect", "faults")
 SEEDS = NUMBERS + FLAGS + ("faults",)
 
@@ -46,7 +46,7 @@ struct ConstantRow {
   const char* faults = "";
   int nodes = 0;
   int64_t seconds = 0, rate = 0;
-  bool calm = false, storm = false, store = false;
+  bool calm = false, storm = false, store = false, replicas = false;
 };
 constexpr ConstantRow kRows[] = {
 %s
@@ -60,7 +60,7 @@ const std::vector<Mutant>& AllMutants() {
     for (const ConstantRow& row : kRows) {
       made->push_back({row.name, row.area, row.number, row.script, row.search,
                        absl::StrSplit(row.expect, '|', absl::SkipEmpty()), row.first_seed, row.faults,
-                       row.nodes, row.seconds, row.rate, row.calm, row.storm, row.store});
+                       row.nodes, row.seconds, row.rate, row.calm, row.storm, row.store, row.replicas});
     }
     return made;
   }();
@@ -212,7 +212,7 @@ def literal(value):
 
 def initialiser(row):
     fields = ["name", "area", "number", "script", "search", "expect",
-              "first_seed", "faults", "nodes", "seconds", "rate", "calm", "storm", "store"]
+              "first_seed", "faults", "nodes", "seconds", "rate", "calm", "storm", "store", "replicas"]
     values = {**row, "number": number_of(row["name"]), "faults": ",".join(row.get("faults", [])),
               "expect": "|".join(row.get("expect", []))}
     return "{%s}," % ", ".join(".%s = %s" % (field, literal(values[field])) for field in fields if values.get(field))

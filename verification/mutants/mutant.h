@@ -25,7 +25,8 @@ struct Mutant {
   int64_t rate = 0;
   bool calm = false;
   bool storm = false;
-  bool store = false;  // Workload::kStore; otherwise kRegisters
+  bool store = false;     // Workload::kStore; otherwise kRegisters
+  bool replicas = false;  // Workload::kReplicas
 };
 
 // Returns all mutants, table by table.
