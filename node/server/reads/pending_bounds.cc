@@ -16,14 +16,19 @@ void PendingRywReads::Bound(Read* read) {
   const std::optional<Duration>& bound = read->request.bounds.max_staleness;
   if (!bound) return;
   read->fresh_as_of = freshness_.RequiredFreshness(*bound);
-  if (read->request.prefer_follower || node_.leads()) freshness_.Expect(*bound);
+  const bool may_be_stale = read->request.bounds.stale_if_error && *bound > Duration();
+  if (read->request.prefer_follower || node_.leads() || may_be_stale) freshness_.Expect(*bound);
+  // Also for a read that will not wait. Otherwise such reads would never find an outage, or its
+  // end.
+  if (may_be_stale && !freshness_.IsFreshAsOf(read->fresh_as_of)) {
+    freshness_.Want(read->fresh_as_of);
+    freshness_.DetectOutage();
+  }
   const std::optional<Duration>& max_wait = read->request.max_wait;
   if (*bound == Duration() && !max_wait && read->request.bounds.if_behind != IfBehind::kFail)
     return;
   read->fresh_deadline = node_.now() + max_wait.value_or(Duration()) + node_.retry_interval() * 2;
-  if (read->request.bounds.stale_if_error && *bound > Duration()) {
-    read->fresh_deadline = std::max(read->fresh_deadline, freshness_.outage_at());
-  }
+  if (may_be_stale) read->fresh_deadline = std::max(read->fresh_deadline, freshness_.outage_at());
 }
 
 bool PendingRywReads::IsFreshFor(const Read& read) const {

@@ -163,6 +163,8 @@ RywSituation PendingRywReads::SituationOf(const Read& read) const {
   situation.if_behind = read.request.bounds.if_behind;
   situation.max_wait_over = read.request.max_wait && situation.wait_over;
   situation.fresh = IsFreshFor(read);
+  // During an outage no leader would serve it.
+  if (BoundsIfStale(read)) situation.prefer_follower = true;
   situation.wait_expired = node_.now() >= read.fresh_deadline;
   return situation;
 }
