@@ -8,6 +8,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "harness/check/list_text.h"
+#include "harness/check/state.h"
 #include "node/kv/command_bytes.h"
 
 namespace tidemark::safety {
@@ -21,6 +22,11 @@ namespace {
 std::string WithElement(const std::optional<std::string>& list, const std::string& element) {
   if (!list || *list == "[]") return Concat("[", element, "]");
   return Concat(OpenList(*list), ",", element, "]");
+}
+
+bool SetsTtl(const protocol::TxnOp& op) {
+  using Kind = protocol::TxnOp::Kind;
+  return op.kind == Kind::kSetTtl || op.kind == Kind::kSetTtlIfNone;
 }
 
 }  // namespace
@@ -242,29 +248,66 @@ protocol::Fated::Refusal ReferenceExecutor::ExecuteTxn(const protocol::Txn& txn,
     if (op.value != Concat(ModIndexOf(VersionsOf(op.key).back()))) return Refusal::kIndexMismatch;
   }
   uint64_t answer = 0;
-  std::map<std::string, std::optional<std::string>> changed;
-  const auto current = [&](const std::string& key) {
-    auto own = changed.find(key);
-    return own != changed.end() ? own->second : Current(key);
-  };
+  std::map<std::string, Version> versions;
   for (protocol::TxnOp op : txn.ops) {
-    const std::optional<std::string> now = current(op.key);
-    if (op.kind == protocol::TxnOp::Kind::kRead) op.value = now.value_or("null");
-    if (op.kind == protocol::TxnOp::Kind::kWrite) changed[op.key] = op.value;
-    if (op.kind == protocol::TxnOp::Kind::kAppend) {
-      if (op.key.size() > sizes_.key) return Refusal::kTooLarge;
-      if (now && !IsList(*now)) return Refusal::kNotAList;
-      changed[op.key] = WithElement(now, op.value);
-    }
-    const bool puts =
-        op.kind == protocol::TxnOp::Kind::kWrite || op.kind == protocol::TxnOp::Kind::kAppend;
-    if (puts && TooLarge(op.key, *changed[op.key])) return Refusal::kTooLarge;
-    answer += AnswerBytesOf(op.key.size(), op.value.size());
+    Version& version = versions.try_emplace(op.key, VersionsOf(op.key).back()).first->second;
+    if (const Refusal refusal = Do(&op, &version); refusal != Refusal::kNone) return refusal;
+    constexpr size_t kTtlBytes = 12;
+    answer += AnswerBytesOf(op.key.size(), SetsTtl(op) ? kTtlBytes : op.value.size());
     if (answer > sizes_.answer) return Refusal::kTooLarge;
     read->push_back(std::move(op));
   }
-  for (auto& [key, value] : changed) Put(key, std::move(value));
+  for (auto& [key, version] : versions) {
+    if (version.since == last_index() && (version.value || Current(key)))
+      Put(key, std::move(version));
+  }
   return Refusal::kNone;
+}
+
+protocol::Fated::Refusal ReferenceExecutor::Do(protocol::TxnOp* op, Version* version) const {
+  using Kind = protocol::TxnOp::Kind;
+  using Refusal = protocol::Fated::Refusal;
+  const uint64_t index = last_index();
+  const std::optional<std::string> now = version->value;
+  switch (op->kind) {
+    case Kind::kIfIndex:
+      return Refusal::kNone;
+    case Kind::kRead:
+      op->value = now.value_or("null");
+      return Refusal::kNone;
+    case Kind::kDelete:
+      op->value = now.value_or("");
+      *version = {index};
+      return Refusal::kNone;
+    case Kind::kSetTtl:
+    case Kind::kSetTtlIfNone:
+      if (now && (op->kind == Kind::kSetTtl || version->ttl_ms == 0)) {
+        *version = {index, now, std::stoull(op->value), 0, index};
+      }
+      op->value = now ? Concat(*MetaAt(*version, index).ttl_ms) : "";
+      return Refusal::kNone;
+    case Kind::kWrite:
+      *version = {index, op->value};
+      break;
+    case Kind::kAppend:
+      if (op->key.size() > sizes_.key) return Refusal::kTooLarge;
+      if (now && !IsList(*now)) return Refusal::kNotAList;
+      *version = {index, WithElement(now, op->value)};
+      break;
+    case Kind::kAdd: {
+      if (op->key.size() > sizes_.key) return Refusal::kTooLarge;
+      const std::optional<int64_t> before = check::IntegerIn(now.value_or("0"));
+      if (!before) return Refusal::kNotAnInteger;
+      const int64_t added = std::stoll(op->value);
+      if (added > 0 ? *before > INT64_MAX - added : *before < INT64_MIN - added) {
+        return Refusal::kOverflow;
+      }
+      version->value = op->value = Concat(*before + added);
+      version->since = index;
+      break;
+    }
+  }
+  return TooLarge(op->key, *version->value) ? Refusal::kTooLarge : Refusal::kNone;
 }
 
 const std::optional<std::string>& ReferenceExecutor::Current(const std::string& key) const {
@@ -273,16 +316,20 @@ const std::optional<std::string>& ReferenceExecutor::Current(const std::string& 
 
 void ReferenceExecutor::Put(const std::string& key, std::optional<std::string> value,
                             uint64_t ttl_ms) {
+  Put(key, Version{last_index(), std::move(value), ttl_ms, 0, last_index()});
+}
+
+void ReferenceExecutor::Put(const std::string& key, Version version) {
   std::vector<Version>& versions = versions_[key];
   if (versions.empty()) {
     versions.emplace_back();
     by_rank_[RankOf(key)] = key;
   }
   entries_.back().changes.push_back(
-      {key, value ? protocol::Change::Kind::kWrite : protocol::Change::Kind::kDelete});
-  versions.push_back({entries_.size(), std::move(value), ttl_ms});
+      {key, version.value ? protocol::Change::Kind::kWrite : protocol::Change::Kind::kDelete});
   expiring_.erase(key);
-  if (ttl_ms != 0) expiring_.insert(key);
+  if (version.ttl_ms != 0) expiring_.insert(key);
+  versions.push_back(std::move(version));
 }
 
 const std::vector<ReferenceExecutor::Version>& ReferenceExecutor::VersionsOf(

@@ -54,6 +54,7 @@ class ReferenceExecutor {
     std::optional<std::string> value;  // nullopt: the key was missing
     uint64_t ttl_ms = 0;               // 0: it does not expire
     uint64_t fixed_at = 0;             // the tick from which its lifetime counts; 0: none yet
+    uint64_t ttl_since = 0;            // the entry that has set its lifetime
   };
   // What became of a write's name when the log mentioned it for the first time.
   struct Settled {
@@ -123,9 +124,13 @@ class ReferenceExecutor {
   void OpenClient(const protocol::OpenClient& opening);
   void Decide(const protocol::TaggedWriteName& told);
   protocol::Fated::Refusal ExecuteTxn(const protocol::Txn& txn, std::vector<protocol::TxnOp>* read);
+  // Executes `op` on the version that its key has so far, and gives it its result. Sets `since` of
+  // a version that it changes.
+  protocol::Fated::Refusal Do(protocol::TxnOp* op, Version* version) const;
   bool TooLarge(const std::string& key, const std::string& value) const;
   const std::optional<std::string>& Current(const std::string& key) const;
   void Put(const std::string& key, std::optional<std::string> value, uint64_t ttl_ms = 0);
+  void Put(const std::string& key, Version version);
 
   kv::WriterLimits limits_;
   Limits sizes_;  // from the last configuration

@@ -41,7 +41,7 @@ constexpr CoveragePoint
                                       }),
             Replied<protocol::ScanOk>("a scan was redirected",
                                       [](const Observation& s, const protocol::ScanOk& ok) {
-                                        return WasRedirected(s, ok.served);
+                                        return !ok.is_batch && WasRedirected(s, ok.served);
                                       }),
             Replied<protocol::ChangesOk>(
                 "a watcher that had waited was told of an expiry",
@@ -106,6 +106,18 @@ constexpr CoveragePoint
                                          [](const Observation&, const protocol::RywReadOk& ok) {
                                            return ok.meta && ok.meta->ttl_ms &&
                                                   WasProved(ok.served);
+                                         }),
+            Replied<protocol::ScanOk>("a batch read was redirected",
+                                      [](const Observation& s, const protocol::ScanOk& ok) {
+                                        return ok.is_batch && WasRedirected(s, ok.served);
+                                      }),
+            Replied<protocol::ScanOk>("a batch read was served stale during an outage",
+                                      [](const Observation&, const protocol::ScanOk& ok) {
+                                        return ok.is_batch && ok.bounds.stale;
+                                      }),
+            Replied<protocol::RywReadOk>("a node that had never been fresh served a stale read",
+                                         [](const Observation&, const protocol::RywReadOk& ok) {
+                                           return ok.bounds.stale && !ok.bounds.stale->age;
                                          }),
             {"a node was elected while keys were to expire", When::kElected, HasExpiringKeys},
             {"a snapshot with keys that expire was installed", When::kInstalled, HasExpiringKeys},

@@ -174,14 +174,14 @@ void Clients::TxnDone(Call* call, const protocol::TxnOk& reply) {
   if (safety_checker_->violation()) return;
   const safety::ReferenceExecutor::Entry& entry = reference_->at(reply.commit_index.value());
   if (entry.read != reply.ops) {
-    Fail(*call, "strict serializability", "read something else than the state at its index");
+    return Fail(*call, "strict serializability", "read something else than the state at its index");
   }
-  // Conditions are no steps, but they come after the reads.
-  check::Transaction& steps = history_.txn(Recorded(*call).txn - 1);
-  for (size_t i = 0; i < steps.size() && i < reply.ops.size(); ++i) {
-    if (steps[i].kind != check::TxnStep::Kind::kRead) continue;
-    const std::string& value = reply.ops[i].value;
-    steps[i].value = value == "null" ? check::kMissing : history_.Intern(value);
+  auto step = history_.txn(Recorded(*call).txn - 1).begin();
+  for (const protocol::TxnOp& op : reply.ops) {
+    if (op.kind == protocol::TxnOp::Kind::kIfIndex) continue;
+    // No client writes null.
+    const bool missing = op.value.empty() || op.value == "null";
+    step++->value = missing ? check::kMissing : history_.Intern(op.value);
   }
 }
 
@@ -343,14 +343,14 @@ void Clients::CheckCode(const Attempt& attempt, const protocol::Error& error) {
                              ", but got the error: ", error.text));
   }
   const bool writes = Writes(call.function);
-  const bool lists = call.function == Function::kScan || call.function == Function::kChanges;
   const bool cas = error.code == ErrorCode::kPreconditionFailed;
   const bool too_large =
       error.code == ErrorCode::kMalformed && error.reason == protocol::Reason::kTooLarge;
   const bool fits = error.code == ErrorCode::kUnavailable ||
                     (writes && error.code == ErrorCode::kIndefinite) ||
-                    (!attempt.asks_fate && !lists && error.code == ErrorCode::kKeyMissing) ||
+                    (!attempt.asks_fate && !Lists(call) && error.code == ErrorCode::kKeyMissing) ||
                     (cas && error.reason == protocol::Reason::kCompacted) ||
+                    (cas && error.limit && call.function == Function::kBatchRead) ||
                     (writes && !attempt.asks_fate && (cas || too_large)) ||
                     (call.fate_asked && error.code == ErrorCode::kAborted);
   const bool passes = error.reason == protocol::Reason::kOverloaded ||

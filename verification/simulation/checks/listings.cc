@@ -1,4 +1,4 @@
-// Compares the pages of scans, and changes, with what the log produces.
+// Compares the pages of scans, batch reads and changes with what the log produces.
 #include <algorithm>
 #include <tuple>
 
@@ -105,7 +105,7 @@ std::string FaultOfChanges(std::vector<protocol::Change> reported,
 
 bool Clients::CheckListed(const Call& call, check::Function function,
                           const protocol::ReadBounds& bounds, const protocol::Session& position) {
-  if (call.function != function || bounds != call.extras->bounds) {
+  if (call.function != function || !TakeBounds(call, bounds)) {
     Fail(call, "answers fit", "got a reply of the wrong type, or with other bounds");
   } else if (!reference_->past().Held(position)) {
     Fail(call, "sessions are true",
@@ -128,6 +128,7 @@ void Clients::CheckPresent(Call* call, const protocol::Session& position,
 }
 
 void Clients::PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply) {
+  if (ok.is_batch) return BatchSeen(call, ok, reply);
   if (!CheckListed(*call, check::Function::kScan, ok.bounds, ok.since)) return;
   ++counters_.pages;
   const protocol::Scan& scan = call->extras->scan;
@@ -146,6 +147,35 @@ void Clients::PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::R
   }
   NotePosition(ok.since);
   Finish(call, check::Outcome::kOk, ok.since.index);
+}
+
+void Clients::BatchSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply) {
+  if (!CheckListed(*call, check::Function::kBatchRead, ok.bounds, ok.since)) return;
+  const protocol::Scan& batch = call->extras->scan;
+  const uint64_t index = ok.since.index;
+  std::vector<protocol::PageItem> right;
+  uint64_t bytes = 0;
+  for (const std::string& key : batch.keys) {
+    const safety::ReferenceExecutor::Version& version = reference_->VersionAt(key, index);
+    right.push_back({key, version.value.value_or("")});
+    if (batch.meta && version.value) right.back().meta = reference_->MetaAt(version, index);
+    bytes += key.size() + right.back().value.size();
+  }
+  if (ok.page.items != right || bytes > plan_.options.raft.limits.answer) {
+    return Fail(
+        *call, "scans",
+        Concat("got other items than the state at index ", index, " has, or too many bytes"));
+  }
+  CheckPresent(call, ok.since, reply, call->invoked_us);
+  check::Transaction steps;
+  for (const auto& [key, value, meta] : ok.page.items) {
+    steps.push_back({check::TxnStep::Kind::kGet, history_.Intern(key),
+                     value.empty() ? check::kMissing : history_.Intern(value),
+                     meta && !plan_.store->upgrade_us ? static_cast<int64_t>(meta->mod_index) : 0});
+  }
+  Recorded(*call).txn = history_.AddTxn(std::move(steps));
+  NotePosition(ok.since);
+  Finish(call, check::Outcome::kOk, index);
 }
 
 void Clients::ChangesSeen(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,

@@ -25,7 +25,8 @@ bool SawTheState(const protocol::ReplyBody& body) {
   if (error->code != ErrorCode::kPreconditionFailed) return false;
   return !error->reason || error->reason == Reason::kNotAList ||
          error->reason == Reason::kIndexMismatch || error->reason == Reason::kTooLarge ||
-         error->reason == Reason::kMembershipRefused;
+         error->reason == Reason::kMembershipRefused || error->reason == Reason::kNotAnInteger ||
+         error->reason == Reason::kOverflow;
 }
 
 }  // namespace

@@ -22,13 +22,33 @@ bool AnyFrom(const std::vector<Version>& versions, uint64_t floor, const Holds& 
   return false;
 }
 
+// Returns whether the answer to `batch` would exceed `max_bytes` if each key had its longest value.
+bool MayExceed(const safety::ReferenceExecutor& reference, const protocol::Scan& batch,
+               uint64_t max_bytes) {
+  uint64_t bytes = 0;
+  for (const std::string& key : batch.keys) {
+    size_t longest = 0;
+    for (const Version& version : reference.VersionsOf(key)) {
+      if (version.value) longest = std::max(longest, version.value->size());
+    }
+    bytes += protocol::BytesAroundItem(batch.meta) + key.size() + longest;
+  }
+  return bytes > max_bytes;
+}
+
+// The age that a stale answer names takes the place of the request's bound.
+std::optional<Duration> BoundOf(const Call& call) {
+  const Extras& extras = ExtrasOf(call);
+  return extras.stale ? extras.stale->age : extras.bounds.max_staleness;
+}
+
 }  // namespace
 
 // The leaders' clocks may have run too fast, or jumped ahead, since the write was sent.
 void Clients::CheckExpiry(uint64_t index, const std::string& key) {
   ++counters_.expiries;
   const Version& version = reference_->VersionAt(key, index - 1);
-  const Call* const call = WrittenBy(reference_->at(version.since));
+  const Call* const call = WrittenBy(reference_->at(version.ttl_since));
   if (call == nullptr) return;
   const int64_t ttl_us = static_cast<int64_t>(version.ttl_ms) * kMs;
   const int64_t passed_us = time_.now_us - call->invoked_us;
@@ -38,17 +58,33 @@ void Clients::CheckExpiry(uint64_t index, const std::string& key) {
          Concat("has a lifetime of ", version.ttl_ms, " ms, but expired at index ", index, ", ",
                 passed_us, " µs after it was sent"));
   }
-  const int64_t late_us = time_.now_us - committed_us_[version.since - 1] - ttl_us;
+  const int64_t late_us = time_.now_us - committed_us_[version.ttl_since - 1] - ttl_us;
   if (IsCalm() && late_us > kCalmDelayUs) {
     Fail(*call, "calm", Concat("expired ", late_us / kMs, " ms late although there are no faults"));
   }
 }
 
+bool Clients::TakeBounds(const Call& call, const protocol::ReadBounds& told) {
+  protocol::ReadBounds right = call.extras->bounds;
+  if (call.function == check::Function::kChanges) right.stale_if_error.reset();
+  if (!told.stale) return told == right;
+  const std::optional<Duration>& age = told.stale->age;
+  if (!right.stale_if_error || right.max_staleness <= Duration() || IsCalm() ||
+      age.value_or(protocol::kAnyAge) > *right.stale_if_error) {
+    Fail(call, "bounded staleness", "got a stale answer, although it allows none of that age now");
+  }
+  right.max_staleness.reset();
+  call.extras->stale = right.stale = told.stale;
+  history_.MutableDetails(&Recorded(call))->max_staleness =
+      age ? std::optional(age->us) : std::nullopt;
+  return told == right;
+}
+
 // Every write that is acknowledged was committed before, so this demands a little more than the
 // promise does.
 uint64_t Clients::FreshIndex(const Call& call, int64_t as_of_us) const {
-  if (call.extras == nullptr || !call.extras->bounds.max_staleness) return 0;
-  const int64_t before_us = as_of_us - call.extras->bounds.max_staleness->us;
+  if (!BoundOf(call)) return 0;
+  const int64_t before_us = as_of_us - BoundOf(call)->us;
   return static_cast<uint64_t>(
       std::lower_bound(committed_us_.begin(), committed_us_.end(), before_us) -
       committed_us_.begin());
@@ -61,7 +97,7 @@ void Clients::CheckFresh(const Call& call, uint64_t index, int64_t as_of_us) {
   Fail(call, "bounded staleness",
        Concat("was served at index ", index, ", but index ", due, " was committed ",
               (as_of_us - committed_us_[due - 1]) / kMs, " ms before, and its bound is ",
-              call.extras->bounds.max_staleness->ToMillis(), " ms"));
+              BoundOf(call)->ToMillis(), " ms"));
 }
 
 void Clients::CheckStoreRead(const Call& call, const protocol::Reply& reply) {
@@ -84,7 +120,7 @@ void Clients::CheckStoreRead(const Call& call, const protocol::Reply& reply) {
     served = error->served ? &*error->served : nullptr;
     bounds = error->bounds;
   }
-  if (bounds != call.extras->bounds || meta.has_value() != call.extras->meta) {
+  if (!TakeBounds(call, bounds) || meta.has_value() != call.extras->meta) {
     return Fail(call, "answers fit", "got other bounds than it sent, or a version unasked or not");
   }
   uint64_t index = reply.session ? reply.session->index : 0;
@@ -142,11 +178,18 @@ void Clients::CheckMismatch(const Call& call, const protocol::Error& error) {
   if (condition.index && !condition.stamp) RecordFound(call, *error.mod_index);
 }
 
-// Returns whether a reason that came with level 2 can be given to this call.
+// Returns whether a reason that came with level 2 or 3 can be given to this call.
 bool Clients::FitsExtras(const Call& call, const protocol::Error& error) const {
   using protocol::Reason;
   const Extras& extras = ExtrasOf(call);
   if (error.reason == Reason::kIndexMismatch) return !extras.condition.empty();
+  using Refusal = protocol::Fated::Refusal;
+  if (error.reason == Reason::kNotAnInteger) return call.refusal == Refusal::kNotAnInteger;
+  if (error.reason == Reason::kOverflow) return call.refusal == Refusal::kOverflow;
+  if (error.reason == Reason::kTooLarge && call.function == check::Function::kBatchRead) {
+    return std::ranges::count(extras.scan.keys, error.key) > 0 &&
+           MayExceed(*reference_, extras.scan, error.limit->bytes);
+  }
   if (error.reason == Reason::kStale) return extras.bounds.max_staleness.has_value();
   if (error.reason == Reason::kBehind) return extras.bounds.if_behind.has_value();
   if (error.reason == Reason::kLevelTooLow) return call.extras && plan_.store->upgrade_us;

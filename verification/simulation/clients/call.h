@@ -24,10 +24,12 @@ inline constexpr int64_t kListKeys = 1'000'000;
 struct Extras {
   protocol::Condition condition;
   std::optional<uint64_t> ttl_ms;
-  int64_t jumped_us = 0;  // TrueTime's, when it was invoked
-  std::string other_key;  // of a txn
+  int64_t jumped_us = 0;             // TrueTime's, when it was invoked
+  std::string other_key;             // of a txn
+  std::vector<protocol::TxnOp> ops;  // of a txn of level 3
   bool meta = false;
   protocol::ReadBounds bounds;
+  std::optional<protocol::Staleness> stale;  // what the answer has said of itself
   protocol::Scan scan;
   protocol::Watch watch;
   Duration waits;                     // for a change
@@ -71,11 +73,18 @@ struct Call {
   bool former = false;       // it had finished when its history was replaced by another
   bool failed = false;       // the client was told that it did not happen and never will
   uint64_t executed_at = 0;  // the index at which it takes effect
+  // Why the log has refused it, if it has.
+  protocol::Fated::Refusal refusal = protocol::Fated::Refusal::kNone;
 };
 
 inline const Extras& ExtrasOf(const Call& call) {
   static const Extras* const kNone = new Extras();
   return call.extras != nullptr ? *call.extras : *kNone;
+}
+
+inline bool Lists(const Call& call) {
+  return call.function == check::Function::kScan || call.function == check::Function::kChanges ||
+         call.function == check::Function::kBatchRead;
 }
 
 // Returns whether the call waits for an index that may never come. A follower that neither asks for

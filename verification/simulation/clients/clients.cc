@@ -69,9 +69,8 @@ std::string Describe(const Call& call) {
   if (call.order) {
     return Concat("an operator's request ", call.ordinal, " by session c", call.session + 1);
   }
-  const bool lists = call.function == Function::kScan || call.function == Function::kChanges;
   return Concat(check::FunctionName(call.function), " ", call.ordinal,
-                lists ? "" : " of key " + call.key, " by session c", call.session + 1);
+                Lists(call) ? "" : " of key " + call.key, " by session c", call.session + 1);
 }
 
 Clients::Clients(const Settings& settings, const Plan& plan,
@@ -241,9 +240,10 @@ void Clients::Committed(uint64_t index, const safety::ReferenceExecutor::Entry& 
   for (const auto& [key, kind] : entry.changes) {
     if (kind == protocol::Change::Kind::kExpire) CheckExpiry(index, key);
   }
-  if (!entry.took_effect) return;
-  Call* const call = WrittenBy(entry);
+  Call* const call = entry.executed ? WrittenBy(entry) : nullptr;
   if (call == nullptr) return;
+  call->refusal = entry.refusal;
+  if (!entry.took_effect) return;
   if (call->executed_at != 0) {
     return Fail(*call, "at most once",
                 absl::StrCat("took effect at index ", call->executed_at, " and again at ", index));

@@ -190,7 +190,12 @@ class Clients {
   void NotePosition(const protocol::Session& position);
   void DrawStoreWrite(Random* random, Call* call);
   protocol::Condition DrawCondition(Random* random, const Call& call) const;
+  // Turns some calls into those of level 3, and lets some reads be stale during an outage.
+  void DrawLevel3(Call* call) const;
+  void DrawTxnOps(Random* random, Call* call) const;
   static protocol::Txn StoreTxnOf(const Call& call);
+  // Returns the time for which the history promises that such a lifetime lasts.
+  int64_t RecordedTtl(uint64_t ttl_ms) const;
   void RecordExtras(const Call& call, check::Operation* operation);
 
   // operators.cc
@@ -228,6 +233,9 @@ class Clients {
 
   // versions.cc
   void CheckExpiry(uint64_t index, const std::string& key);
+  // Returns whether an answer may have these bounds. The age of a stale one is its bound from now
+  // on.
+  bool TakeBounds(const Call& call, const protocol::ReadBounds& told);
   // Returns the index that an answer must reach to be within the call's bound at that time.
   uint64_t FreshIndex(const Call& call, int64_t as_of_us) const;
   void CheckFresh(const Call& call, uint64_t index, int64_t as_of_us);
@@ -245,6 +253,7 @@ class Clients {
   void CheckPresent(Call* call, const protocol::Session& position, const protocol::Reply& reply,
                     int64_t as_of_us);
   void PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply);
+  void BatchSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply);
   void ChangesSeen(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
                    int64_t sent_us);
   void CheckChanges(const Call& call, const protocol::ChangePage& page);

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/assert.h"
+#include "harness/check/operation.h"
 #include "verification/simulation/clients/clients.h"
 
 namespace tidemark::simulation {
@@ -25,6 +26,31 @@ std::optional<Duration> MaxWaitOf(const Call& call) {
   constexpr int64_t kMillis[] = {0, 1, 20, 300, 3'000};
   if (call.ordinal % 5 != 2) return std::nullopt;
   return Duration::Millis(kMillis[call.ordinal / 5 % std::size(kMillis)]);
+}
+
+check::TxnStep::Kind StepKindOf(protocol::TxnOp::Kind kind) {
+  using Op = protocol::TxnOp::Kind;
+  using Step = check::TxnStep::Kind;
+  switch (kind) {
+    case Op::kRead:
+      return Step::kRead;
+    case Op::kWrite:
+      return Step::kWrite;
+    case Op::kAppend:
+      return Step::kAppend;
+    case Op::kAdd:
+      return Step::kAdd;
+    case Op::kDelete:
+      return Step::kDelete;
+    case Op::kSetTtl:
+      return Step::kSetTtl;
+    case Op::kSetTtlIfNone:
+      return Step::kSetTtlIfNone;
+    case Op::kIfIndex:
+      break;
+  }
+  TM_ASSERT(false && "a condition is no step");
+  return Step::kRead;
 }
 
 }  // namespace
@@ -174,7 +200,7 @@ void Clients::Record(Call* call) {
   operation.returned = check::kNever;
   if (call->function == Function::kTxn) {
     RecordTxn(*call, &operation);
-  } else {
+  } else if (call->function != Function::kBatchRead) {
     operation.key = history_.Intern(call->key);
   }
   if (call->function == Function::kWrite || call->function == Function::kCas) {
@@ -196,10 +222,10 @@ void Clients::RecordTxn(const Call& call, check::Operation* operation) {
   check::Transaction steps;
   for (const protocol::TxnOp& op : txn.ops) {
     if (op.kind == protocol::TxnOp::Kind::kIfIndex) continue;
-    check::TxnStep step;
-    step.kind = static_cast<check::TxnStep::Kind>(op.kind);
-    step.key = history_.Intern(op.key);
-    if (op.kind != protocol::TxnOp::Kind::kRead) step.value = history_.Intern(op.value);
+    check::TxnStep step{StepKindOf(op.kind), history_.Intern(op.key)};
+    if (!protocol::HasResult(op.kind)) step.value = history_.Intern(op.value);
+    if (step.kind == check::TxnStep::Kind::kAdd) step.number = std::stoll(op.value);
+    if (check::SetsTtl(step)) step.number = RecordedTtl(std::stoull(op.value));
     steps.push_back(step);
   }
   operation->txn = history_.AddTxn(std::move(steps));
