@@ -110,9 +110,14 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   bounds.if_behind = protocol::IfBehind::kWait;
   fleet_.delay_ms = 20;
   fleet_.Advance(2'000);
-  // The question of the second read leaves some time after it has come.
-  ASSERT_EQ(ServerOf(Ask("r1", ReadOf("x", bounds))), "r1");
-  fleet_.holds = [](const Ends&, const Reply&) { return true; };
+  // The last question that is answered has left just before the read, and the next one after it.
+  int64_t last = 0;
+  fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
+    if (last == 0) last = request.from.request;
+  };
+  ASSERT_TRUE(fleet_.AdvanceUntil([&] { return last != 0; }));
+  fleet_.holds = [&](const Ends&, const Reply& reply) { return reply.to.request > last; };
+  fleet_.Advance(3);
   EXPECT_TRUE(StaleMarkOf(Ask("r1", ReadOf("x", bounds))));
 }
 

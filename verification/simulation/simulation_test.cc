@@ -73,6 +73,23 @@ TEST(Simulation, ClientsScanWatchAndLetKeysExpire) {
   EXPECT_GT(sums.clients.mismatches, 20u);
 }
 
+TEST(Simulation, ReplicasAnswerFromTheirCopiesAndInTime) {
+  const Result sums = RunSome(
+      {.sim_seconds = 3, .faults = kNoFaults, .liveness = false, .workload = Workload::kReplicas},
+      10, [](const Plan&) { return true; });
+  EXPECT_GT(sums.replicas.local, 200u);
+  EXPECT_GT(sums.replicas.forwarded, 200u);
+  EXPECT_EQ(sums.replicas.drops, 0u);
+}
+
+TEST(Simulation, ReplicasDropTheCopiesOfAHistoryThatWasReplaced) {
+  const Result sums =
+      RunSome({.sim_seconds = 5, .faults = kRestored | kForced, .workload = Workload::kReplicas},
+              10, [](const Plan& plan) { return plan.injection_interval.us < 1'000'000; });
+  EXPECT_GT(sums.replicas.drops, 5u);
+  EXPECT_GT(sums.replicas.lost, 0u);
+}
+
 TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   const Result sums = RunSome({.sim_seconds = 10, .faults = kCrash}, 5, [](const Plan& plan) {
     return plan.store && plan.store->upgrade_us;
