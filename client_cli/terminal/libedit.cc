@@ -9,12 +9,15 @@ bool LoadLibedit() {
   void* library = dlopen("libedit.so.2", RTLD_NOW);
   if (library == nullptr) library = dlopen("libedit.so.0", RTLD_NOW);
   if (library == nullptr) return false;
-#define TIDEMARK_FIND(name)                                       \
-  name = reinterpret_cast<decltype(name)>(dlsym(library, #name)); \
-  if (name == nullptr) return false;
+  bool has_all = true;
+  const auto find = [&]<typename Function>(const char* name, Function** pointer) {
+    *pointer = reinterpret_cast<Function*>(dlsym(library, name));
+    has_all = has_all && *pointer != nullptr;
+  };
+#define TIDEMARK_FIND(name) find(#name, &(name));
   TIDEMARK_LIBEDIT_FUNCTIONS(TIDEMARK_FIND)
 #undef TIDEMARK_FIND
-  return true;
+  return has_all;
 }
 
 }  // namespace tidemark::cli

@@ -7,17 +7,18 @@
 
 #include <histedit.h>
 
-#define TIDEMARK_LIBEDIT_FUNCTIONS(F)                                                         \
-  F(el_deletestr)                                                                             \
-  F(el_end) F(el_get) F(el_gets) F(el_init) F(el_insertstr) F(el_line) F(el_set) F(el_source) \
-      F(el_wline) F(el_wset) F(history) F(history_end) F(history_init)
+#define TIDEMARK_LIBEDIT_FUNCTIONS(F)                                                           \
+  F(el_deletestr)                                                                               \
+  F(el_end)                                                                                     \
+  F(el_get) F(el_gets) F(el_init) F(el_insertstr) F(el_line) F(el_set) F(el_source) F(el_wline) \
+      F(el_wset) F(history) F(history_end) F(history_init)
 
 namespace tidemark::cli {
 
 // Sets all the pointers. Returns false if the library cannot be loaded, or lacks a function.
 bool LoadLibedit();
 
-#define TIDEMARK_DECLARE(name) inline decltype(&::name) name = nullptr;
+#define TIDEMARK_DECLARE(name) inline constinit decltype(&::name) name(nullptr);
 TIDEMARK_LIBEDIT_FUNCTIONS(TIDEMARK_DECLARE)
 #undef TIDEMARK_DECLARE
 
