@@ -59,6 +59,8 @@ void Simulation::ReplyOfReplica(int endpoint, protocol::Reply&& reply, const Ori
     const bool began_at_copy = call.function == check::Function::kChanges && !call.forged &&
                                !call.extras->watch.since && !call.extras->watch.from_start;
     if (began_at_copy && error != nullptr && RefusesSession(*error)) return;
+    // The refusal of a batch for its size does not say whose state it is about.
+    if (call.function == check::Function::kBatchRead && error != nullptr && error->limit) return;
   }
   PostAnswer(std::move(reply), origin.sent_us);
 }
