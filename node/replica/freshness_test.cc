@@ -121,6 +121,15 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   EXPECT_TRUE(StaleMarkOf(Ask("r1", ReadOf("x", bounds))));
 }
 
+TEST_F(ReplicaFreshness, AReadThatPrefersTheLeaderGetsTheStaleAnswerToo) {
+  protocol::RywReadRequest read = ReadOf("x", OrStale(protocol::kAnyAge));
+  read.prefer_follower = false;
+  EXPECT_EQ(ServerOf(Ask("r1", read)), "n1");
+  KillNodes();
+  fleet_.Advance(2'000);
+  EXPECT_TRUE(StaleMarkOf(AskNow("r1", read)));
+}
+
 TEST_F(ReplicaFreshness, AnOutageRelaxesNothingButTheBound) {
   HoldPages();
   const protocol::Session ahead = Set("x", "1");

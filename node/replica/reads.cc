@@ -83,7 +83,10 @@ std::optional<Reads::Wait> Reads::Decide(Read* read) {
   if (!demand || !store_.has_versions()) return Forward(read);
   const std::optional<Duration>& bound = demand->bounds->max_staleness;
   const bool is_too_new = demand->is_batch && freshness_.level() < kLevelOfBatches;
-  if (bound == Duration() || !demand->prefer_follower || is_too_new) return Forward(read);
+  // In an outage no leader would serve a read that prefers one.
+  const bool may_stay =
+      demand->prefer_follower || (bound && demand->bounds->stale_if_error && !freshness_.renews());
+  if (bound == Duration() || !may_stay || is_too_new) return Forward(read);
   const std::optional<Index> need = NeedIn(store_, read->request, *demand);
   if (!need) return Forward(read);
   if (*need > store_.applied()) return DecideAhead(read, *demand, *need);
