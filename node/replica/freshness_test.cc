@@ -113,7 +113,9 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   // The last question that is answered has left just before the read, and the next one after it.
   int64_t last = 0;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
-    if (last == 0) last = request.from.request;
+    const auto* const feed = std::get_if<protocol::FeedRequest>(&request.body);
+    if (last == 0 && feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kFreshness)
+      last = request.from.request;
   };
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return last != 0; }));
   fleet_.holds = [&](const Ends&, const Reply& reply) { return reply.to.request > last; };
