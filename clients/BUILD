@@ -19,6 +19,7 @@ filegroup(
         ],
     ),
     visibility = [
+        "//bench/compare:__pkg__",
         "//client_cli:__pkg__",
         "//examples/web:__pkg__",
         "//node/net/replica/tests:__pkg__",

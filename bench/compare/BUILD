@@ -11,11 +11,15 @@ package(
 filegroup(
     name = "modules",
     srcs = glob(
-        ["*.py"],
+        [
+            "*.py",
+            "readers/*",
+        ],
         exclude = ["*_test.py"],
     ) + [
         "//:tools/certs",
         "//bench/cluster:slow_links.py",
+        "//clients:files",
         "//cluster:loopback.py",
     ],
 )

@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+import applications
 import followers
 import rates
 import replicas
@@ -45,6 +46,8 @@ class Scenario(NamedTuple):
 
 SCENARIOS = {
     "table": Scenario(rates.measure_table, rates.report_table, "rates beside etcd and Redis (the default)"),
+    "applications": Scenario(applications.measure_applications, applications.report_applications,
+                             "the libraries' CPU time, an import and a restart, beside Redis"),
     "distance": Scenario(followers.measure_distance, followers.report_distance,
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
     "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 voters"),

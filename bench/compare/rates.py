@@ -41,7 +41,7 @@ def grown(keys: int) -> Side:
 
 
 Rows = dict[str, tuple[str, Side, Side]]
-ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls"]
+ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls", "increments"]
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
 
 
@@ -62,6 +62,8 @@ def main_rows(settings: Settings) -> Rows:
         "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
         "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **TOKEN_READS),
                 side("plain TCP", Tidemark, **TOKEN_READS)),
+        "increments": ("increments of one counter", side("increments", Tidemark, work="increment", keys=1),
+                       side("durable writes", Tidemark, work="write")),
     }
 
 

@@ -227,3 +227,18 @@ class Redis(Store):
         with socket.create_connection((HOST, self.ports[node]), timeout=30) as link:
             link.sendall(b"PING\r\n")
             return Status(link.recv(64) == b"+PONG\r\n", 0, 0)
+
+    def cli(self) -> list[object]:
+        """The command line of the server's own client."""
+        server = pathlib.Path(self.settings.program("redis"))
+        name = server.name.replace("server", "cli")
+        if not (program := shutil.which(server.with_name(name)) or shutil.which(name)):
+            raise Failed(f"{name} is neither beside {server} nor in PATH")
+        return [program, "-h", HOST, "-p", self.ports[0]]
+
+
+class DurableRedis(Redis):
+    """It syncs its log before it answers."""
+
+    def command(self, node: int) -> list[object]:
+        return [*super().command(node), "--appendonly", "yes", "--appendfsync", "always"]

@@ -4,7 +4,6 @@ import functools
 import json
 import pathlib
 import re
-import shutil
 import time
 
 from measure import Contender, Rounds, fill, in_turn, key_name, median, ratio, short
@@ -33,13 +32,9 @@ def measure_pipe(settings: Settings) -> Json:
         run(*command, "write", "x", VALUE)
         contenders["client_cli"] = functools.partial(piped_gets, command, count)
         if settings.has("redis"):
-            server = pathlib.Path(settings.program("redis"))
-            name = server.name.replace("server", "cli")
-            if not (cli := shutil.which(server.with_name(name)) or shutil.which(name)):
-                raise Failed(f"{name} is neither beside {server} nor in PATH")
-            command = [cli, "-h", HOST, "-p", stack.enter_context(Redis(settings)).ports[0]]
+            command = stack.enter_context(Redis(settings)).cli()
             run(*command, "set", "x", VALUE)
-            contenders[name] = functools.partial(piped_gets, command, count)
+            contenders[pathlib.Path(str(command[0])).name] = functools.partial(piped_gets, command, count)
         rounds = in_turn(settings, contenders, "ms")
     return {"title": f"{count:,} piped gets", "rounds": rounds}
 

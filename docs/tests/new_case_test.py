@@ -15,7 +15,7 @@ import tempfile
 
 # The header, the text that the new case is inserted into, and the name of the case.
 ADDED = [
-    ("protocol/requests.h", "using RequestBody =\n    std::variant<", "ProbeRequest"),
+    ("protocol/requests.h", "using RequestBody = std::variant<", "ProbeRequest"),
     ("protocol/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
     ("node/server/peer_messages.h", "  std::variant<ForwardWrite, ForwardRead,", "ProbeAsk"),
     ("node/server/peer_messages.h", "  std::variant<protocol::ApplyResult, ReadServed,", "ProbeAnswer"),

@@ -12,7 +12,7 @@
 
 namespace tidemark::generator {
 
-enum class Verb { kRead, kWrite, kDelete };
+enum class Verb { kRead, kWrite, kDelete, kIncrement };
 
 // What a read promises: the session's writes, nothing, or all acknowledged writes.
 enum class Reading { kToken, kLocal, kLinearizable };

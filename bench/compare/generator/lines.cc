@@ -17,6 +17,8 @@ std::string_view TypeOf(const Request& request) {
       return request.pairs.size() > 1 ? "txn" : "write";
     case Verb::kDelete:
       return "delete";
+    case Verb::kIncrement:
+      return "txn";
   }
   Fail("no such verb");
 }
@@ -30,7 +32,9 @@ class Lines : public Dialect {
     const std::string_view type = TypeOf(request);
     out_.append(R"({"body":{"type":")").append(type);
     out_.append(R"(","msg_id":)").append(std::to_string(request.client));
-    if (type == "txn") {
+    if (request.verb == Verb::kIncrement) {
+      out_.append(R"(,"txn":[["add",")").append(request.pairs[0].key).append(R"(",1]])");
+    } else if (type == "txn") {
       out_ += R"(,"txn":[)";
       for (const auto& [key, value] : request.pairs) {
         out_.append(R"(["w",")").append(key).append(R"(",")").append(value).append(R"("],)");

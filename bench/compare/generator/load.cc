@@ -126,6 +126,8 @@ void Load::Next(Client& client) {
     case Work::kWrite:
       paused_.push_back(&client);
       return SendDueWrites();
+    case Work::kIncrement:
+      return Prepare(client, Verb::kIncrement, random_() % plan_.keys);
     case Work::kRead:
       return Prepare(client, Verb::kRead, random_() % plan_.keys);
     case Work::kSession: {

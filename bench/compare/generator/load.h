@@ -11,11 +11,12 @@
 namespace tidemark::generator {
 
 enum class Work {
-  kWrite,    // random keys
-  kRead,     // random keys, after one write that yields a session token
-  kSession,  // writes a key that no other client writes, and then reads it
-  kFill,     // writes each key, and ends
-  kThin,     // deletes all keys but each tenth, and ends
+  kWrite,      // random keys
+  kRead,       // random keys, after one write that yields a session token
+  kSession,    // writes a key that no other client writes, and then reads it
+  kFill,       // writes each key, and ends
+  kThin,       // deletes all keys but each tenth, and ends
+  kIncrement,  // random keys
 };
 
 struct Plan {

@@ -91,7 +91,7 @@ void Main(int argc, char** argv) {
   ReadPlainFlags(
       "Puts load on a store on this machine, and checks every reply",
       {{"--protocol", &protocol, "tidemark, tidemark-http, etcd, etcd-http or redis"},
-       {"--work", &work, "write, read, session, fill, or thin (only for tidemark)"},
+       {"--work", &work, "write, read, session, fill, or thin or increment (only for tidemark)"},
        {"--reading", &reading, "token, local (etcd's serializable) or linearizable"},
        {"--write-port", &plan.write_port, "where writes go"},
        {"--read-port", &read_ports, "where reads go; the connections are spread over these"},
@@ -117,7 +117,8 @@ void Main(int argc, char** argv) {
                                   {"read", Work::kRead},
                                   {"session", Work::kSession},
                                   {"fill", Work::kFill},
-                                  {"thin", Work::kThin}});
+                                  {"thin", Work::kThin},
+                                  {"increment", Work::kIncrement}});
   plan.reading = Choose<Reading>(reading, {{"token", Reading::kToken},
                                            {"local", Reading::kLocal},
                                            {"linearizable", Reading::kLinearizable}});
@@ -128,7 +129,9 @@ void Main(int argc, char** argv) {
   if (plan.work == Work::kSession && plan.keys < plan.connections * plan.depth) {
     Fail("each session needs a key of its own");
   }
-  if (plan.work == Work::kThin && protocol != "tidemark") Fail("thin is only for tidemark");
+  if ((plan.work == Work::kThin || plan.work == Work::kIncrement) && protocol != "tidemark") {
+    Fail(work + " is only for tidemark");
+  }
   if (plan.batch > 1 && protocol != "tidemark" && protocol != "etcd") {
     Fail("--batch is only for tidemark and etcd");
   }

@@ -1,0 +1,130 @@
+"""The scenario with the costs that an application meets first: the libraries' CPU time, an import and a restart."""
+import base64
+import contextlib
+import functools
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+
+from measure import Contender, in_turn, median, ratio, short
+from report import Report, table
+from settings import ENVIRONMENT, TOP, Failed, Json, Settings, run, say
+from sizes import expect_keys
+from stores import HOST, DurableRedis, Redis, Store, Tidemark, TidemarkWithHttp
+
+READERS = TOP / "bench/compare/readers"
+PYTHON = ["env", f"PYTHONPATH={TOP}/clients/python", sys.executable, "-B"]
+
+
+def has_library(name: str, *probe: object) -> bool:
+    """Says so if it is missing."""
+    try:
+        run(*probe)
+    except (Failed, OSError):
+        say(f"  {name} is left out, because it is not installed")
+        return False
+    return True
+
+
+def reader(program: list[object], kind: str, port: int, reads: float) -> Contender:
+    return lambda: {"cost": float(run(*program, kind, port, max(1, round(reads))).stdout)}
+
+
+def measure_libraries(settings: Settings) -> Iterator[Json]:
+    with contextlib.ExitStack() as stack:
+        http = stack.enter_context(TidemarkWithHttp(settings, size=1)).http_ports[0]
+        redis = stack.enter_context(Redis(settings)).ports[0] if settings.has("redis") else 0
+
+        def row(title: str, contenders: dict[str, Contender]) -> Json:
+            say(title)
+            return {"title": f"{title}, in µs", "rounds": in_turn(settings, contenders, "cost")}
+
+        if has_library("Node.js", "node", "--version"):
+            program, reads = ["node", READERS / "read.js"], 25_000 * settings.seconds
+            contenders = {"Tidemark": reader(program, "tidemark", http, reads)}
+            if redis and has_library("ioredis", "node", "--eval", "require('ioredis')"):
+                contenders["ioredis"] = reader(program, "redis", redis, reads)
+            yield row("JavaScript: CPU for a read, 32 at a time", contenders)
+        program, reads = [*PYTHON, READERS / "read.py"], 1_500 * settings.seconds
+        single = reader(program, "tidemark", http, reads)
+        contenders = {"Tidemark": single}
+        if redis and has_library("redis-py", *PYTHON, "-c", "import redis"):
+            contenders["redis-py"] = reader(program, "redis", redis, reads)
+        yield row("Python: CPU for a read", contenders)
+        yield row("Python: CPU for a key in a batch of 100",
+                  {"a batch": reader(program, "batch", http, reads / 10), "a single read": single})
+
+
+def write_files(folder: pathlib.Path, keys: int) -> None:
+    """The same keys in random order, for both stores."""
+    draw = random.Random(1)
+    with open(folder / "keys.jsonl", "w", encoding="ascii") as lines, open(folder / "keys.resp", "wb") as resp:
+        for number in draw.sample(range(keys), keys):
+            key, value = f"key:{number:012x}", base64.b64encode(draw.randbytes(96)).decode()
+            lines.write(f'{{"key": "{key}", "value": "{value}"}}\n')
+            resp.write(f"*3\r\n$3\r\nSET\r\n$16\r\n{key}\r\n$128\r\n{value}\r\n".encode())
+
+
+def import_and_restart(store: Store, command: list[object], file: pathlib.Path, serves: Callable[[], bool]) -> Json:
+    began = time.monotonic()
+    with open(file, "rb") as lines:
+        done = subprocess.run([str(word) for word in command], stdin=lines, env=ENVIRONMENT, capture_output=True,
+                              check=False)
+    imported = time.monotonic() - began
+    if done.returncode:
+        raise Failed(f"the import has ended with status {done.returncode}: {done.stderr[-500:]!r}")
+    time.sleep(store.settings.seconds)  # for a snapshot that is being written
+    store.kill_all()
+    began = time.monotonic()
+    store.start(0)
+    store.until(serves, "a read after the restart")
+    return {"import": imported, "restart": time.monotonic() - began}
+
+
+def bulk_tidemark(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
+    with Tidemark(settings, size=1) as store:
+        command: list[object] = [settings.program("client"), "--connect", f"{HOST}:{store.ports[0]}", "import", "-"]
+        result = import_and_restart(store, command, folder / "keys.jsonl",
+                                    lambda: "value" in store.ask(0, type="read", key=f"key:{0:012x}"))
+        expect_keys(store, 0, keys)
+    return result
+
+
+def bulk_redis(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
+    with DurableRedis(settings) as store:
+        result = import_and_restart(store, [*store.cli(), "--pipe"], folder / "keys.resp", lambda: store.status(0).leads)
+        if (count := int(run(*store.cli(), "dbsize").stdout)) != keys:
+            raise Failed(f"Redis has {count:,} keys instead of {keys:,}")
+    return result
+
+
+def measure_bulk(settings: Settings) -> Iterator[Json]:
+    keys = settings.sizes[1]
+    say(f"importing {keys:,} keys, and restarting")
+    with tempfile.TemporaryDirectory(prefix="compare-") as name:
+        folder = pathlib.Path(name)
+        write_files(folder, keys)
+        contenders: dict[str, Contender] = {"Tidemark": functools.partial(bulk_tidemark, settings, folder, keys)}
+        if settings.has("redis"):
+            contenders["Redis"] = functools.partial(bulk_redis, settings, folder, keys)
+        rounds = in_turn(settings, contenders, "import")
+    for field, title in ("import", "importing"), ("restart", "restarting with"):
+        yield {"title": f"{title} {keys:,} keys, in s",
+               "rounds": [(store, [{"cost": one[field]} for one in each]) for store, each in rounds]}
+
+
+def measure_applications(settings: Settings) -> list[Json]:
+    return [*measure_libraries(settings), *measure_bulk(settings)]
+
+
+def report_applications(results: list[Json]) -> Report:
+    lines = []
+    for row in results:
+        sides = [rounds for _, rounds in row["rounds"]]
+        beside = [row["rounds"][1][0], ratio(sides[0], sides[1], "cost")] if len(sides) == 2 else ["-", "-"]
+        lines.append([row["title"], *beside, " vs ".join(short(median(rounds, "cost")) for rounds in sides)])
+    return Report(table(["what", "beside", "ratio (lower is better)", "cost"], lines, texts=2))
