@@ -77,6 +77,7 @@ bundled_library(
         "item.h",
         "ordered_keys.h",
         "pooled_set.h",
+        "run_both.h",
     ],
     visibility = ["//visibility:private"],
     deps = [

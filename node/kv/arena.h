@@ -46,7 +46,7 @@ class Arena {
 
   // These work as in OrderedKeys and Deadlines, for all regions.
   void BeginLoad() { region_->ordered->BeginLoad(); }
-  void EndLoad() { region_->ordered->EndLoad(); }
+  void EndLoad(RunBoth run_both) { region_->ordered->EndLoad(run_both); }
   std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
   KeyCount Count(const protocol::Scan& scan, size_t max) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;

@@ -1,5 +1,7 @@
 #include "node/kv/block_pool.h"
 
+#include <sys/mman.h>
+
 #include <algorithm>
 #include <cstring>
 #include <new>
@@ -17,6 +19,25 @@ constexpr size_t kLargestChunk = 256 << 10;
 constexpr size_t kDoublings = 6;
 static_assert(kFirstChunk << kDoublings == kLargestChunk);
 
+// A large pool asks for huge pages. Otherwise nearly each look-up also misses the TLB, and a start
+// spends a quarter of its time on that and on page faults. Such a chunk costs the process a mapping
+// or two, so it has several huge pages.
+constexpr size_t kChunksBeforeHugePages = 256;
+constexpr std::align_val_t kHugePage{2 << 20};
+constexpr size_t kHugeChunk = 8 << 20;
+
+char* NewHugeChunk() {
+  void* const chunk = ::operator new(kHugeChunk, kHugePage);
+  (void)madvise(chunk, kHugeChunk, MADV_HUGEPAGE);
+  return static_cast<char*>(chunk);
+}
+
+// The allocator may use the range for a few small objects next.
+void DeleteHugeChunk(char* chunk) {
+  (void)madvise(chunk, kHugeChunk, MADV_NOHUGEPAGE);
+  ::operator delete(chunk, kHugePage);
+}
+
 // AddressSanitizer detects the use of a freed block only if the general allocator has freed it. So
 // under AddressSanitizer each block is allocated separately.
 #ifdef __SANITIZE_ADDRESS__
@@ -28,7 +49,9 @@ constexpr bool kEachByItself = false;
 }  // namespace
 
 BlockPool::~BlockPool() {
-  for (char* chunk : chunks_) ::operator delete(chunk);
+  for (size_t i = 0; i < chunks_.size(); ++i) {
+    i < kChunksBeforeHugePages ? ::operator delete(chunks_[i]) : DeleteHugeChunk(chunks_[i]);
+  }
   while (large_ != nullptr) ::operator delete(std::exchange(large_, large_->next));
 }
 
@@ -96,8 +119,13 @@ void* BlockPool::TakeFresh(size_t bytes) {
       }
       return block;
     }
-    fresh_bytes_ = std::max(bytes, kFirstChunk << std::min(chunks_.size(), kDoublings));
-    fresh_ = static_cast<char*>(::operator new(fresh_bytes_));
+    if (chunks_.size() < kChunksBeforeHugePages) {
+      fresh_bytes_ = std::max(bytes, kFirstChunk << std::min(chunks_.size(), kDoublings));
+      fresh_ = static_cast<char*>(::operator new(fresh_bytes_));
+    } else {
+      fresh_bytes_ = kHugeChunk;
+      fresh_ = NewHugeChunk();
+    }
     chunks_.push_back(fresh_);
     held_ += fresh_bytes_;
   }

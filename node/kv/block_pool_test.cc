@@ -49,5 +49,12 @@ TEST_F(BlocksTest, BlocksDoNotOverlap) {
   for (size_t i = 1; i < taken.size(); ++i) ASSERT_GE(taken[i] - taken[i - 1], 200);
 }
 
+TEST_F(BlocksTest, LargePoolsGrowByHugePages) {
+  for (int i = 0; i < 20; ++i) Fill(1024);
+  const size_t chunks = blocks_.chunks();
+  for (int i = 0; i < 4; ++i) Fill(1024);
+  EXPECT_LE(blocks_.chunks(), chunks + 2);
+}
+
 }  // namespace
 }  // namespace tidemark::kv

@@ -104,6 +104,19 @@ class FieldChecker : public FieldReader {
   }
 };
 
+class KeyFinder : public FieldChecker {
+ public:
+  using FieldChecker::FieldChecker;
+
+  void Value(std::string_view name, const std::string& /*canonical*/) {
+    const std::string_view text = in()->View(name);
+    if (name == "key") key = text;
+  }
+  void Rows(std::string_view /*name*/, const std::vector<TxnOp>& /*ops*/) {}
+
+  std::string_view key;
+};
+
 uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
   const uint8_t flags = in->U8("flags");
   if (flags > (kHasClientsId | kHasSession)) {
@@ -118,7 +131,7 @@ uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
 
 // Fills `*result`, which must be a new command.
 template <typename Visitor>
-void ReadCommand(ByteReader* in, Command* result) {
+Visitor ReadCommand(ByteReader* in, Command* result) {
   Visitor fields(in);
   Command& command = *result;
   size_t kind = 0;
@@ -132,6 +145,7 @@ void ReadCommand(ByteReader* in, Command* result) {
   }
   if ((flags & kHasSession) != 0) fields.Object("session", command.session.emplace());
   std::visit([&](auto& operation) { Describe(fields, operation); }, command.operation);
+  return fields;
 }
 
 template <typename Kind>
@@ -185,6 +199,12 @@ Command OutlineOf(const SharedBytes& bytes) {
   ReadCommand<FieldChecker>(&in, &outline);
   TM_ASSERT(in.ok());
   return outline;
+}
+
+std::string_view KeyOf(const SharedBytes& bytes) {
+  ByteReader in(bytes.view());
+  Command outline;
+  return ReadCommand<KeyFinder>(&in, &outline).key;
 }
 
 WriteId IdOf(const SharedBytes& bytes) {

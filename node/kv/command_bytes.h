@@ -44,6 +44,8 @@ inline protocol::Command CommandIn(const SharedBytes& bytes) {
 }
 // The command without its texts and lists, which are empty. Allocates nothing.
 protocol::Command OutlineOf(const SharedBytes& bytes);
+// The key of a write, cas or delete, as a part of `bytes`. Empty for other commands.
+std::string_view KeyOf(const SharedBytes& bytes);
 // The command's id, and whether it is a client's own. Neither decodes the command.
 protocol::WriteId IdOf(const SharedBytes& bytes);
 bool HasClientsId(const SharedBytes& bytes);

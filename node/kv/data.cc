@@ -41,6 +41,12 @@ absl::string_view Absl(std::string_view text) { return {text.data(), text.size()
 struct Data::Slot {
   mutable Item* item;
 
+  // Equals no slot. Searching for it fetches the items that may have the key, and waits for none.
+  struct Probe {
+    absl::string_view key;
+  };
+
+  static absl::string_view KeyOf(const Probe& probe) { return probe.key; }
   static absl::string_view KeyOf(const Slot& slot) { return Absl(slot.item->key()); }
   static absl::string_view KeyOf(absl::string_view key) { return key; }
 
@@ -56,6 +62,11 @@ struct Data::Slot {
     template <typename A, typename B>
     bool operator()(const A& a, const B& b) const {
       return KeyOf(a) == KeyOf(b);
+    }
+    bool operator()(const Slot& slot, const Probe& /*probe*/) const {
+      const char* const item = reinterpret_cast<const char*>(slot.item);
+      for (const int offset : {0, 64, 128}) __builtin_prefetch(item + offset);
+      return false;
     }
   };
 };
@@ -85,6 +96,20 @@ std::optional<std::string_view> Data::Get(std::string_view key) const {
 const Item* Data::ItemOf(std::string_view key) const {
   const Item* item = Find(key);
   return item != nullptr ? item : Below(key);
+}
+
+// A look-up waits for the table and then for the item, so each has a pass.
+void Data::Prefetch(std::span<const std::string_view> keys) const {
+  std::array<const Table*, 32> tables{};
+  while (!keys.empty()) {
+    const size_t count = std::min(keys.size(), tables.size());
+    for (size_t i = 0; i < count; ++i) {
+      tables[i] = &tables_[TableOf(keys[i])];
+      tables[i]->prefetch(Absl(keys[i]));
+    }
+    for (size_t i = 0; i < count; ++i) (void)tables[i]->find(Slot::Probe{Absl(keys[i])});
+    keys = keys.subspan(count);
+  }
 }
 
 std::vector<const Item*> Data::Select(const Scan& scan, size_t max) const {
@@ -190,7 +215,7 @@ void Data::BeginLoad() {
   arena_->BeginLoad();
 }
 
-void Data::EndLoad() { arena_->EndLoad(); }
+void Data::EndLoad(RunBoth run_both) { arena_->EndLoad(run_both); }
 
 void Data::BeginCopy() {
   TM_ASSERT(base_ == nullptr);

@@ -10,11 +10,13 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "node/kv/item.h"
+#include "node/kv/run_both.h"
 #include "protocol/query.h"
 
 namespace tidemark::kv {
@@ -36,6 +38,8 @@ class Data {
   std::optional<std::string_view> Get(std::string_view key) const;
   // The same for its item, or nullptr.
   const Item* ItemOf(std::string_view key) const;
+  // Fetches what look-ups of these keys will read into the processor's cache, many at a time.
+  void Prefetch(std::span<const std::string_view> keys) const;
   // The first `max` items that `scan` selects, in its direction, and their number. REQUIRES: this
   // is not a fork.
   std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
@@ -61,9 +65,10 @@ class Data {
   // How many keys are in both queues.
   size_t expiring() const { return expiring_; }
 
-  // Between these calls a new Data is filled faster. Only Get and Put of new keys are allowed.
+  // Between these calls a new Data is filled faster, because its keys are sorted only at the end.
+  // Select, CountKeys and Defragment are not allowed meanwhile.
   void BeginLoad();
-  void EndLoad();
+  void EndLoad(RunBoth run_both = RunInTurn);
 
   // Begins a copy of the current keys and values, as StateMachine::BeginCopy does. EndCopy ends it,
   // complete or not. REQUIRES: this is not a fork. O(1).

@@ -41,6 +41,10 @@ class Keyspace {
   // What they count towards the limit for the data.
   uint64_t data_bytes() const { return data_.bytes() + data_.size() * kDataBytesPerKey; }
 
+  // As in Data. Between these calls nothing may scan or defragment.
+  void BeginLoad() { data_.BeginLoad(); }
+  void EndLoad(RunBoth run_both = RunInTurn) { data_.EndLoad(run_both); }
+
   // Does a slice of the work of giving back memory, as Data::Defragment. It changes no result and
   // no hash, so each node does it when it likes, and forks stay valid.
   void Defragment() { data_.Defragment(); }

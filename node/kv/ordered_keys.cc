@@ -42,6 +42,14 @@ constexpr auto kBytesDecide = [](const auto& a, const auto& b) {
   return a.high != 0 && b.high != 0 && kBytesDiffer(a, b);
 };
 
+// How many items ahead of a loop their keys are fetched.
+constexpr size_t kAhead = 16;
+
+void PrefetchKey(const void* item) {
+  __builtin_prefetch(item);
+  __builtin_prefetch(static_cast<const char*>(item) + 63);  // it may be in the next cache line
+}
+
 }  // namespace
 
 bool KeyBefore(std::string_view a, std::string_view b) {
@@ -52,7 +60,8 @@ bool KeyBefore(std::string_view a, std::string_view b) {
 bool OrderedKeys::Less::operator()(const Entry& a, const Entry& b) const {
   if (kBytesDecide(a, b)) return kBytesLess(a, b);
   // Unless it is built for measurements, abseil compares each entry with itself.
-  return a.handle != b.handle && KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
+  if (a.handle == b.handle || a.handle == keys->appended_) return false;
+  return b.handle == keys->appended_ || KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
 }
 
 bool OrderedKeys::Less::operator()(const Entry& a, const SearchKey& b) const {
@@ -108,44 +117,60 @@ void OrderedKeys::Move(const Item& former, Item* item) {
 }
 
 void OrderedKeys::Remove(const Item& item) {
-  const auto at = tree_.lower_bound(Seek(item.key()));
-  TM_ASSERT(at != tree_.end() && at->handle == item.handle());
-  tree_.erase(at);
+  if (!loading_) {
+    const auto at = tree_.lower_bound(Seek(item.key()));
+    TM_ASSERT(at != tree_.end() && at->handle == item.handle());
+    tree_.erase(at);
+  }
   cells_[item.handle()].next_free = std::exchange(free_, item.handle());
 }
 
-void OrderedKeys::EndLoad() {
-  TM_ASSERT(loading_ && tree_.empty() && free_ == kNoHandle);
+void OrderedKeys::EndLoad(RunBoth run_both) {
+  TM_ASSERT(loading_ && tree_.empty());
   loading_ = false;
+  std::vector<bool> is_free(cells_.size());
+  for (uint32_t at = free_; at != kNoHandle; at = cells_[at].next_free) is_free[at] = true;
   std::vector<Entry> entries;
   std::vector<Entry> without_bytes;
   entries.reserve(cells_.size());
-  for (const Cell& cell : cells_) {
-    const Entry entry = EntryOf(cell.item->key(), cell.item->handle());
+  for (uint32_t handle = 0; handle < cells_.size(); ++handle) {
+    // Fetching a free cell's number as an address is harmless.
+    if (handle + kAhead < cells_.size()) PrefetchKey(cells_[handle + kAhead].item);
+    if (is_free[handle]) continue;
+    const Entry entry = EntryOf(cells_[handle].item->key(), handle);
     (entry.high != 0 ? entries : without_bytes).push_back(entry);
   }
-  Sort(absl::MakeSpan(entries), 0);
-  for (size_t i = 0; i < entries.size(); ++i) {
-    Prefetch(entries, i);
-    tree_.insert(tree_.end(), entries[i]);
+  Sort(absl::MakeSpan(entries), 0, run_both);
+  for (const Entry& entry : entries) {
+    appended_ = entry.handle;
+    tree_.insert(tree_.end(), entry);
   }
+  appended_ = kNoHandle;
   for (const Entry& entry : without_bytes) tree_.insert(entry);
 }
 
 void OrderedKeys::Prefetch(absl::Span<const Entry> entries, size_t at) const {
-  constexpr size_t kAhead = 16;
   if (at + 2 * kAhead >= entries.size()) return;
   __builtin_prefetch(&cells_[entries[at + 2 * kAhead].handle]);
-  const char* const item = reinterpret_cast<const char*>(ItemOf(entries[at + kAhead]));
-  __builtin_prefetch(item);
-  __builtin_prefetch(item + 63);  // the key may be in the next line of the cache
+  PrefetchKey(ItemOf(entries[at + kAhead]));
 }
 
 // Many keys begin alike. Each round reads their items once, where comparing them would read each
 // some twenty times.
-void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from) const {
+void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from, RunBoth run_both) const {
   constexpr size_t kFew = 8;
   constexpr size_t kDeepest = 20 * kBytesInEntry;
+  constexpr size_t kWorthAThread = 10'000;
+  if (run_both != RunInTurn && entries.size() >= kWorthAThread) {
+    Entry* const median = entries.begin() + entries.size() / 2;
+    std::nth_element(entries.begin(), median, entries.end(), kBytesLess);
+    const auto is_lower = [&](const Entry& entry) { return kBytesLess(entry, *median); };
+    const size_t lower = std::partition(entries.begin(), median, is_lower) - entries.begin();
+    if (lower > 0) {
+      return run_both([&] { Sort(entries.first(lower), from, RunInTurn); },
+                      [&] { Sort(entries.subspan(lower), from, RunInTurn); });
+    }
+  }
   if (!std::is_sorted(entries.begin(), entries.end(), kBytesLess)) {
     std::sort(entries.begin(), entries.end(), kBytesLess);
   }
@@ -163,7 +188,7 @@ void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from) const {
       Prefetch(alike, i);
       alike[i] = EntryOf(ItemOf(alike[i])->key(), alike[i].handle, from + kBytesInEntry);
     }
-    Sort(alike, from + kBytesInEntry);
+    Sort(alike, from + kBytesInEntry, run_both);
     for (Entry& one : alike) one = {first.high, first.low, one.handle};
   }
 }

@@ -13,6 +13,7 @@
 #include "absl/types/span.h"
 #include "node/kv/item.h"
 #include "node/kv/pooled_set.h"
+#include "node/kv/run_both.h"
 #include "protocol/query.h"
 
 namespace tidemark::kv {
@@ -33,10 +34,10 @@ class OrderedKeys {
   void Move(const Item& former, Item* item);
   void Remove(const Item& item);
 
-  // Between these calls only Add is allowed, and its items are sorted at the end, which is several
-  // times as fast. REQUIRES: nothing was added before.
+  // Between these calls the items have no order, so only the three functions above are allowed.
+  // They are sorted at the end, which is several times as fast. REQUIRES: nothing was added before.
   void BeginLoad() { loading_ = true; }
-  void EndLoad();
+  void EndLoad(RunBoth run_both);
 
   // The item with the lowest key, or nullptr.
   Item* First() const { return tree_.empty() ? nullptr : ItemOf(*tree_.begin()); }
@@ -84,7 +85,7 @@ class OrderedKeys {
   // anywhere, and waiting for each in turn would take half of the time of a start.
   void Prefetch(absl::Span<const Entry> entries, size_t at) const;
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
-  void Sort(absl::Span<Entry> entries, size_t from) const;
+  void Sort(absl::Span<Entry> entries, size_t from, RunBoth run_both) const;
   std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const protocol::Scan& scan) const;
   // Calls `visit` with at most `max` entries. Returns whether more follow.
   template <typename Visit>
@@ -94,6 +95,8 @@ class OrderedKeys {
   uint32_t free_ = kNoHandle;
   Tree& tree_;
   bool loading_ = false;
+  // While sorted entries are appended: the newest. Less then need not read any item.
+  uint32_t appended_ = kNoHandle;
 };
 
 }  // namespace tidemark::kv

@@ -69,6 +69,12 @@ absl::Status StateBuilder::Add(const StatePart& part) {
 }
 
 absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::Finish() {
+  absl::StatusOr<std::shared_ptr<StateMachine>> machine = FinishUnsorted();
+  if (machine.ok()) (*machine)->EndLoad();
+  return machine;
+}
+
+absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted() {
   TM_ASSERT(machine_ != nullptr);
   if (!head_.has_value()) return Wrong("the state is empty: not even its head is there");
   const auto all = [](uint64_t received, uint64_t promised, const char* what) {
@@ -83,7 +89,6 @@ absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::Finish() {
   if (machine_->Hash() != head_->hash) {
     return Wrong("the state is not the one that its head promises: its hash is another one");
   }
-  machine_->data_.EndLoad();
   return std::move(machine_);
 }
 
@@ -146,14 +151,13 @@ absl::Status StateBuilder::Take(const OutcomePart& outcome) {
 
 absl::Status StateBuilder::Take(const KeyPart& key) {
   keys_begun_ = true;
-  if (machine_->data_.Get(key.key).has_value()) {
-    return Wrong(Concat("a key comes twice, of ", key.key.size(), " bytes"));
-  }
   if (const char* problem = Problem(key.version)) {
     return Wrong(Concat("a key with the mod_index ", key.version.mod_index, ": ", problem));
   }
+  const size_t before = machine_->data_.size();
   machine_->data_.Put(key.key, key.value, key.version);
-  return absl::OkStatus();
+  if (machine_->data_.size() > before) return absl::OkStatus();
+  return Wrong(Concat("a key comes twice, of ", key.key.size(), " bytes"));
 }
 
 const char* StateBuilder::Problem(const KeyVersion& version) const {

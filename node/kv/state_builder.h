@@ -29,6 +29,8 @@ class StateBuilder {
   // equal commands give equal results and equal hashes. Returns InvalidArgument if parts are
   // missing, or if the state does not have the hash that its head states. Call this once only.
   absl::StatusOr<std::shared_ptr<StateMachine>> Finish();
+  // The same, but the caller must still call the machine's EndLoad. It may apply commands first.
+  absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted();
 
  private:
   absl::Status Take(const StateHead& head);

@@ -22,6 +22,13 @@ using protocol::TxnOp;
 // A transaction is executed completely or not at all. It is checked before any of it is executed,
 // so nothing ever has to be undone, and appends can be made in place.
 Result StateMachine::Execute(const Txn& txn) {
+  constexpr size_t kWorthPrefetching = 8;
+  if (txn.ops.size() >= kWorthPrefetching) {
+    std::vector<std::string_view> keys;
+    keys.reserve(txn.ops.size());
+    for (const TxnOp& op : txn.ops) keys.emplace_back(op.key);
+    data_.Prefetch(keys);
+  }
   if (const auto mismatch = Violated(txn)) return *mismatch;
   const auto get = [this](std::string_view key) { return data_.Get(key); };
   int64_t growth = 0;

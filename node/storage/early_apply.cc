@@ -1,13 +1,24 @@
 #include "node/storage/early_apply.h"
 
+#include <algorithm>
+#include <array>
 #include <optional>
+#include <string_view>
 #include <utility>
+#include <variant>
 
+#include "node/kv/command_bytes.h"
 #include "node/server/apply.h"
 #include "node/server/reads/change_history.h"
 #include "node/storage/node_directory.h"
 
 namespace tidemark::storage {
+namespace {
+
+constexpr size_t kPrefetchedEntries = 32;
+constexpr uint64_t kBytesWorthAThread = uint64_t{1} << 20;
+
+}  // namespace
 
 EarlyApply::EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes)
     : newest_(*newest),
@@ -25,8 +36,37 @@ bool EarlyApply::MayApply(const RecordReplay& replay) const {
 
 void EarlyApply::Advance(RecordReplay* replay) {
   if (kept_bytes_ == 0) return;
+  Wait();
   const Index end = MayApply(*replay) ? replay->last().index : last_.index;
-  for (const raft::EntryRef& entry : replay->Release(end, kept_bytes_)) {
+  std::vector<raft::EntryRef> entries = replay->Release(end, kept_bytes_);
+  uint64_t bytes = 0;
+  for (const raft::EntryRef& entry : entries) bytes += entry->SizeBytes();
+  if (bytes < kBytesWorthAThread) return ApplyAll(entries);
+  // If no thread can be started, Wait does the work. The future frees the entries, in this thread.
+  applying_ = std::async(std::launch::async | std::launch::deferred,
+                         [this, all = std::move(entries)] { ApplyAll(all); });
+}
+
+void EarlyApply::Wait() {
+  if (applying_.valid()) applying_.get();
+}
+
+// In a large state, waiting for each key in turn would take a third of the time.
+void EarlyApply::Prefetch(std::span<const raft::EntryRef> entries) const {
+  if (machine_ == nullptr) return;
+  std::array<std::string_view, kPrefetchedEntries> keys;
+  size_t count = 0;
+  for (const raft::EntryRef& entry : entries.first(std::min(entries.size(), keys.size()))) {
+    const auto* const command = std::get_if<raft::Payload>(&entry->body);
+    if (command != nullptr) keys[count++] = kv::KeyOf(*command);
+  }
+  machine_->data().Prefetch({keys.data(), count});
+}
+
+void EarlyApply::ApplyAll(const std::vector<raft::EntryRef>& entries) {
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (i % kPrefetchedEntries == 0) Prefetch(std::span(entries).subspan(i));
+    const raft::EntryRef& entry = entries[i];
     if (entry->at.index <= last_.index) continue;
     Apply(*entry);
     last_ = entry->at;
@@ -36,7 +76,10 @@ void EarlyApply::Advance(RecordReplay* replay) {
 }
 
 void EarlyApply::Apply(const raft::Entry& entry) {
-  if (machine_ == nullptr) machine_ = std::make_shared<kv::StateMachine>();
+  if (machine_ == nullptr) {
+    machine_ = std::make_shared<kv::StateMachine>();
+    machine_->BeginLoad();
+  }
   if (applied_.changes == nullptr) {
     applied_.changes = std::make_shared<server::ChangeHistory>(change_bytes_);
     applied_.changes->BeginAfter(last_.index.value());
@@ -51,6 +94,8 @@ void EarlyApply::Apply(const raft::Entry& entry) {
 }
 
 void EarlyApply::Finish(server::Recovered* recovered) {
+  Wait();
+  if (machine_ != nullptr) SortKeys(machine_.get());
   recovered->machine = std::move(machine_);
   recovered->applied_early = std::move(applied_);
 }

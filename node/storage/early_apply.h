@@ -4,7 +4,10 @@
 #define TIDEMARK_NODE_STORAGE_EARLY_APPLY_H_
 
 #include <cstdint>
+#include <future>
 #include <memory>
+#include <span>
+#include <vector>
 
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
@@ -16,17 +19,22 @@ namespace tidemark::storage {
 
 class EarlyApply {
  public:
-  // Changes the state of `newest`, which must outlive the calls of Advance. The last `kept_bytes`
-  // of the log are left to the node; zero: all of it. Keeps `change_bytes` of the latest changes.
+  // Changes the state of `newest`, whose keys must not be sorted yet, and which must outlive the
+  // calls of Advance. The last `kept_bytes` of the log are left to the node; zero: all of it. Keeps
+  // `change_bytes` of the latest changes.
   EarlyApply(const LoadedSnapshot* newest, uint64_t kept_bytes, uint64_t change_bytes);
 
-  // To be called after each segment.
+  // To be called after each segment. Another thread may apply it while the next one is read.
   void Advance(RecordReplay* replay);
-  // Puts the state, and what was applied to it, into `recovered`.
+  // After this, the state may be looked at.
+  void Wait();
+  // Sorts the keys, and puts the state, and what was applied to it, into `recovered`.
   void Finish(server::Recovered* recovered);
 
  private:
   bool MayApply(const RecordReplay& replay) const;
+  void ApplyAll(const std::vector<raft::EntryRef>& entries);
+  void Prefetch(std::span<const raft::EntryRef> entries) const;
   void Apply(const raft::Entry& entry);
 
   const LoadedSnapshot& newest_;
@@ -35,6 +43,7 @@ class EarlyApply {
   std::shared_ptr<kv::StateMachine> machine_;  // null as long as there is nothing in it
   raft::LogPosition last_;                     // the last entry in it
   server::AppliedEarly applied_;
+  std::future<void> applying_;  // uses the members above, so it ends first
 };
 
 }  // namespace tidemark::storage

@@ -1,12 +1,14 @@
 // Tests a start that applies most of a long log while it reads it.
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "common/base/concat.h"
+#include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/storage/largest_entry.h"
 #include "node/storage/node_storage.h"
@@ -99,6 +101,50 @@ TEST_F(LongLog, IsRefusedBesideASnapshotOfAnotherHistory) {
   const absl::Status whole = Restart(0);
   EXPECT_TRUE(absl::IsDataLoss(whole)) << whole;
   EXPECT_EQ(Restart(), whole);
+}
+
+// It is large enough for a second thread, both to apply the entries and to sort the keys.
+TEST(LargeLog, LeavesTheKeysInOrderAfterWritesAndDeletes) {
+  constexpr uint64_t kEntries = 30'000;
+  constexpr uint64_t kWriter = 2;
+  SimulatedNode node;
+  const auto open = [&] {
+    return OpenNodeStorage(&node.files, "data", {"n1", {"n1"}}, SimulatedNode::kIncarnation,
+                           {.segment_bytes = 2 << 20, .resident_log_bytes = 2'000});
+  };
+  Random random(1);
+  std::vector<server::Record> records = {
+      StartOf(1, 1), EntryOf(kWriter, 1, {{}, protocol::OpenWriter{"n1", 11, 1, 7}})};
+  std::vector<std::pair<std::string, bool>> changes(records.size());
+  for (uint64_t index = kWriter + 1; index <= kEntries; ++index) {
+    const std::string key = Concat("\"a/long/common/prefix/", random.Next() % 40'000, "\"");
+    const bool deletes = random.Next() % 4 == 0;
+    protocol::Command command{{kWriter, index, index, 7}, protocol::Delete{key}};
+    if (!deletes) command.operation = protocol::Write{key, std::string(100, '7')};
+    records.push_back(EntryOf(index, 1, command));
+    changes.emplace_back(key, deletes);
+  }
+  absl::StatusOr<NodeStorage> storage = open();
+  ASSERT_TRUE(storage.ok()) << storage.status();
+  storage->log->Append(records);
+  storage->log->NoteCommitted(Index(kEntries));
+  ASSERT_EQ(storage->log->Sync(), absl::OkStatus());
+  *storage = {};
+  storage = open();
+  ASSERT_TRUE(storage.ok()) << storage.status();
+
+  std::set<std::string> expected;
+  changes.resize(storage->recovered.applied().value());
+  for (const auto& [key, deletes] : changes) {
+    if (deletes) expected.erase(key);
+    if (!deletes && !key.empty()) expected.insert(key);
+  }
+  ASSERT_GT(expected.size(), 12'000u);
+  std::vector<std::string> found;
+  for (const kv::Item* item : storage->recovered.machine->data().Select({}, kEntries)) {
+    found.emplace_back(item->key());
+  }
+  EXPECT_TRUE(found == std::vector(expected.begin(), expected.end()));
 }
 
 TEST_F(LongLog, IsLeftToANodeThatKeepsAllOfIt) {

@@ -78,12 +78,14 @@ absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Op
   absl::Status prepared = CheckPrepared(file_system, place.node_dir);
   if (prepared.ok()) prepared = CheckWritable(file_system, place.node_dir);
   if (!prepared.ok()) return prepared;
-  absl::StatusOr<LoadedSnapshot> newest = ReadNewestSnapshot(file_system, place.node_dir);
+  absl::StatusOr<LoadedSnapshot> newest =
+      ReadNewestSnapshot(file_system, place.node_dir, Sorting::kLater);
   if (!newest.ok()) return newest.status();
   EarlyApply early(&*newest, options.resident_log_bytes, options.change_history_bytes);
   absl::StatusOr<FoundLog> found =
       ReadLog(file_system, place.node_dir, place.identity.owner.incarnation, newest->snapshot,
               [&early](RecordReplay* replay) { early.Advance(replay); });
+  early.Wait();
   if (!found.ok()) return found.status();
   absl::Status fits = CheckTogether(place.node_dir, place.identity, *newest, *found);
   if (!fits.ok()) return fits;

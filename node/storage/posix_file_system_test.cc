@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/testing/await.h"
 #include "gtest/gtest.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/files/system_error.h"
@@ -47,6 +48,32 @@ class PosixFiles : public testing::Test {
   FileSystem* const files_ = PosixFileSystem();
   const std::string dir_ = FreshDirectory();
 };
+
+TEST_F(PosixFiles, ALargeRemovedFileIsShrunkUnlessOthersCanReadIt) {
+  constexpr off_t kBytes = off_t{40} << 20;
+  // Returns another descriptor of the file. One with O_PATH cannot read, so it does not count.
+  const auto close_large_file = [&](const std::string& name, int flags, bool removes) {
+    const std::string path = dir_ + "/" + name;
+    const std::unique_ptr<File> file = *files_->Open(path, FileSystem::Mode::kCreate);
+    EXPECT_EQ(file->Truncate(kBytes), absl::OkStatus());
+    const int other = open(path.c_str(), flags);
+    if (removes) fs::remove(path);
+    return other;
+  };
+  const auto size_of = [](int descriptor) {
+    struct stat about = {};
+    EXPECT_EQ(fstat(descriptor, &about), 0);
+    return about.st_size;
+  };
+  ASSERT_EQ(files_->MakeDirectories(dir_), absl::OkStatus());
+  const int named = close_large_file("named", O_PATH, /*removes=*/false);
+  const int copied = close_large_file("copied", O_RDONLY, /*removes=*/true);
+  const int unused = close_large_file("unused", O_PATH, /*removes=*/true);
+  EXPECT_TRUE(net::Await([&] { return size_of(unused) == 0; }));
+  EXPECT_EQ(size_of(named), kBytes);
+  EXPECT_EQ(size_of(copied), kBytes);
+  for (const int descriptor : {named, copied, unused}) close(descriptor);
+}
 
 // Several nodes may share a directory and be started at the same moment.
 TEST_F(PosixFiles, DirectoriesAreMadeByManyAtOnce) {

@@ -65,7 +65,7 @@ TEST_F(Segments, AreDroppedAFewAtATime) {
   Open();
   while (node_.Segments().size() < 12) Store(EntryOf(++last_, 1, std::string(3'000'000, '7')));
   DropBelow(last_);
-  EXPECT_EQ(node_.Segments().size(), 4u);
+  EXPECT_EQ(node_.Segments().size(), 10u);
   while (*storage_.log->MakeRoom()) continue;
   EXPECT_EQ(node_.Segments().size(), 1u);
 }

@@ -36,7 +36,7 @@ struct PeerOptions {
   // Messages are dropped if a peer has so many bytes to read.
   size_t max_unsent_bytes = size_t{64} << 20;
   // How fast snapshots are sent to each peer; zero means as fast as possible.
-  uint64_t snapshot_bytes_per_s = uint64_t{32} << 20;
+  uint64_t snapshot_bytes_per_s = uint64_t{96} << 20;  // a gigabit link keeps a seventh
   // How many connections others may have made. A cluster of 100 nodes needs 297.
   size_t max_incoming = 512;
   OwnPorts ports;

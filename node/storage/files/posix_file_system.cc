@@ -6,10 +6,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <optional>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -88,10 +91,41 @@ class Descriptor {
   std::string path_;
 };
 
+// Frees a large file that has no name any more bit by bit, in the background. Closing it would free
+// all its blocks at once, and the log's syncs would wait for that: half a second for a gigabyte, if
+// the disk is told about free blocks. If anything fails here, the file is simply closed.
+void CloseGradually(Descriptor file) {
+  static constexpr off_t kStep = off_t{4} << 20;
+  struct stat about = {};
+  if (fstat(file.number(), &about) != 0 || about.st_nlink > 0 || about.st_size <= 8 * kStep) return;
+  absl::StatusOr<Descriptor> writable =
+      Descriptor::Open(absl::StrCat("/proc/self/fd/", file.number()), O_WRONLY | O_NONBLOCK);
+  if (!writable.ok()) return;
+  { const Descriptor closed = std::move(file); }
+  // There is a lease only for a file that nobody else has open, to copy it for example.
+  // If somebody opens it just now, the signal for that must not end the process.
+  (void)fcntl(writable->number(), F_SETSIG, SIGURG);
+  if (fcntl(writable->number(), F_SETLEASE, F_WRLCK) != 0) return;
+  (void)fcntl(writable->number(), F_SETLEASE, F_UNLCK);
+  const auto shrink = [](const Descriptor& last, off_t size) {
+    while (size > 0) {
+      size -= std::min(size, kStep);
+      if (ftruncate(last.number(), size) != 0) return;
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+  };
+  try {
+    std::thread(shrink, *std::move(writable), about.st_size).detach();
+  } catch (const std::system_error&) {
+    return;
+  }
+}
+
 class PosixFile final : public File {
  public:
   explicit PosixFile(Descriptor descriptor)
       : File(descriptor.path()), descriptor_(std::move(descriptor)) {}
+  ~PosixFile() override { CloseGradually(std::move(descriptor_)); }
 
   absl::StatusOr<uint64_t> Size() const override {
     struct stat about = {};

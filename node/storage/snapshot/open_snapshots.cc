@@ -1,5 +1,6 @@
 #include "node/storage/snapshot/open_snapshots.h"
 
+#include <future>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -32,11 +33,11 @@ absl::Status CheckFormer(const LoadedSnapshot& newest, raft::LogPosition former,
 }
 
 absl::StatusOr<LoadedSnapshot> ReadNewest(const SnapshotNames& names, FileSystem* file_system,
-                                          const std::string& directory) {
+                                          const std::string& directory, Sorting sorting) {
   if (names.installed.empty()) return LoadedSnapshot{};
   const raft::LogPosition newest = names.installed.back();
   const std::string path = directory + "/" + SnapshotName(newest);
-  absl::StatusOr<LoadedSnapshot> loaded = LoadSnapshot(file_system, path);
+  absl::StatusOr<LoadedSnapshot> loaded = LoadSnapshot(file_system, path, sorting);
   if (absl::IsDataLoss(loaded.status())) return PreventsStart(loaded.status());
   if (!loaded.ok()) return loaded;
   if (loaded->snapshot->last_included != newest) {
@@ -78,11 +79,20 @@ absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition la
                         "away and put the copy into an empty place"));
 }
 
+void SortKeys(kv::StateMachine* machine) {
+  machine->EndLoad([](absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
+    // If no thread can be started, get() does the work.
+    std::future<void> other = std::async(std::launch::async | std::launch::deferred, first);
+    second();
+    other.get();
+  });
+}
+
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
-                                                  const std::string& directory) {
+                                                  const std::string& directory, Sorting sorting) {
   absl::StatusOr<SnapshotNames> names = ListSnapshots(*file_system, directory);
   if (!names.ok()) return names.status();
-  return ReadNewest(*names, file_system, directory);
+  return ReadNewest(*names, file_system, directory, sorting);
 }
 
 absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std::string& directory,

@@ -23,12 +23,18 @@ struct LoadedSnapshot {
   std::shared_ptr<kv::StateMachine> machine;
 };
 
+// With kLater, the caller must call SortKeys. Commands are applied faster before that.
+enum class Sorting { kNow, kLater };
+// Ends the load of a state, on two cores if the state is large.
+void SortKeys(kv::StateMachine* machine);
+
 // Reads the newest snapshot and changes nothing. `directory` must exist and belong to one node.
 // DataLoss if the snapshot is damaged; names the file, the offset and what to do. Older snapshots
 // are not used instead, because the log may not reach back to them. DataLoss too if there is
 // another snapshot that this one does not continue.
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
-                                                  const std::string& directory);
+                                                  const std::string& directory,
+                                                  Sorting sorting = Sorting::kNow);
 
 // The error for a snapshot that does not contain what is committed according to `other`, which is
 // in the same directory.

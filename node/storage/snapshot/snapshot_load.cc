@@ -47,7 +47,8 @@ absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::
   return *std::move(head);
 }
 
-absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path) {
+absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path,
+                                            Sorting sorting) {
   kv::StateBuilder builder;
   protocol::LogIndex last_applied = 0;
   absl::StatusOr<raft::Snapshot> snapshot =
@@ -56,7 +57,7 @@ absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::
         return builder.Add(part);
       });
   if (!snapshot.ok()) return snapshot.status();
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = builder.Finish();
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = builder.FinishUnsorted();
   if (!machine.ok()) {
     return DamageAt(path, snapshot->bytes, std::string(machine.status().message()));
   }
@@ -66,6 +67,7 @@ absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::
                     Concat("it is said to go up to entry ", last_included,
                            ", and its state up to entry ", last_applied));
   }
+  if (sorting == Sorting::kNow) SortKeys(machine->get());
   return LoadedSnapshot{*std::move(snapshot), *std::move(machine)};
 }
 

@@ -15,7 +15,8 @@ namespace tidemark::storage {
 
 // Errors: DataLoss (the file is damaged, or its contents are no valid state; names file and
 // offset), FailedPrecondition (another format), and those of the file system.
-absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path);
+absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path,
+                                            Sorting sorting = Sorting::kNow);
 
 // Reads the head of the state, which the file begins with, and no more than that.
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path);

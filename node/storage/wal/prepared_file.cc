@@ -11,6 +11,8 @@ namespace tidemark::storage {
 namespace {
 
 constexpr uint64_t kPartBytes = uint64_t{64} << 10;
+// Each request to the disk costs CPU time, but a sync of the log may have to wait for one.
+constexpr uint64_t kStartEveryBytes = 4 * kPartBytes;
 constexpr uint64_t kSyncEveryBytes = uint64_t{16} << 20;
 
 std::string_view Zeros(uint64_t bytes) {
@@ -42,8 +44,9 @@ absl::Status PreparedFile::Prepare() {
   const uint64_t part = std::min(kPartBytes, size_ - written_);
   absl::Status put = file_->WriteAt(written_, Zeros(part));
   if (put.ok()) {
-    file_->StartWriting(written_, part);
     written_ += part;
+    if (written_ % kStartEveryBytes == 0)
+      file_->StartWriting(written_ - kStartEveryBytes, kStartEveryBytes);
   }
   const bool due = written_ == size_ || written_ - ready_ >= kSyncEveryBytes || !put.ok();
   if (due && written_ > ready_ && (put.ok() || absl::IsResourceExhausted(put))) {

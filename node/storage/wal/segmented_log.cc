@@ -23,7 +23,7 @@ namespace {
 // whole segment of the usual size stays.
 constexpr size_t kKeptBufferBytes = size_t{8} << 20;
 // The next batch waits while segments are removed, and a snapshot may replace hundreds.
-constexpr uint64_t kDroppedAtOnceBytes = uint64_t{32} << 20;
+constexpr uint64_t kDroppedAtOnceBytes = uint64_t{8} << 20;
 constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
 constexpr uint64_t kMaxReserveBytes = uint64_t{256} << 10;

@@ -105,6 +105,15 @@ void AppendFrame(const server::PeerMessage& message, uint8_t version, std::strin
   TM_ASSERT(!message.header.from.id.empty());
   TM_ASSERT(!message.header.to.id.empty());
   const size_t begin = out->size();
+  // A string that grows would copy large values again.
+  const auto* const append =
+      std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
+  if (append != nullptr) {
+    constexpr size_t kOtherFields = 256;
+    size_t bytes = kOtherFields;
+    for (const raft::EntryRef& entry : append->entries) bytes += entry->SizeBytes();
+    out->reserve(begin + bytes);
+  }
   out->append(kBodyAt, '\0');
   ByteWriter body(out);
   MessageByteWriter<std::string> fields(&body, version);
