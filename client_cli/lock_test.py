@@ -37,6 +37,14 @@ class Lock(Served):
         self.assertEqual(self.client("count"), "0\n")
         self.assertGreater(int(self.client("lock", "l", "--", "sh", "-c", script, status=7).split()[0]), int(first))
 
+    def test_it_is_held_while_a_child_outlives_the_command(self):
+        # The child says "ready" when the command has gone, and ends with stdin.
+        child = "while kill -0 $$ 2>/dev/null; do :; done; echo ready; cat <&3"
+        holder = self.hold("--ttl", "1h", "--", "sh", "-c", f"exec 3<&0; ({child}) & exit 7")
+        self.client("lock", "l", "--max-wait", "200ms", "--", "true", status=1)
+        self.assertEqual((holder.communicate(), holder.returncode), (("", ""), 7))
+        self.assertEqual(self.client("count"), "0\n")
+
     def test_mistakes_leave_no_lock(self):
         self.client("lock", "l", "--", "no-such-program", status=127)
         self.assertIn("cannot start no-such-program", self.errors)

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <optional>
 #include <string_view>
 #include <system_error>
 #include <thread>
@@ -151,12 +153,18 @@ void ForwardSignals(int signals, pid_t group) {
   }
 }
 
-// The leader is reaped last, so that the number of the group is not given out meanwhile.
-void EndGroup(pid_t group, std::chrono::milliseconds grace) {
+bool HasChildIn(pid_t group) {
+  siginfo_t info;
+  return waitid(P_PGID, static_cast<id_t>(group), &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+// Nobody is reaped before the end, so that the number of the group is not given out meanwhile.
+void EndGroup(pid_t group, bool has_leader, std::chrono::milliseconds grace) {
   kill(-group, SIGTERM);
   kill(-group, SIGCONT);
   std::this_thread::sleep_for(grace);
   kill(-group, SIGKILL);
+  if (!has_leader) return;
   kill(group, SIGKILL);  // it may have left its group
   waitpid(group, nullptr, 0);
 }
@@ -177,6 +185,8 @@ Supervisor::Result Supervisor::Run(const Job& job) const {
   const absl::Cleanup closes = [signals] { close(signals); };
   const Guard guard;
   if (job.must_end()) return {.was_ended = true};
+  // The children of a script may outlive it, and still need the lock. They become ours then.
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
   pid_t pid = 0;
   if (const int error = Spawn(job, mask, guard, &pid); error != 0) {
     return {.status = error == ENOENT ? kNotFound : kCannotExecute,
@@ -184,15 +194,18 @@ Supervisor::Result Supervisor::Run(const Job& job) const {
   }
   const LentTerminal terminal(pid);
   bool wants_terminal = false;
+  std::optional<int> exit_status;
   while (!job.must_end()) {
     int status = 0;
-    if (waitpid(pid, &status, WNOHANG | WUNTRACED) == pid) {
-      if (WIFEXITED(status)) return {WEXITSTATUS(status)};
-      if (WIFSIGNALED(status)) return {kSignalled + WTERMSIG(status)};
+    for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
+      if (child == pid && WIFEXITED(status)) exit_status = WEXITSTATUS(status);
+      if (child == pid && WIFSIGNALED(status)) exit_status = kSignalled + WTERMSIG(status);
+      if (!WIFSTOPPED(status)) continue;
       wants_terminal = WSTOPSIG(status) == SIGTTIN || WSTOPSIG(status) == SIGTTOU;
       // No shell would notice that Ctrl-Z has stopped it, and take the terminal back.
       if (WSTOPSIG(status) == SIGTSTP) kill(-pid, SIGCONT);
     }
+    if (exit_status && !HasChildIn(pid)) return {*exit_status};
     if (wants_terminal && terminal.Lend()) {
       wants_terminal = false;
       kill(-pid, SIGCONT);
@@ -203,7 +216,7 @@ Supervisor::Result Supervisor::Run(const Job& job) const {
     eventfd_t wakes = 0;
     eventfd_read(wake_fd_, &wakes);
   }
-  EndGroup(pid, job.grace);
+  EndGroup(pid, /*has_leader=*/!exit_status, job.grace);
   return {.was_ended = true};
 }
 

@@ -29,8 +29,9 @@ class Supervisor {
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
 
-  // Waits for the command's end. The signals that it forwards stay blocked, so that they do not
-  // keep the caller from cleaning up. REQUIRES: they are blocked in all other threads.
+  // Waits until the command and all others in its process group have ended. The signals that it
+  // forwards stay blocked, so that they do not keep the caller from cleaning up. REQUIRES: they are
+  // blocked in all other threads.
   Result Run(const Job& job) const;
   // For any thread.
   void Wake() const;
