@@ -29,6 +29,7 @@ class Commands(Served):
         self.client("mget", "a", "--connect=" + self.connect, status=2)    # a key does not choose the cluster
 
     def test_increment_and_take(self):
+        self.assertEqual(self.client("increment", "lowest", str(-2**63)), f"{-2**63}\n")
         self.assertEqual(self.client("increment", "n"), "1\n")
         self.assertEqual(self.client("increment", "n", "-5", "--ttl", "1h"), "-4\n")
         self.assertIn("ttl_ms", self.client("get", "n", "--meta"))

@@ -60,7 +60,8 @@ std::string MakeDecimal(std::string* number, bool is_signed) {
   const auto [read, error] = std::from_chars(digits.data(), end, size, base);
   const std::string shown = OneLine(*number, 100);
   if (read != end || digits.empty()) return Concat("\"", shown, "\" is not a whole number");
-  if (error != std::errc() || (is_signed && size > std::numeric_limits<int64_t>::max())) {
+  const uint64_t max_signed = uint64_t{std::numeric_limits<int64_t>::max()} + (negative ? 1 : 0);
+  if (error != std::errc() || (is_signed && size > max_signed)) {
     return Concat(shown, " is not in range: it has too many digits");
   }
   const bool below_zero = negative && size > 0;
