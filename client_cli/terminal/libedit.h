@@ -7,11 +7,14 @@
 
 #include <histedit.h>
 
-#define TIDEMARK_LIBEDIT_FUNCTIONS(F)                                                           \
-  F(el_deletestr)                                                                               \
-  F(el_end)                                                                                     \
-  F(el_get) F(el_gets) F(el_init) F(el_insertstr) F(el_line) F(el_set) F(el_source) F(el_wline) \
-      F(el_wset) F(history) F(history_end) F(history_init)
+#define TIDEMARK_LIBEDIT_FUNCTIONS(F) \
+  F(el_deletestr)                     \
+  F(el_end)                           \
+  F(el_get)                           \
+  F(el_gets)                          \
+  F(el_init)                          \
+  F(el_insertstr)                     \
+  F(el_line) F(el_set) F(el_source) F(el_wline) F(el_wset) F(history) F(history_end) F(history_init)
 
 namespace tidemark::cli {
 
