@@ -86,6 +86,7 @@ sh_test(
 sh_test(
     name = "new_case_test",
     size = "medium",
+    timeout = "long",  # it compiles many files, on cores that it shares with other tests
     srcs = ["new_case_test.sh"],
     data = ["new_case_test.py"],
     tags = [
