@@ -192,7 +192,7 @@ cc_test(
     ],
 )
 
-# Rare runs: a scan at an empty node, a watcher in a forced cluster, a read that waits in vain, long forwarded writes on a slow link.
+# Rare runs: too large a batch at an empty node, a scan at an empty node, a watcher in a forced cluster, a read that waits in vain, long forwarded writes on a slow link.
 [sh_test(
     name = "seed_%d_test" % seed,
     size = "small",
@@ -200,6 +200,7 @@ cc_test(
     args = [str(seed)],
     data = ["//harness"],
 ) for seed in [
+    743,
     3389,
     7740,
     10506,

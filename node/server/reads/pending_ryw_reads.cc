@@ -423,6 +423,10 @@ bool PendingRywReads::Lost(uint64_t read_id) { return by_read_id_.erase(read_id)
 void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&& served) {
   Pending* const pending = pending_.Find(number);
   if (pending == nullptr || (pending->listing && !Answers(served, *pending->listing))) return;
+  // The error for a batch that is too large names the limit, which this node must know first. The
+  // question is repeated.
+  const bool is_batch = pending->listing && pending->listing->is_batch();
+  if (is_batch && !served.page->next.empty() && node_.state().history().empty()) return;
   const std::unique_ptr<Pending> read = Remove(pending);
   ServedByLeader by{leader, read->reason};
   CountServed(*read, &counters_.redirected);
