@@ -31,9 +31,16 @@ def charts_of_the_tables():
     round_trips = [int(number) for number in numbers(head[1:-1])]
     times = {name: numbers(cells) for name, *cells, _ in rows}
     replicas, sizes = table("replicas"), table("sizes")
+    (_, *fleets), *of_fleets = table("read-replicas")
+
+    def by_fleet(title):
+        (cells,) = (cells for first, *cells in of_fleets if first == title)
+        return {fleet: numbers([cell])[0] for fleet, cell in zip(fleets, cells) if cell != "-"}
+
     return {
         "own_write.svg": charts.own_write(round_trips[-1], times[charts.TOKEN][-1], times[charts.ETCD][-1]),
         "distance.svg": charts.distance(round_trips, times),
+        "replicas.svg": charts.read_replicas(by_fleet(charts.TOTAL_READS), by_fleet(charts.LEADERS_COST)),
         "voters.svg": charts.voters(replicas[0][1:], {name: numbers(cells) for name, *cells in replicas[1:]}),
         "sizes.svg": charts.sizes(dict(zip(sizes[0][1:-1], numbers(sizes[1][1:-1])))),
         "ratios.svg": charts.ratios([(load, other, *numbers([ratio])) for load, other, ratio, *_ in table("table")[1:]]),
