@@ -30,7 +30,10 @@ class Newcomer(unittest.TestCase):
 
     def test_with_a_node(self):
         stack = self.enterContext(Stack())
-        stack.start([NODE, "serve", "--dev", "--data-dir", stack.dir / "data"], 7411)
+        dev = stack.start([NODE, "serve", "--dev", "--data-dir", stack.dir / "data"], 7411)
+        # The node is a child process. It would outlive a SIGKILL for a moment, and hold the next test's port.
+        stack.callback(dev.wait, TIMEOUT)
+        stack.callback(dev.terminate)
         self.client("write", "x", "kept", "--timeout-ms=60000")
         self.assertRegex(self.client("--nodes=1", given="write x lost")[1], "temporary.*--connect localhost")
         self.assertEqual(self.client("read", "x"), ('"kept"\n', ""))
