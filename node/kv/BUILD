@@ -68,6 +68,7 @@ bundled_library(
         "data.cc",
         "item.cc",
         "ordered_keys.cc",
+        "sort_key.cc",
     ],
     hdrs = [
         "arena.h",
@@ -78,6 +79,7 @@ bundled_library(
         "ordered_keys.h",
         "pooled_set.h",
         "run_both.h",
+        "sort_key.h",
     ],
     visibility = ["//visibility:private"],
     deps = [

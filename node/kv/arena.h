@@ -24,12 +24,12 @@ namespace tidemark::kv {
 
 struct Region {
   explicit Region(bool is_ordered) {
-    if (is_ordered) ordered.emplace(&nodes);
+    if (is_ordered) ordered.emplace();
   }
   Deadlines& Expiring() { return deadlines ? *deadlines : deadlines.emplace(&nodes); }
 
   BlockPool items;
-  BlockPool nodes;  // of the indexes, which are searched faster if they lie close together
+  BlockPool nodes;  // of the queues, which are searched faster if they lie close together
   std::optional<OrderedKeys> ordered;
   std::optional<Deadlines> deadlines;  // made when needed
 };

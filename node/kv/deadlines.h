@@ -8,8 +8,8 @@
 #include <functional>
 
 #include "node/kv/item.h"
-#include "node/kv/ordered_keys.h"
 #include "node/kv/pooled_set.h"
+#include "node/kv/sort_key.h"
 
 namespace tidemark::kv {
 

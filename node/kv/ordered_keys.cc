@@ -1,46 +1,21 @@
 #include "node/kv/ordered_keys.h"
 
 #include <algorithm>
-#include <array>
+#include <iterator>
 
 #include "common/base/assert.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::kv {
 
-using protocol::CompareKeys;
 using protocol::HasKeyPrefix;
-using protocol::IsStringKey;
 using protocol::Scan;
 
 namespace {
 
-constexpr size_t kBytesInEntry = 12;
-// Stands before the length and the text of a key that is no string. UTF-8 has no such byte.
-constexpr char kNoString = '\xff';
+constexpr size_t kMaxLeafSize = 128;
 
-// Whether the bytes of this text are in the order of the keys. Those of escapes are not.
-bool SortsByItsBytes(std::string_view key) {
-  if (!IsStringKey(key)) return key.size() <= UINT8_MAX;
-  return key[1] != kNoString && key.find('\\') == std::string_view::npos;
-}
-
-template <typename Number>
-Number BigEndianAt(const char* bytes) {
-  Number number = 0;
-  for (size_t i = 0; i < sizeof number; ++i) number = number << 8 | static_cast<uint8_t>(bytes[i]);
-  return number;
-}
-
-constexpr auto kBytesLess = [](const auto& a, const auto& b) {
-  return a.high != b.high ? a.high < b.high : a.low < b.low;
-};
-constexpr auto kBytesDiffer = [](const auto& a, const auto& b) {
-  return a.high != b.high || a.low != b.low;
-};
-constexpr auto kBytesDecide = [](const auto& a, const auto& b) {
-  return a.high != 0 && b.high != 0 && kBytesDiffer(a, b);
-};
+constexpr auto kBytesLess = [](const SortKey& a, const SortKey& b) { return a.BytesBefore(b); };
 
 // How many items ahead of a loop their keys are fetched.
 constexpr size_t kAhead = 16;
@@ -52,50 +27,13 @@ void PrefetchKey(const void* item) {
 
 }  // namespace
 
-bool KeyBefore(std::string_view a, std::string_view b) {
-  const int order = CompareKeys(a, b);
-  return order != 0 ? order < 0 : a < b;
+void OrderedKeys::Prefetch(absl::Span<const SortKey> entries, size_t at) const {
+  if (at + 2 * kAhead < entries.size())
+    __builtin_prefetch(&cells_[entries[at + 2 * kAhead].handle]);
+  if (at + kAhead < entries.size()) PrefetchKey(ItemOf(entries[at + kAhead]));
 }
 
-bool OrderedKeys::Less::operator()(const Entry& a, const Entry& b) const {
-  if (kBytesDecide(a, b)) return kBytesLess(a, b);
-  // Unless it is built for measurements, abseil compares each entry with itself.
-  if (a.handle == b.handle || a.handle == keys->appended_) return false;
-  return b.handle == keys->appended_ || KeyBefore(keys->ItemOf(a)->key(), keys->ItemOf(b)->key());
-}
-
-bool OrderedKeys::Less::operator()(const Entry& a, const SearchKey& b) const {
-  if (kBytesDecide(a, b.bytes)) return kBytesLess(a, b.bytes);
-  return KeyBefore(keys->ItemOf(a)->key(), b.key);
-}
-
-bool OrderedKeys::Less::operator()(const SearchKey& a, const Entry& b) const {
-  if (kBytesDecide(a.bytes, b)) return kBytesLess(a.bytes, b);
-  return KeyBefore(a.key, keys->ItemOf(b)->key());
-}
-
-bool OrderedKeys::Less::operator()(const Entry& a, const AfterPrefix& b) const {
-  const std::string_view key = keys->ItemOf(a)->key();
-  return KeyBefore(key, b.prefix) || HasKeyPrefix(key, b.prefix);
-}
-
-OrderedKeys::Entry OrderedKeys::EntryOf(std::string_view key, uint32_t handle, size_t from) {
-  if (!SortsByItsBytes(key)) return {.handle = handle};
-  std::array<char, kBytesInEntry> bytes{};
-  if (IsStringKey(key)) {
-    const std::string_view inside = key.substr(1, key.size() - 2);
-    inside.copy(bytes.data(), bytes.size(), std::min(from, inside.size()));
-  } else if (from == 0) {
-    bytes[0] = kNoString;
-    bytes[1] = static_cast<char>(key.size());
-    key.copy(bytes.data() + 2, bytes.size() - 2);
-  } else {
-    key.copy(bytes.data(), bytes.size(), std::min(from - 2, key.size()));
-  }
-  return {BigEndianAt<uint64_t>(bytes.data()), BigEndianAt<uint32_t>(bytes.data() + 8), handle};
-}
-
-OrderedKeys::OrderedKeys(BlockPool* nodes) : tree_(*NewPooledSet<Entry>(nodes, Less{this})) {}
+// --- Changes ---
 
 void OrderedKeys::Add(Item* item) {
   if (free_ == kNoHandle) {
@@ -106,9 +44,7 @@ void OrderedKeys::Add(Item* item) {
     item->set_handle(std::exchange(free_, cells_[free_].next_free));
   }
   cells_[item->handle()].item = item;
-  if (loading_) return;
-  const bool is_new = tree_.insert(EntryOf(item->key(), item->handle())).second;
-  TM_ASSERT(is_new);
+  if (!loading_) Insert(*item);
 }
 
 void OrderedKeys::Move(const Item& former, Item* item) {
@@ -117,54 +53,103 @@ void OrderedKeys::Move(const Item& former, Item* item) {
 }
 
 void OrderedKeys::Remove(const Item& item) {
-  if (!loading_) {
-    const auto at = tree_.lower_bound(Seek(item.key()));
-    TM_ASSERT(at != tree_.end() && at->handle == item.handle());
-    tree_.erase(at);
-  }
+  if (!loading_) Erase(item);
   cells_[item.handle()].next_free = std::exchange(free_, item.handle());
 }
 
+void OrderedKeys::Insert(const Item& item) {
+  const std::string_view key = item.key();
+  auto leaf = leaves_.upper_bound(key);
+  if (leaf != leaves_.begin()) {
+    --leaf;
+  } else {
+    Leaf first = leaves_.empty() ? Leaf() : std::move(leaves_.extract(leaf).mapped());
+    leaf = leaves_.emplace_hint(leaves_.begin(), key, std::move(first));
+  }
+  if (leaf->second.entries.size() == kMaxLeafSize) {
+    const auto upper = Split(leaf);
+    if (!KeyBefore(key, upper->first)) leaf = upper;
+  }
+  auto& [entries, prefix] = leaf->second;
+  const auto at = static_cast<ptrdiff_t>(Search(leaf->second, {key}));
+  entries.insert(entries.begin() + at, SortKey::After(prefix, key, item.handle()));
+}
+
+void OrderedKeys::Erase(const Item& item) {
+  auto leaf = leaves_.upper_bound(item.key());
+  TM_ASSERT(leaf != leaves_.begin());
+  std::vector<SortKey>& entries = (--leaf)->second.entries;
+  const size_t at = Search(leaf->second, {item.key()});
+  TM_ASSERT(at < entries.size() && entries[at].handle == item.handle());
+  entries.erase(entries.begin() + static_cast<ptrdiff_t>(at));
+  if (entries.size() > kMaxLeafSize / 4) return;
+  if (!entries.empty() && leaf != leaves_.begin()) {
+    Leaf& lower = std::prev(leaf)->second;
+    if (lower.entries.size() <= kMaxLeafSize / 2) {
+      lower.entries.insert(lower.entries.end(), entries.begin(), entries.end());
+      UpdatePrefix(&lower, /*merged=*/true);
+      entries.clear();
+    }
+  }
+  if (entries.empty()) leaves_.erase(leaf);
+}
+
+OrderedKeys::Leaves::iterator OrderedKeys::Split(Leaves::iterator leaf) {
+  Leaf& lower = leaf->second;
+  Leaf upper{{lower.entries.begin() + kMaxLeafSize / 2, lower.entries.end()}, lower.prefix};
+  lower.entries.resize(kMaxLeafSize / 2);
+  lower.entries.shrink_to_fit();  // if keys are added in their order, it gets no more
+  UpdatePrefix(&lower);
+  UpdatePrefix(&upper);
+  const std::string_view separator = KeyOf(upper.entries.front());
+  return leaves_.emplace_hint(std::next(leaf), separator, std::move(upper));
+}
+
+void OrderedKeys::UpdatePrefix(Leaf* leaf, bool merged) const {
+  std::vector<SortKey>& entries = leaf->entries;
+  const std::string_view prefix = CommonPrefix(KeyOf(entries.front()), KeyOf(entries.back()));
+  if (prefix == leaf->prefix && !merged) return;
+  leaf->prefix = prefix;
+  for (const SortKey& entry : entries) PrefetchKey(ItemOf(entry));
+  for (SortKey& entry : entries) entry = SortKey::After(prefix, KeyOf(entry), entry.handle);
+}
+
+// --- Loading ---
+
+// A leaf gets its prefix when it is first split, which spares another pass over the items.
 void OrderedKeys::EndLoad(RunBoth run_both) {
-  TM_ASSERT(loading_ && tree_.empty());
+  TM_ASSERT(loading_ && leaves_.empty());
   loading_ = false;
   std::vector<bool> is_free(cells_.size());
   for (uint32_t at = free_; at != kNoHandle; at = cells_[at].next_free) is_free[at] = true;
-  std::vector<Entry> entries;
-  std::vector<Entry> without_bytes;
+  std::vector<SortKey> entries;
+  std::vector<SortKey> without_bytes;
   entries.reserve(cells_.size());
   for (uint32_t handle = 0; handle < cells_.size(); ++handle) {
     // Fetching a free cell's number as an address is harmless.
     if (handle + kAhead < cells_.size()) PrefetchKey(cells_[handle + kAhead].item);
     if (is_free[handle]) continue;
-    const Entry entry = EntryOf(cells_[handle].item->key(), handle);
-    (entry.high != 0 ? entries : without_bytes).push_back(entry);
+    const SortKey entry = SortKey::Of(cells_[handle].item->key(), handle);
+    (entry.has_bytes() ? entries : without_bytes).push_back(entry);
   }
   Sort(absl::MakeSpan(entries), 0, run_both);
-  for (const Entry& entry : entries) {
-    appended_ = entry.handle;
-    tree_.insert(tree_.end(), entry);
+  for (size_t at = 0; at < entries.size(); at += kMaxLeafSize) {
+    const absl::Span<const SortKey> part = absl::MakeSpan(entries).subspan(at, kMaxLeafSize);
+    leaves_.emplace_hint(leaves_.end(), KeyOf(part.front()), Leaf{{part.begin(), part.end()}});
   }
-  appended_ = kNoHandle;
-  for (const Entry& entry : without_bytes) tree_.insert(entry);
-}
-
-void OrderedKeys::Prefetch(absl::Span<const Entry> entries, size_t at) const {
-  if (at + 2 * kAhead >= entries.size()) return;
-  __builtin_prefetch(&cells_[entries[at + 2 * kAhead].handle]);
-  PrefetchKey(ItemOf(entries[at + kAhead]));
+  for (const SortKey& entry : without_bytes) Insert(*ItemOf(entry));
 }
 
 // Many keys begin alike. Each round reads their items once, where comparing them would read each
 // some twenty times.
-void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from, RunBoth run_both) const {
+void OrderedKeys::Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const {
   constexpr size_t kFew = 8;
-  constexpr size_t kDeepest = 20 * kBytesInEntry;
+  constexpr size_t kDeepest = 20 * SortKey::kBytes;
   constexpr size_t kWorthAThread = 10'000;
   if (run_both != RunInTurn && entries.size() >= kWorthAThread) {
-    Entry* const median = entries.begin() + entries.size() / 2;
+    SortKey* const median = entries.begin() + entries.size() / 2;
     std::nth_element(entries.begin(), median, entries.end(), kBytesLess);
-    const auto is_lower = [&](const Entry& entry) { return kBytesLess(entry, *median); };
+    const auto is_lower = [&](const SortKey& entry) { return entry.BytesBefore(*median); };
     const size_t lower = std::partition(entries.begin(), median, is_lower) - entries.begin();
     if (lower > 0) {
       return run_both([&] { Sort(entries.first(lower), from, RunInTurn); },
@@ -175,41 +160,72 @@ void OrderedKeys::Sort(absl::Span<Entry> entries, size_t from, RunBoth run_both)
     std::sort(entries.begin(), entries.end(), kBytesLess);
   }
   while (!entries.empty()) {
-    const Entry first = entries.front();
+    const SortKey first = entries.front();
     size_t count = 1;
-    while (count < entries.size() && !kBytesDiffer(first, entries[count])) ++count;
-    const absl::Span<Entry> alike = entries.first(count);
+    while (count < entries.size() && first.SameBytes(entries[count])) ++count;
+    const absl::Span<SortKey> alike = entries.first(count);
     entries.remove_prefix(count);
     if (count <= kFew || from >= kDeepest) {
-      std::sort(alike.begin(), alike.end(), Less{this});
+      std::sort(alike.begin(), alike.end(),
+                [&](const SortKey& a, const SortKey& b) { return KeyBefore(KeyOf(a), KeyOf(b)); });
       continue;
     }
     for (size_t i = 0; i < count; ++i) {
       Prefetch(alike, i);
-      alike[i] = EntryOf(ItemOf(alike[i])->key(), alike[i].handle, from + kBytesInEntry);
+      alike[i] = SortKey::Of(KeyOf(alike[i]), alike[i].handle, from + SortKey::kBytes);
     }
-    Sort(alike, from + kBytesInEntry, run_both);
-    for (Entry& one : alike) one = {first.high, first.low, one.handle};
+    Sort(alike, from + SortKey::kBytes, run_both);
+    for (SortKey& one : alike) one = {first.high, first.low, one.handle};
   }
 }
 
-std::pair<OrderedKeys::Tree::const_iterator, OrderedKeys::Tree::const_iterator>
-OrderedKeys::RangeOf(const Scan& scan) const {
-  const auto before = [this](Tree::const_iterator a, Tree::const_iterator b) {
-    return a != tree_.end() && (b == tree_.end() || Less{this}(*a, *b));
+// --- Searches ---
+
+bool OrderedKeys::Bound::Follows(std::string_view other) const {
+  if (kind == Kind::kAfter) return !KeyBefore(key, other);
+  return KeyBefore(other, key) || (kind == Kind::kAfterPrefix && HasKeyPrefix(other, key));
+}
+
+size_t OrderedKeys::Search(const Leaf& leaf, const Bound& bound) const {
+  const bool is_at_key = bound.kind != Bound::Kind::kAfterPrefix;
+  const SortKey sought = is_at_key ? SortKey::After(leaf.prefix, bound.key, 0) : SortKey();
+  const auto is_before = [&](const SortKey& entry) {
+    return entry.Decides(sought) ? entry.BytesBefore(sought) : bound.Follows(KeyOf(entry));
   };
-  auto begin = tree_.begin();
-  auto end = tree_.end();
+  return std::ranges::partition_point(leaf.entries, is_before) - leaf.entries.begin();
+}
+
+OrderedKeys::Position OrderedKeys::Seek(const Bound& bound) const {
+  const auto next = leaves_.lower_bound(bound);
+  if (next == leaves_.begin()) return {next};
+  const auto leaf = std::prev(next);
+  const size_t at = Search(leaf->second, bound);
+  return at < leaf->second.entries.size() ? Position{leaf, at} : Position{next};
+}
+
+Item* OrderedKeys::First() const {
+  return leaves_.empty() ? nullptr : ItemOf(leaves_.begin()->second.entries.front());
+}
+
+std::pair<OrderedKeys::Position, OrderedKeys::Position> OrderedKeys::RangeOf(
+    const Scan& scan) const {
+  const auto before = [this](const Position& a, const Position& b) {
+    if (a.leaf == b.leaf) return a.at < b.at;
+    if (a.leaf == leaves_.end()) return false;
+    return b.leaf == leaves_.end() || KeyBefore(a.leaf->first, b.leaf->first);
+  };
+  Position begin{leaves_.begin()};
+  Position end{leaves_.end()};
   if (!scan.prefix.empty()) {
-    begin = tree_.lower_bound(Seek(scan.prefix));
-    end = tree_.lower_bound(AfterPrefix{scan.prefix});
+    begin = Seek({scan.prefix});
+    end = Seek({scan.prefix, Bound::Kind::kAfterPrefix});
   }
-  if (!scan.start.empty()) begin = std::max(begin, tree_.lower_bound(Seek(scan.start)), before);
-  if (!scan.end.empty()) end = std::min(end, tree_.lower_bound(Seek(scan.end)), before);
+  if (!scan.start.empty()) begin = std::max(begin, Seek({scan.start}), before);
+  if (!scan.end.empty()) end = std::min(end, Seek({scan.end}), before);
   if (!scan.after.empty() && scan.reverse) {
-    end = std::min(end, tree_.lower_bound(Seek(scan.after)), before);
+    end = std::min(end, Seek({scan.after}), before);
   } else if (!scan.after.empty()) {
-    begin = std::max(begin, tree_.upper_bound(Seek(scan.after)), before);
+    begin = std::max(begin, Seek({scan.after, Bound::Kind::kAfter}), before);
   }
   return {std::min(begin, end, before), end};
 }
@@ -217,23 +233,31 @@ OrderedKeys::RangeOf(const Scan& scan) const {
 template <typename Visit>
 bool OrderedKeys::Walk(const Scan& scan, size_t max, const Visit& visit) const {
   auto [begin, end] = RangeOf(scan);
-  for (; max > 0 && begin != end; --max) visit(scan.reverse ? *--end : *begin++);
+  for (; max > 0 && begin != end; --max) {
+    if (scan.reverse) {
+      if (end.at == 0) end.at = (--end.leaf)->second.entries.size();
+      visit(end.leaf->second.entries[--end.at]);
+    } else {
+      visit(begin.leaf->second.entries[begin.at]);
+      if (++begin.at == begin.leaf->second.entries.size()) begin = {std::next(begin.leaf)};
+    }
+  }
   return begin != end;
 }
 
 void OrderedKeys::Select(const Scan& scan, size_t max, std::vector<const Item*>* items) const {
-  Walk(scan, max - items->size(), [&](const Entry& entry) { items->push_back(ItemOf(entry)); });
+  Walk(scan, max - items->size(), [&](const SortKey& entry) { items->push_back(ItemOf(entry)); });
 }
 
 void OrderedKeys::Count(const Scan& scan, size_t max, KeyCount* counted) const {
   size_t count = 0;
-  Entry last;
-  counted->more |= Walk(scan, max - counted->count, [&](const Entry& entry) {
+  const SortKey* last = nullptr;
+  counted->more |= Walk(scan, max - counted->count, [&](const SortKey& entry) {
     ++count;
-    last = entry;
+    last = &entry;
   });
   counted->count += count;
-  if (count > 0) counted->last = ItemOf(last);
+  if (last != nullptr) counted->last = ItemOf(*last);
 }
 
 }  // namespace tidemark::kv

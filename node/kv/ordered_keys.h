@@ -1,30 +1,32 @@
 // The items of a state in the order of their keys (protocol/key_order.h), for scans. Only creations
 // and deletions search it. An item that is moved says so through its handle, in O(1).
+//
+// It is a tree of sorted arrays. Items lie all over the memory, so a search that read one for each
+// comparison would mostly wait. An entry therefore has a few bytes of its key: those that follow
+// the common prefix of its array, because the keys of an application begin alike.
 #ifndef TIDEMARK_NODE_KV_ORDERED_KEYS_H_
 #define TIDEMARK_NODE_KV_ORDERED_KEYS_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/types/span.h"
 #include "node/kv/item.h"
-#include "node/kv/pooled_set.h"
 #include "node/kv/run_both.h"
+#include "node/kv/sort_key.h"
 #include "protocol/query.h"
 
 namespace tidemark::kv {
 
-// KeyLess, made strict for texts that are not canonical, which only a faulty peer sends.
-bool KeyBefore(std::string_view a, std::string_view b);
-
 class OrderedKeys {
  public:
-  // `nodes` must outlive it.
-  explicit OrderedKeys(BlockPool* nodes);
+  OrderedKeys() = default;
   OrderedKeys(const OrderedKeys&) = delete;
   OrderedKeys& operator=(const OrderedKeys&) = delete;
 
@@ -40,36 +42,37 @@ class OrderedKeys {
   void EndLoad(RunBoth run_both);
 
   // The item with the lowest key, or nullptr.
-  Item* First() const { return tree_.empty() ? nullptr : ItemOf(*tree_.begin()); }
+  Item* First() const;
   // Appends the items that `scan` selects, in its direction, until there are `max` in all.
   void Select(const protocol::Scan& scan, size_t max, std::vector<const Item*>* items) const;
   // Counts those items without reading them.
   void Count(const protocol::Scan& scan, size_t max, KeyCount* counted) const;
 
  private:
-  // The first bytes of a key decide most comparisons, which then need not read its item.
-  struct Entry {
-    uint64_t high = 0;  // zero: these bytes say nothing about this key
-    uint32_t low = 0;
-    uint32_t handle = 0;
+  struct Leaf {
+    std::vector<SortKey> entries;  // never empty
+    std::string prefix;            // which their bytes leave out
   };
-  struct SearchKey {
-    Entry bytes;
+  // A place between keys: just before `key`, just after it, or after all that begin with it.
+  struct Bound {
+    enum class Kind { kBefore, kAfter, kAfterPrefix };
+    bool Follows(std::string_view other) const;
+
     std::string_view key;
-  };
-  struct AfterPrefix {
-    std::string_view prefix;
+    Kind kind = Kind::kBefore;
   };
   struct Less {
     using is_transparent = void;
-    bool operator()(const Entry& a, const Entry& b) const;
-    bool operator()(const Entry& a, const SearchKey& b) const;
-    bool operator()(const SearchKey& a, const Entry& b) const;
-    bool operator()(const Entry& a, const AfterPrefix& b) const;
-    bool operator()(const AfterPrefix& a, const Entry& b) const { return !(*this)(b, a); }
-    const OrderedKeys* keys;
+    bool operator()(std::string_view a, std::string_view b) const { return KeyBefore(a, b); }
+    bool operator()(std::string_view a, const Bound& b) const { return b.Follows(a); }
   };
-  using Tree = PooledSet<Entry, Less>;
+  // By a separator: no key of a leaf comes before it, and all keys of earlier leaves do.
+  using Leaves = std::map<std::string, Leaf, Less>;
+  struct Position {
+    Leaves::const_iterator leaf;
+    size_t at = 0;  // an entry of `leaf`; zero at the end of all leaves
+    bool operator==(const Position&) const = default;
+  };
 
   union Cell {
     Item* item;
@@ -77,26 +80,34 @@ class OrderedKeys {
   };
   static constexpr uint32_t kNoHandle = UINT32_MAX;
 
-  // Has the bytes by which `key` is sorted, from byte `from` on.
-  static Entry EntryOf(std::string_view key, uint32_t handle, size_t from = 0);
-  static SearchKey Seek(std::string_view key) { return {EntryOf(key, 0), key}; }
-  Item* ItemOf(const Entry& entry) const { return cells_[entry.handle].item; }
-  // For a loop that is at `entries[at]`: fetches the items that it will soon read. They lie
-  // anywhere, and waiting for each in turn would take half of the time of a start.
-  void Prefetch(absl::Span<const Entry> entries, size_t at) const;
+  Item* ItemOf(const SortKey& entry) const { return cells_[entry.handle].item; }
+  std::string_view KeyOf(const SortKey& entry) const { return ItemOf(entry)->key(); }
+  // For a loop that is at `entries[at]`: fetches the items that it will soon read. Waiting for each
+  // in turn would take half of the time of a start.
+  void Prefetch(absl::Span<const SortKey> entries, size_t at) const;
+
+  void Insert(const Item& item);
+  void Erase(const Item& item);
+  // Moves the upper half of `leaf` into a new leaf, and returns that.
+  Leaves::iterator Split(Leaves::iterator leaf);
+  // Gives `leaf` the common prefix of its keys. Its entries must have the bytes after that prefix
+  // already, unless the prefix changes or the leaf is `merged`.
+  void UpdatePrefix(Leaf* leaf, bool merged = false) const;
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
-  void Sort(absl::Span<Entry> entries, size_t from, RunBoth run_both) const;
-  std::pair<Tree::const_iterator, Tree::const_iterator> RangeOf(const protocol::Scan& scan) const;
+  void Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const;
+
+  // How many entries of `leaf` come before `bound`.
+  size_t Search(const Leaf& leaf, const Bound& bound) const;
+  Position Seek(const Bound& bound) const;
+  std::pair<Position, Position> RangeOf(const protocol::Scan& scan) const;
   // Calls `visit` with at most `max` entries. Returns whether more follow.
   template <typename Visit>
   bool Walk(const protocol::Scan& scan, size_t max, const Visit& visit) const;
 
   std::deque<Cell> cells_;  // by handle
   uint32_t free_ = kNoHandle;
-  Tree& tree_;
+  Leaves leaves_;
   bool loading_ = false;
-  // While sorted entries are appended: the newest. Less then need not read any item.
-  uint32_t appended_ = kNoHandle;
 };
 
 }  // namespace tidemark::kv

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/kv/ordered_keys.h"
+#include "node/kv/sort_key.h"
 
 namespace tidemark::replica {
 
