@@ -49,6 +49,24 @@ class PosixFiles : public testing::Test {
   const std::string dir_ = FreshDirectory();
 };
 
+TEST_F(PosixFiles, LargeBatchesAreReadBackFromAllocatedSegments) {
+  absl::StatusOr<NodeStorage> node = OpenNode();
+  ASSERT_TRUE(node.ok()) << node.status();
+  for (uint64_t index = 1; index <= 10; ++index) {
+    node->log->Append({EntryOf(index, 1, std::string(20'000, '7'))});
+    ASSERT_EQ(node->log->Sync(), absl::OkStatus());
+    while (*node->log->MakeRoom()) continue;
+  }
+  struct stat spare = {};
+  ASSERT_EQ(stat(PathOf("spare").c_str(), &spare), 0);
+  EXPECT_EQ(spare.st_size, 65'536);
+  node = absl::CancelledError();
+  node = OpenNode();
+  ASSERT_TRUE(node.ok()) << node.status();
+  EXPECT_EQ(node->recovered.entries.size(), 10u);
+  EXPECT_EQ(node->notices, std::vector<std::string>());
+}
+
 TEST_F(PosixFiles, ALargeRemovedFileIsShrunkUnlessOthersCanReadIt) {
   constexpr off_t kBytes = off_t{40} << 20;
   // Returns another descriptor of the file. One with O_PATH cannot read, so it does not count.

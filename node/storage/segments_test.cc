@@ -70,6 +70,29 @@ TEST_F(Segments, AreDroppedAFewAtATime) {
   EXPECT_EQ(node_.Segments().size(), 1u);
 }
 
+TEST_F(Segments, AreAllocatedInOneStepOnlyWhileBatchesAreLarge) {
+  node_.segment_bytes = uint64_t{1} << 20;
+  Open();
+  const auto steps_after_batches_of = [&](size_t bytes) {
+    const size_t segments = node_.Segments().size() + 2;
+    while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(bytes, '7')));
+    int steps = 1;
+    while (*storage_.log->MakeRoom()) ++steps;
+    return steps;
+  };
+  EXPECT_EQ(steps_after_batches_of(200'000), 1);
+  EXPECT_EQ(steps_after_batches_of(10'000), 16);
+  EXPECT_EQ(steps_after_batches_of(200'000), 1);
+
+  // A segment that is used again has old records, so its zeros are written.
+  const size_t segments = node_.Segments().size() + 1;
+  while (node_.Segments().size() < segments) Store(EntryOf(++last_, 1, std::string(200'000, '7')));
+  DropBelow(last_);
+  const uint64_t before = node_.files.operations();
+  while (*storage_.log->MakeRoom()) continue;
+  EXPECT_GT(node_.files.operations() - before, 16u);
+}
+
 TEST_F(Segments, LeaveNoRoomToASnapshotOfAMuchLargerState) {
   Store(EntryOf(1, 1));
   const uint64_t before = node_.files.used_bytes();

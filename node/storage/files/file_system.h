@@ -32,6 +32,9 @@ class File {
   virtual absl::Status ReadAt(uint64_t offset, size_t bytes, char* to) const = 0;
   // Writes all of `bytes`. After an error any part of them may have been written.
   virtual absl::Status WriteAt(uint64_t offset, std::string_view bytes) = 0;
+  // Gives an empty file `size` zeros with disk space, without writing them (fallocate).
+  // Unimplemented if the file system cannot do that.
+  virtual absl::Status Allocate(uint64_t /*size*/) { return absl::UnimplementedError(path_); }
   // A hint that these bytes will be synced later, so that writing them to disk can begin now.
   virtual void StartWriting(uint64_t /*offset*/, uint64_t /*bytes*/) {}
   // Says that the file will not be read soon, so the system may use its pages for something else.

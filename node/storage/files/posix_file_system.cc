@@ -164,6 +164,14 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
+  // Writing zeros takes its place after any refusal, and reports a full disk or a limit.
+  absl::Status Allocate(uint64_t size) override {
+    const int result = RetryInterrupted(
+        [&] { return fallocate(descriptor_.number(), 0, 0, static_cast<off_t>(size)); });
+    if (result != 0 && errno != EIO) return File::Allocate(size);
+    return StatusOf(result, "allocate space for", path());
+  }
+
   void StartWriting(uint64_t offset, uint64_t bytes) override {
     // The sync will report any error.
     (void)sync_file_range(descriptor_.number(), static_cast<off64_t>(offset),

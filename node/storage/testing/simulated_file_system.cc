@@ -252,6 +252,11 @@ class SimulatedFileSystem::OpenFile final : public File {
     return state_->Write(file_, path(), offset, bytes);
   }
 
+  absl::Status Allocate(uint64_t size) override {
+    TM_ASSERT(*Size() == 0);
+    return WriteAt(0, std::string(size, '\0'));
+  }
+
   absl::Status Truncate(uint64_t size) override {
     const std::lock_guard<std::mutex> hold(state_->mutex);
     if (!writable_) return SystemError(EBADF, "change the length of", path());

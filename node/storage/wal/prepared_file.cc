@@ -33,14 +33,24 @@ absl::StatusOr<PreparedFile> PreparedFile::Open(FileSystem* file_system, const s
   PreparedFile prepared(*std::move(file), size);
   absl::StatusOr<uint64_t> there = prepared.file_->Size();
   if (!there.ok()) return there.status();
+  prepared.is_empty_ = *there == 0;
   if (*there > size) {
     if (absl::Status cut = prepared.file_->Truncate(size); !cut.ok()) return cut;
   }
   return prepared;
 }
 
-absl::Status PreparedFile::Prepare() {
+absl::Status PreparedFile::Prepare(Fill fill) {
   if (complete()) return absl::OkStatus();
+  if (std::exchange(is_empty_, false) && fill == Fill::kAllocateIfPossible) {
+    absl::Status allocated = file_->Allocate(size_);
+    if (allocated.ok()) {
+      written_ = size_;
+      return Sync();
+    }
+    if (!absl::IsUnimplemented(allocated) && !absl::IsResourceExhausted(allocated))
+      return allocated;
+  }
   const uint64_t part = std::min(kPartBytes, size_ - written_);
   absl::Status put = file_->WriteAt(written_, Zeros(part));
   if (put.ok()) {
@@ -55,9 +65,9 @@ absl::Status PreparedFile::Prepare() {
   return put;
 }
 
-absl::Status PreparedFile::PrepareAll() {
+absl::Status PreparedFile::PrepareAll(Fill fill) {
   while (!complete()) {
-    if (absl::Status prepared = Prepare(); !prepared.ok()) return prepared;
+    if (absl::Status prepared = Prepare(fill); !prepared.ok()) return prepared;
   }
   return absl::OkStatus();
 }

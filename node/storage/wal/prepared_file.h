@@ -26,10 +26,14 @@ class PreparedFile {
   uint64_t ready() const { return ready_; }
   bool complete() const { return ready_ == size_; }
 
+  // Zeros that are only allocated cost next to nothing, but then each sync of what replaces them
+  // has to write the file's metadata too.
+  enum class Fill { kWrite, kAllocateIfPossible };
+
   // Prepares the next part. After ResourceExhausted this may be called again later.
-  absl::Status Prepare();
+  absl::Status Prepare(Fill fill = Fill::kWrite);
   // Prepares everything. Returns ResourceExhausted if the disk is full.
-  absl::Status PrepareAll();
+  absl::Status PrepareAll(Fill fill = Fill::kWrite);
 
   std::unique_ptr<File> Take() && { return std::move(file_); }
 
@@ -42,6 +46,7 @@ class PreparedFile {
   uint64_t size_;
   uint64_t written_ = 0;
   uint64_t ready_ = 0;
+  bool is_empty_ = false;  // so allocating it would leave no old contents
 };
 
 }  // namespace tidemark::storage

@@ -24,6 +24,8 @@ namespace {
 constexpr size_t kKeptBufferBytes = size_t{8} << 20;
 // The next batch waits while segments are removed, and a snapshot may replace hundreds.
 constexpr uint64_t kDroppedAtOnceBytes = uint64_t{8} << 20;
+// If so few syncs fill a segment, writing its zeros costs more than it saves.
+constexpr uint64_t kFewSyncs = 16;
 constexpr uint64_t kMinSegmentBytes = uint64_t{16} << 10;
 constexpr uint64_t kMinReserveBytes = uint64_t{16} << 10;
 constexpr uint64_t kMaxReserveBytes = uint64_t{256} << 10;
@@ -299,7 +301,7 @@ class SegmentedLog final : public LogStore {
     if (!reserve_->complete()) return reserve_->Prepare();
     if (absl::Status named = NameCluster(); !named.ok()) return named;
     if (absl::Status made = FindSpare(); !made.ok()) return made;
-    return spare_->Prepare();
+    return spare_->Prepare(fill_);
   }
 
   // Writes the log's cluster into the identity. The entry that names the cluster is on disk by now.
@@ -376,6 +378,7 @@ class SegmentedLog final : public LogStore {
       if (absl::Status named = NameSegment(); !named.ok()) return named;
     }
     synced_ = end;
+    if (++syncs_ > kFewSyncs) fill_ = PreparedFile::Fill::kWrite;
     return absl::OkStatus();
   }
 
@@ -409,6 +412,7 @@ class SegmentedLog final : public LogStore {
   absl::Status BeginSegment(const server::Record& record) {
     absl::StatusOr<PreparedFile> next = TakePrepared(record);
     if (!next.ok()) return next.status();
+    if (std::exchange(syncs_, 0) <= kFewSyncs) fill_ = PreparedFile::Fill::kAllocateIfPossible;
     const uint64_t size = next->ready();
     former_ = std::move(active_);
     former_header_ = header_;
@@ -432,7 +436,7 @@ class SegmentedLog final : public LogStore {
   // which only terms and votes may use.
   absl::StatusOr<PreparedFile> TakePrepared(const server::Record& record) {
     absl::Status prepared = FindSpare();
-    if (prepared.ok()) prepared = spare_->PrepareAll();
+    if (prepared.ok()) prepared = spare_->PrepareAll(fill_);
     if (!prepared.ok() && !absl::IsResourceExhausted(prepared)) return prepared;
     if (spare_ && spare_->complete()) return *std::exchange(spare_, std::nullopt);
     std::string bytes;
@@ -467,6 +471,8 @@ class SegmentedLog final : public LogStore {
   std::string out_;
   std::optional<PreparedFile> spare_;
   std::optional<PreparedFile> reserve_;
+  uint64_t syncs_ = 0;                                    // of the active segment
+  PreparedFile::Fill fill_ = PreparedFile::Fill::kWrite;  // for the next spare
   bool full_ = false;
   bool scarce_ = false;
   size_t judged_segments_ = 0;  // their number when scarce_ was set
