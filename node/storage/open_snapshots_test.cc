@@ -420,6 +420,21 @@ TEST_F(DamagedSnapshotFile, EveryFlippedBitKeepsTheNodeFromStarting) {
   }
 }
 
+// Another thread reads such a file ahead.
+TEST_F(DamagedSnapshotFile, ALargeOneIsReadWholeOrNotAtAll) {
+  const Sample large = SampleUpTo(60, 100'000);
+  Install(large);
+  EXPECT_EQ(FoundIn(&files_), FoundOf(large));
+  path_ = std::string(kDirectory) + "/" + Names()[0];
+  bytes_ = files_.Contents(path_);
+  for (const size_t at : {bytes_.size() / 10, bytes_.size() / 2, bytes_.size() - 1}) {
+    std::string changed = bytes_;
+    changed[at] = static_cast<char>(changed[at] ^ 1);
+    ExpectDamage(changed, "a bit of byte " + std::to_string(at));
+    ExpectDamage(bytes_.substr(0, at), std::to_string(at) + " bytes");
+  }
+}
+
 TEST_F(DamagedSnapshotFile, EveryCutKeepsTheNodeFromStarting) {
   for (size_t size = 0; size < bytes_.size(); ++size) {
     ExpectDamage(bytes_.substr(0, size), std::to_string(size) + " bytes");

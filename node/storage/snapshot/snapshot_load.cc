@@ -1,6 +1,9 @@
 #include "node/storage/snapshot/snapshot_load.h"
 
+#include <array>
+#include <future>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -12,6 +15,39 @@
 #include "node/wire/disk/state_codec.h"
 
 namespace tidemark::storage {
+namespace {
+
+// The blocks that are unpacked in one go: enough to pay for a thread.
+class Batch {
+ public:
+  struct Block {
+    uint64_t at = 0;
+    std::string state;
+  };
+
+  void Read(SnapshotReader* reader) {
+    for (size_ = 0; size_ < blocks_.size(); ++size_) {
+      const absl::StatusOr<std::optional<std::string_view>> state = reader->Next();
+      if (!state.ok() || !*state) {
+        end_ = state.status();
+        return;
+      }
+      blocks_[size_].at = reader->block_at();
+      reader->TakeState(&blocks_[size_].state);
+    }
+  }
+
+  std::span<const Block> blocks() const { return {blocks_.data(), size_}; }
+  // Set if no block follows these: OK at the end of the file, or the error that came next.
+  const std::optional<absl::Status>& end() const { return end_; }
+
+ private:
+  std::array<Block, 8> blocks_;
+  size_t size_ = 0;
+  std::optional<absl::Status> end_;
+};
+
+}  // namespace
 
 absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
     FileSystem* file_system, const std::string& path,
@@ -19,13 +55,26 @@ absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
   absl::StatusOr<SnapshotReader> reader = SnapshotReader::Open(file_system, path);
   if (!reader.ok()) return reader.status();
   wire::StateReader parts(take);
-  while (true) {
-    absl::StatusOr<std::optional<std::string_view>> state = reader->Next();
-    if (!state.ok()) return state.status();
-    const absl::Status taken = *state ? parts.Feed(**state) : parts.Finish();
-    if (!taken.ok()) return reader->Damaged(std::string(taken.message()));
-    if (!*state) return reader->snapshot();
+  Batch batch;
+  Batch next;
+  for (batch.Read(&*reader);; std::swap(batch, next)) {
+    std::future<void> reading;
+    if (!batch.end()) {
+      // If no thread can be started, get() does the work.
+      reading =
+          std::async(std::launch::async | std::launch::deferred, &Batch::Read, &next, &*reader);
+    }
+    for (const Batch::Block& block : batch.blocks()) {
+      const absl::Status taken = parts.Feed(block.state);
+      if (!taken.ok()) return DamageAt(path, block.at, std::string(taken.message()));
+    }
+    if (batch.end()) break;
+    reading.get();
   }
+  if (!batch.end()->ok()) return *batch.end();
+  const absl::Status whole = parts.Finish();
+  if (!whole.ok()) return reader->Damaged(std::string(whole.message()));
+  return reader->snapshot();
 }
 
 absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::string& path) {

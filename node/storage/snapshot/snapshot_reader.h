@@ -33,6 +33,11 @@ class SnapshotReader {
   // there are no more and the file ends where it should.
   absl::StatusOr<std::optional<std::string_view>> Next();
 
+  // The offset of the block that Next returned last.
+  uint64_t block_at() const { return block_at_; }
+  // Moves the bytes that Next returned last into `state`, whose memory is used for the next ones.
+  void TakeState(std::string* state) { state_.swap(*state); }
+
   // From the header. Size and checksum are zero until the end has been reached.
   const raft::Snapshot& snapshot() const { return snapshot_; }
 
