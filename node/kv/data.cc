@@ -98,15 +98,16 @@ const Item* Data::ItemOf(std::string_view key) const {
   return item != nullptr ? item : Below(key);
 }
 
-// A look-up waits for the table and then for the item, so each has a pass.
+// A look-up waits for the table, for its slots and for the item, so each has a pass.
 void Data::Prefetch(std::span<const std::string_view> keys) const {
   std::array<const Table*, 32> tables{};
   while (!keys.empty()) {
     const size_t count = std::min(keys.size(), tables.size());
     for (size_t i = 0; i < count; ++i) {
       tables[i] = &tables_[TableOf(keys[i])];
-      tables[i]->prefetch(Absl(keys[i]));
+      __builtin_prefetch(tables[i]);
     }
+    for (size_t i = 0; i < count; ++i) tables[i]->prefetch(Absl(keys[i]));
     for (size_t i = 0; i < count; ++i) (void)tables[i]->find(Slot::Probe{Absl(keys[i])});
     keys = keys.subspan(count);
   }
@@ -320,6 +321,9 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
     Drop(table, std::exchange(slot->item, item));
     return before;
   }
+  // A snapshot fills one table after the other, and each gets about as many keys as the last.
+  if (table > 0 && tables_[table].capacity() == 0)
+    tables_[table].reserve(tables_[table - 1].size());
   tables_[table].insert(Slot{item});
   if (base_ == nullptr) arena_->Of(item->key()).ordered->Add(item);
   if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();

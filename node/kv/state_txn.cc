@@ -1,9 +1,11 @@
 // How a StateMachine executes transactions.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -19,27 +21,41 @@ using protocol::Txn;
 using protocol::TxnDone;
 using protocol::TxnOp;
 
+namespace {
+
+// What is fetched much further ahead has left the processor's caches again when it is needed.
+constexpr size_t kPrefetchedOps = 32;
+
+void Prefetch(const Data& data, std::span<const TxnOp> ops) {
+  constexpr size_t kWorthPrefetching = 8;
+  if (ops.size() < kWorthPrefetching) return;
+  std::array<std::string_view, kPrefetchedOps> keys;
+  const size_t count = std::min(ops.size(), keys.size());
+  for (size_t i = 0; i < count; ++i) keys[i] = ops[i].key;
+  data.Prefetch({keys.data(), count});
+}
+
+}  // namespace
+
 // A transaction is executed completely or not at all. It is checked before any of it is executed,
 // so nothing ever has to be undone, and appends can be made in place.
 Result StateMachine::Execute(const Txn& txn) {
-  constexpr size_t kWorthPrefetching = 8;
-  if (txn.ops.size() >= kWorthPrefetching) {
-    std::vector<std::string_view> keys;
-    keys.reserve(txn.ops.size());
-    for (const TxnOp& op : txn.ops) keys.emplace_back(op.key);
-    data_.Prefetch(keys);
-  }
   if (const auto mismatch = Violated(txn)) return *mismatch;
   const auto get = [this](std::string_view key) { return data_.Get(key); };
   int64_t growth = 0;
-  if (auto refusal = WhyImpossible(txn, limits_, get, &growth)) return *std::move(refusal);
+  if (auto refusal = WhyImpossible(txn, limits_, get, max_data_bytes() != 0 ? &growth : nullptr)) {
+    return *std::move(refusal);
+  }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {
     if (op.kind == TxnOp::Kind::kDelete) existed.emplace(op.key, get(op.key).has_value());
   }
   TxnDone done{txn.ops};
-  for (TxnOp& op : done.ops) ExecuteOp(&op);
+  for (size_t i = 0; i < done.ops.size(); ++i) {
+    if (i % kPrefetchedOps == 0) Prefetch(data_, std::span(txn.ops).subspan(i));
+    ExecuteOp(&done.ops[i]);
+  }
   if (!existed.empty()) MergeChanges(existed);
   return done;
 }

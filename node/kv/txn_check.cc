@@ -52,7 +52,7 @@ Shape ShapeOf(std::string_view text) { return {true, IsList(text), text.size(), 
 class Checker {
  public:
   Checker(const Limits& limits, const Get& get, int64_t* growth)
-      : limits_(limits), get_(get), growth_(*growth) {}
+      : limits_(limits), get_(get), growth_(growth) {}
 
   // Checks the next operation. nullopt: it is possible after those checked before.
   std::optional<Result> Check(const TxnOp& op) {
@@ -106,15 +106,19 @@ class Checker {
 
   std::optional<Result> Delete(const TxnOp& op) {
     const Shape before = std::exchange(At(op.key), Shape());
-    if (before.exists) growth_ -= GrowthOf(op.key, std::nullopt, before.bytes);
+    if (growth_ != nullptr && before.exists)
+      *growth_ -= GrowthOf(op.key, std::nullopt, before.bytes);
     return Count(op, before.bytes);
   }
 
   std::optional<Result> Put(const TxnOp& op, Shape shape) {
     if (const auto beyond = BeyondToPut(op.key, shape.bytes, limits_)) return *beyond;
-    Shape& now = At(op.key);
-    growth_ += GrowthOf(op.key, now.exists ? std::optional(now.bytes) : std::nullopt, shape.bytes);
-    now = shape;
+    if (growth_ != nullptr) {
+      const Shape& now = At(op.key);
+      *growth_ +=
+          GrowthOf(op.key, now.exists ? std::optional(now.bytes) : std::nullopt, shape.bytes);
+    }
+    shapes_[absl::string_view(op.key.data(), op.key.size())] = shape;
     return Count(op, op.kind == TxnOp::Kind::kAdd ? shape.bytes : op.value.size());
   }
 
@@ -126,7 +130,7 @@ class Checker {
 
   const Limits& limits_;
   const Get& get_;
-  int64_t& growth_;
+  int64_t* const growth_;
   // The keys used so far, with their values after the operations checked so far.
   absl::flat_hash_map<absl::string_view, Shape> shapes_;
   uint64_t answer_bytes_ = 0;

@@ -44,6 +44,16 @@ bool OnlyAppends(const protocol::Operation& operation) {
   return txn != nullptr && std::none_of(txn->ops.begin(), txn->ops.end(), writes);
 }
 
+// The transaction, if its operations are plain writes that have each made one of the `changes`.
+const protocol::Txn* WritesEachKeyOnce(const protocol::Operation& operation, size_t changes) {
+  const auto* const txn = std::get_if<protocol::Txn>(&operation);
+  if (txn == nullptr || txn->ops.size() != changes) return nullptr;
+  const auto writes = [](const protocol::TxnOp& op) {
+    return op.kind == protocol::TxnOp::Kind::kWrite;
+  };
+  return std::all_of(txn->ops.begin(), txn->ops.end(), writes) ? txn : nullptr;
+}
+
 bool Selects(const protocol::Watch& watch, std::string_view key) {
   if (!watch.key.empty()) return key == watch.key;
   return watch.prefix.empty() || protocol::HasKeyPrefix(key, watch.prefix);
@@ -62,10 +72,12 @@ ChangeHistory::~ChangeHistory() = default;
 
 void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine& state) {
   if (std::holds_alternative<protocol::Tick>(operation)) Add(TickOf(state));
-  // A plain write spares the look-up.
+  // Plain writes spare the look-up.
   auto* const write = std::get_if<protocol::Write>(&operation);
+  const protocol::Txn* const writes = WritesEachKeyOnce(operation, state.changed().size());
   const auto value_of = [&](const kv::ChangedKey& change) -> std::string_view {
     if (write != nullptr) return write->value;
+    if (writes != nullptr) return writes->ops[&change - state.changed().data()].value;
     return change.kind == protocol::Change::Kind::kWrite ? *state.Get(change.key)
                                                          : std::string_view();
   };

@@ -58,6 +58,15 @@ TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
   EXPECT_EQ(history_.horizon(), 5u);
 }
 
+TEST_F(RecordedChanges, ATransactionShowsTheValuesThatItLeaves) {
+  Apply(protocol::Txn{{{Kind::kWrite, "b", "1"}, {Kind::kWrite, "a", "2"}}});
+  Apply(protocol::Txn{
+      {{Kind::kWrite, "a", "3"}, {Kind::kWrite, "a", "4"}, {Kind::kWrite, "b", "5"}}});
+  Apply(protocol::Txn{{{Kind::kWrite, "c", "6"}, {Kind::kAdd, "a", "1"}}});
+  ASSERT_EQ(all_.size(), 6u);
+  EXPECT_EQ(PageAfter(2).changes, all_);
+}
+
 TEST_F(RecordedChanges, PagesHaveEachChangeOnce) {
   Random random(1);
   const auto below = [&random](uint64_t bound) { return random.Next() % bound; };
