@@ -82,16 +82,23 @@ void OrderedKeys::Erase(const Item& item) {
   const size_t at = Search(leaf->second, {item.key()});
   TM_ASSERT(at < entries.size() && entries[at].handle == item.handle());
   entries.erase(entries.begin() + static_cast<ptrdiff_t>(at));
-  if (entries.size() > kMaxLeafSize / 4) return;
-  if (!entries.empty() && leaf != leaves_.begin()) {
-    Leaf& lower = std::prev(leaf)->second;
-    if (lower.entries.size() <= kMaxLeafSize / 2) {
-      lower.entries.insert(lower.entries.end(), entries.begin(), entries.end());
-      UpdatePrefix(&lower, /*merged=*/true);
-      entries.clear();
-    }
+  if (entries.empty()) {
+    leaves_.erase(leaf);
+  } else if (entries.size() <= kMaxLeafSize / 4) {
+    MergeWithNextIfSmall(leaf);
+    if (leaf != leaves_.begin()) MergeWithNextIfSmall(std::prev(leaf));
   }
-  if (entries.empty()) leaves_.erase(leaf);
+}
+
+void OrderedKeys::MergeWithNextIfSmall(Leaves::iterator leaf) {
+  const auto next = std::next(leaf);
+  if (next == leaves_.end()) return;
+  std::vector<SortKey>& entries = leaf->second.entries;
+  const std::vector<SortKey>& added = next->second.entries;
+  if (entries.size() + added.size() > kMaxLeafSize * 3 / 4) return;
+  entries.insert(entries.end(), added.begin(), added.end());
+  leaves_.erase(next);
+  UpdatePrefix(&leaf->second, /*merged=*/true);
 }
 
 OrderedKeys::Leaves::iterator OrderedKeys::Split(Leaves::iterator leaf) {

@@ -88,6 +88,7 @@ class OrderedKeys {
 
   void Insert(const Item& item);
   void Erase(const Item& item);
+  void MergeWithNextIfSmall(Leaves::iterator leaf);
   // Moves the upper half of `leaf` into a new leaf, and returns that.
   Leaves::iterator Split(Leaves::iterator leaf);
   // Gives `leaf` the common prefix of its keys. Its entries must have the bytes after that prefix
