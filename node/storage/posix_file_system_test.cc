@@ -63,7 +63,7 @@ TEST_F(PosixFiles, LargeBatchesAreReadBackFromAllocatedSegments) {
   node = absl::CancelledError();
   node = OpenNode();
   ASSERT_TRUE(node.ok()) << node.status();
-  EXPECT_EQ(node->recovered.entries.size(), 10u);
+  EXPECT_EQ(node->recovered.log.size(), 10u);
   EXPECT_EQ(node->notices, std::vector<std::string>());
 }
 

@@ -167,6 +167,7 @@ class SegmentedLog final : public LogStore {
     named_ = true;
     written_ = found.end;
     synced_ = header_.start + written_;
+    syncs_ = kFewSyncs + 1;  // how many have filled it so far is not known
     const server::Recovered& recovered = found.result.recovered;
     preamble_.Note(recovered.new_incarnation);
     preamble_.Note(recovered.hard_state);
