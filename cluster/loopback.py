@@ -22,6 +22,15 @@ PACKET_BYTES = 8192
 LOCALHOST = "127.0.0.1"
 
 
+def local_name() -> str:
+    """Returns "localhost", or its address on a system without /etc/hosts."""
+    try:
+        socket.getaddrinfo("localhost", None)
+    except socket.gaierror:
+        return LOCALHOST
+    return "localhost"
+
+
 def wait_for(condition: Callable[[], Any], what: str = "a condition") -> Any:
     """Returns the first true result of `condition`."""
     deadline = time.monotonic() + TIMEOUT

@@ -4,6 +4,7 @@ import os
 import pathlib
 import subprocess
 
+from loopback import local_name
 from stack import Cluster
 
 NODE = os.environ["NODE_PROGRAM"]
@@ -30,7 +31,7 @@ def guarded(stack):
     token = subprocess.check_output([TOOLS / "token", tokens, "test", "write"], text=True)
     cluster = Cluster(stack, NODE, size=1, flags=[
         "--client-cert", certs / "n1-client.pem", "--client-key", certs / "n1-client.key", "--tokens", tokens])
-    return f"localhost:{cluster.ports[0]}", str(certs / "client-ca.pem"), token.strip()
+    return f"{local_name()}:{cluster.ports[0]}", str(certs / "client-ca.pem"), token.strip()
 
 
 def next_term(cluster):

@@ -8,6 +8,7 @@ import unittest
 from unittest import mock
 
 import tidemark
+from loopback import local_name
 from support import CUT, Case, fake_clock, problem
 
 
@@ -161,6 +162,8 @@ class Tasks(Case):
                 return await db.put(self.key, 1)
 
         self.run_with(main, self.cluster.endpoints)
+        if local_name() != "localhost":
+            self.skipTest("this system cannot resolve localhost")
         self.assertEqual(self.run_with(lambda db: db.get(self.key), f"localhost:{self.cluster.ports[0]}"), 1)
 
 

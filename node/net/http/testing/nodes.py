@@ -9,7 +9,7 @@ import subprocess
 from typing import Any
 
 import loopback
-from loopback import TIMEOUT, wait_for
+from loopback import TIMEOUT, local_name, wait_for
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
 OF_EVERY_RESPONSE = {"date", "cache-control", "x-content-type-options", "content-type", "content-length", "connection"}
@@ -83,7 +83,7 @@ class Server:
 
     def connect(self, tls: ssl.SSLContext | None = None) -> http.client.HTTPConnection:
         if tls or self.tls:
-            return http.client.HTTPSConnection("localhost", self.port, timeout=TIMEOUT, context=tls or self.tls)
+            return http.client.HTTPSConnection(local_name(), self.port, timeout=TIMEOUT, context=tls or self.tls)
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
 
     def socket(self) -> socket.socket:
