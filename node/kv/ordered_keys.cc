@@ -123,12 +123,27 @@ void OrderedKeys::UpdatePrefix(Leaf* leaf, bool merged) const {
 
 // --- Loading ---
 
-// A leaf gets its prefix when it is first split, which spares another pass over the items.
+// A sample is enough, because a key without the prefix is only sorted more slowly.
+std::string_view OrderedKeys::LikelyPrefix(const std::vector<bool>& is_free) const {
+  constexpr size_t kSamples = 1'000;
+  std::string_view first;
+  size_t bytes = SIZE_MAX;
+  for (size_t handle = 0; handle < cells_.size(); handle += cells_.size() / kSamples + 1) {
+    if (is_free[handle]) continue;
+    const std::string_view key = cells_[handle].item->key();
+    if (first.empty()) first = key;
+    bytes = std::min(bytes, CommonPrefix(first, key).size());
+  }
+  return CommonPrefix(first, first).substr(0, bytes);
+}
+
+// A leaf gets a prefix of its own when it is first split, which spares another pass over the items.
 void OrderedKeys::EndLoad(RunBoth run_both) {
   TM_ASSERT(loading_ && leaves_.empty());
   loading_ = false;
   std::vector<bool> is_free(cells_.size());
   for (uint32_t at = free_; at != kNoHandle; at = cells_[at].next_free) is_free[at] = true;
+  const std::string prefix(LikelyPrefix(is_free));
   std::vector<SortKey> entries;
   std::vector<SortKey> without_bytes;
   entries.reserve(cells_.size());
@@ -136,13 +151,14 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
     // Fetching a free cell's number as an address is harmless.
     if (handle + kAhead < cells_.size()) PrefetchKey(cells_[handle + kAhead].item);
     if (is_free[handle]) continue;
-    const SortKey entry = SortKey::Of(cells_[handle].item->key(), handle);
+    const SortKey entry = SortKey::After(prefix, cells_[handle].item->key(), handle);
     (entry.has_bytes() ? entries : without_bytes).push_back(entry);
   }
-  Sort(absl::MakeSpan(entries), 0, run_both);
+  Sort(absl::MakeSpan(entries), prefix.size(), run_both);
   for (size_t at = 0; at < entries.size(); at += kMaxLeafSize) {
     const absl::Span<const SortKey> part = absl::MakeSpan(entries).subspan(at, kMaxLeafSize);
-    leaves_.emplace_hint(leaves_.end(), KeyOf(part.front()), Leaf{{part.begin(), part.end()}});
+    leaves_.emplace_hint(leaves_.end(), KeyOf(part.front()),
+                         Leaf{{part.begin(), part.end()}, prefix});
   }
   for (const SortKey& entry : without_bytes) Insert(*ItemOf(entry));
 }

@@ -94,6 +94,8 @@ class OrderedKeys {
   // Gives `leaf` the common prefix of its keys. Its entries must have the bytes after that prefix
   // already, unless the prefix changes or the leaf is `merged`.
   void UpdatePrefix(Leaf* leaf, bool merged = false) const;
+  // The prefix that all keys, or nearly all, have.
+  std::string_view LikelyPrefix(const std::vector<bool>& is_free) const;
   // Sorts entries whose keys agree before byte `from`, and which have the bytes from there on.
   void Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const;
 

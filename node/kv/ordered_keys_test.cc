@@ -84,5 +84,24 @@ TEST(OrderedKeys, StayInOrderWhileTheyGrowAndShrink) {
   }
 }
 
+TEST(OrderedKeys, ALoadSortsTheFewKeysThatLackThePrefixOfTheOthers) {
+  std::vector<std::string> keys;
+  for (int i = 0; i < 5'000; ++i) keys.push_back(Concat("\"session:", i * 7 % 5'000, "\""));
+  // A sample looks at none of these.
+  keys[1] = "\"a:session:5\"";
+  keys[2] = "\"z\"";
+  keys[3] = "\"session:\"";
+  keys[4] = "7";
+  Data data;
+  data.BeginLoad();
+  for (const std::string& key : keys) data.Put(key, "1");
+  data.EndLoad();
+  std::sort(keys.begin(), keys.end(), protocol::KeyLess);
+  const std::vector<const Item*> items = data.Select({}, SIZE_MAX);
+  ASSERT_EQ(items.size(), keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) ASSERT_EQ(items[i]->key(), keys[i]);
+  for (const std::string& key : keys) ASSERT_TRUE(data.Erase(key));
+}
+
 }  // namespace
 }  // namespace tidemark::kv
