@@ -38,6 +38,7 @@ switched_sources(
         "//node/kv:ordered_keys.cc",
         "//node/kv:outcomes.cc",
         "//node/kv:result_hash.cc",
+        "//node/kv:sort_key.cc",
         "//node/kv:state_builder.cc",
         "//node/kv:state_copy.cc",
         "//node/kv:state_machine.cc",
