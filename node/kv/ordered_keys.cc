@@ -105,7 +105,7 @@ OrderedKeys::Leaves::iterator OrderedKeys::Split(Leaves::iterator leaf) {
   Leaf& lower = leaf->second;
   Leaf upper{{lower.entries.begin() + kMaxLeafSize / 2, lower.entries.end()}, lower.prefix};
   lower.entries.resize(kMaxLeafSize / 2);
-  lower.entries.shrink_to_fit();  // if keys are added in their order, it gets no more
+  lower.entries.shrink_to_fit();  // ascending inserts never fill this half again
   UpdatePrefix(&lower);
   UpdatePrefix(&upper);
   const std::string_view separator = KeyOf(upper.entries.front());

@@ -164,7 +164,7 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
-  // Writing zeros takes its place after any refusal, and reports a full disk or a limit.
+  // After any error but EIO the caller writes zeros instead, which reports a full disk or a limit.
   absl::Status Allocate(uint64_t size) override {
     const int result = RetryInterrupted(
         [&] { return fallocate(descriptor_.number(), 0, 0, static_cast<off_t>(size)); });

@@ -46,7 +46,7 @@ class PreparedFile {
   uint64_t size_;
   uint64_t written_ = 0;
   uint64_t ready_ = 0;
-  bool is_empty_ = false;  // so allocating it would leave no old contents
+  bool is_empty_ = false;  // only an empty file is allocated: fallocate keeps old contents
 };
 
 }  // namespace tidemark::storage
