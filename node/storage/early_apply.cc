@@ -7,10 +7,12 @@
 #include <utility>
 #include <variant>
 
+#include "common/base/concat.h"
 #include "node/kv/command_bytes.h"
 #include "node/server/apply.h"
 #include "node/server/reads/change_history.h"
 #include "node/storage/node_directory.h"
+#include "node/storage/snapshot/background.h"
 
 namespace tidemark::storage {
 namespace {
@@ -42,9 +44,8 @@ void EarlyApply::Advance(RecordReplay* replay) {
   uint64_t bytes = 0;
   for (const raft::EntryRef& entry : entries) bytes += entry->SizeBytes();
   if (bytes < kBytesWorthAThread) return ApplyAll(entries);
-  // If no thread can be started, Wait does the work. The future frees the entries, in this thread.
-  applying_ = std::async(std::launch::async | std::launch::deferred,
-                         [this, all = std::move(entries)] { ApplyAll(all); });
+  // The future frees the entries, in this thread.
+  applying_ = RunInBackground([this, all = std::move(entries)] { ApplyAll(all); });
 }
 
 void EarlyApply::Wait() {
@@ -68,6 +69,7 @@ void EarlyApply::ApplyAll(const std::vector<raft::EntryRef>& entries) {
     if (i % kPrefetchedEntries == 0) Prefetch(std::span(entries).subspan(i));
     const raft::EntryRef& entry = entries[i];
     if (entry->at.index <= last_.index) continue;
+    if (entry->at.index != last_.index.Next()) return;  // CheckComplete reports the gap
     Apply(*entry);
     last_ = entry->at;
     applied_.bytes += entry->SizeBytes();
@@ -91,6 +93,15 @@ void EarlyApply::Apply(const raft::Entry& entry) {
   if (machine_->level() < kv::kLevelOfVersions) return changes.BeginAfter(entry.at.index.value());
   changes.Add(std::move(done->command.operation), *machine_);
   changes.Trim();
+}
+
+absl::Status EarlyApply::CheckComplete(const std::string& node_dir,
+                                       const server::Recovered& recovered) const {
+  if (last_.index == recovered.applied()) return absl::OkStatus();
+  return absl::DataLossError(
+      Concat("the log in ", node_dir, " was applied up to entry ", last_.index.value(),
+             ", but continues after entry ", recovered.applied().value(),
+             ". The node does not start with such a gap, and has changed nothing"));
 }
 
 void EarlyApply::Finish(server::Recovered* recovered) {

@@ -7,8 +7,10 @@
 #include <future>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"
@@ -28,6 +30,8 @@ class EarlyApply {
   void Advance(RecordReplay* replay);
   // After this, the state may be looked at.
   void Wait();
+  // Returns an error unless the state has every entry before the log of `recovered`.
+  absl::Status CheckComplete(const std::string& node_dir, const server::Recovered& recovered) const;
   // Sorts the keys, and puts the state, and what was applied to it, into `recovered`.
   void Finish(server::Recovered* recovered);
 

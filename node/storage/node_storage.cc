@@ -88,6 +88,7 @@ absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Op
   early.Wait();
   if (!found.ok()) return found.status();
   absl::Status fits = CheckTogether(place.node_dir, place.identity, *newest, *found);
+  if (fits.ok()) fits = early.CheckComplete(place.node_dir, found->result.recovered);
   if (!fits.ok()) return fits;
   // Nothing is changed before this. Otherwise a snapshot that was put here from elsewhere would
   // replace the one that the log needs.

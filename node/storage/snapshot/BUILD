@@ -50,6 +50,7 @@ bundled_library(
         "snapshot_load.cc",
     ],
     hdrs = [
+        "background.h",
         "open_snapshots.h",
         "snapshot_load.h",
         "snapshot_store.h",

@@ -6,6 +6,7 @@
 #include "common/base/concat.h"
 #include "node/kv/history.h"
 #include "node/kv/state_part.h"
+#include "node/storage/snapshot/background.h"
 #include "node/storage/snapshot/snapshot_directory.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_names.h"
@@ -81,8 +82,7 @@ absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition la
 
 void SortKeys(kv::StateMachine* machine) {
   machine->EndLoad([](absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
-    // If no thread can be started, get() does the work.
-    std::future<void> other = std::async(std::launch::async | std::launch::deferred, first);
+    std::future<void> other = RunInBackground(first);
     second();
     other.get();
   });

@@ -10,6 +10,7 @@
 
 #include "common/base/concat.h"
 #include "node/kv/state_builder.h"
+#include "node/storage/snapshot/background.h"
 #include "node/storage/snapshot/snapshot_reader.h"
 #include "node/storage/wal/segment.h"
 #include "node/wire/disk/state_codec.h"
@@ -59,11 +60,7 @@ absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
   Batch next;
   for (batch.Read(&*reader);; std::swap(batch, next)) {
     std::future<void> reading;
-    if (!batch.end()) {
-      // If no thread can be started, get() does the work.
-      reading =
-          std::async(std::launch::async | std::launch::deferred, &Batch::Read, &next, &*reader);
-    }
+    if (!batch.end()) reading = RunInBackground([&] { next.Read(&*reader); });
     for (const Batch::Block& block : batch.blocks()) {
       const absl::Status taken = parts.Feed(block.state);
       if (!taken.ok()) return DamageAt(path, block.at, std::string(taken.message()));
