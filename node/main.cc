@@ -50,8 +50,12 @@ const char* malloc_conf = "oversize_threshold:33554432";
 namespace tidemark {
 namespace {
 
-// jemalloc maps 8 MiB for the first allocation, and crashes if the system refuses that.
-[[gnu::constructor(101)]] void LookForRoomToStart() { RequireAddressSpace(size_t{12} << 20); }
+// jemalloc maps 8 MiB for the first allocation, and an arena for the first one of a new thread. It
+// crashes if the system refuses either.
+[[gnu::constructor(101)]] void LookForRoomToStart() {
+  RequireAddressSpace(size_t{12} << 20);
+  if (mallctl != nullptr) ReportAllocatorCrashes();
+}
 
 // Without a thread of its own, jemalloc returns freed memory to the system only in later calls: an
 // idle node would keep it, and a busy one would stop for that.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
@@ -85,6 +86,17 @@ void RequireAddressSpace(size_t bytes) {
   void* const room = mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (room == MAP_FAILED) NoMemory();
   munmap(room, bytes);
+}
+
+void ReportAllocatorCrashes() {
+  struct sigaction action = {};
+  action.sa_flags = static_cast<int>(SA_SIGINFO | SA_RESETHAND);
+  action.sa_sigaction = [](int number, siginfo_t* fault, void* /*context*/) {
+    constexpr uintptr_t kNearNull = uintptr_t{1} << 20;
+    if (errno == ENOMEM && reinterpret_cast<uintptr_t>(fault->si_addr) < kNearNull) NoMemory();
+    std::raise(number);
+  };
+  sigaction(SIGSEGV, &action, nullptr);
 }
 
 std::string MissingValue(int argc, const char* const* argv) {

@@ -29,6 +29,10 @@ void WarnOnStderr(const std::string& text);
 // Allocates nothing, so it may be called before main.
 void RequireAddressSpace(size_t bytes);
 
+// Treats the use of a null pointer right after ENOMEM as a lack of memory, not as a crash. For a
+// program whose allocator does not check its own allocations. It may be called before main.
+void ReportAllocatorCrashes();
+
 // Looks for an argument `--name=` without a value, as `--name="$UNSET"` becomes. CLI11 would take
 // the next argument for the value, and a flag for given. Returns what is wrong with the first one
 // before `--`, or an empty string.

@@ -4,9 +4,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <string_view>
 
-#include "common/base/assert.h"
 #include "xxhash.h"
 
 namespace tidemark::storage {
@@ -14,7 +14,7 @@ namespace tidemark::storage {
 class RunningChecksum {
  public:
   RunningChecksum() : state_(XXH3_createState()) {
-    TM_ASSERT(state_ != nullptr);
+    if (state_ == nullptr) throw std::bad_alloc();
     XXH3_64bits_reset(state_.get());
   }
 

@@ -1,5 +1,6 @@
 #include "node/storage/snapshot/snapshot_reader.h"
 
+#include <new>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -20,7 +21,7 @@ absl::StatusOr<SnapshotReader> SnapshotReader::Open(FileSystem* file_system,
 
 SnapshotReader::SnapshotReader(std::unique_ptr<File> file, uint64_t size)
     : file_(std::move(file)), size_(size), context_(ZSTD_createDCtx()) {
-  TM_ASSERT(context_ != nullptr);
+  if (context_ == nullptr) throw std::bad_alloc();
 }
 
 absl::Status SnapshotReader::Take(size_t bytes, std::string* to) {

@@ -1,9 +1,11 @@
 #include "node/storage/snapshot/snapshot_writer.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "common/base/assert.h"
+#include "zstd_errors.h"
 
 namespace tidemark::storage {
 namespace {
@@ -29,7 +31,7 @@ absl::StatusOr<SnapshotWriter> SnapshotWriter::Create(FileSystem* file_system,
 
 SnapshotWriter::SnapshotWriter(SnapshotDraft draft, const raft::Snapshot& snapshot)
     : draft_(std::move(draft)), snapshot_(snapshot), context_(ZSTD_createCCtx()) {
-  TM_ASSERT(context_ != nullptr);
+  if (context_ == nullptr) throw std::bad_alloc();
 }
 
 absl::Status SnapshotWriter::Add(std::string_view state) {
@@ -50,6 +52,7 @@ absl::Status SnapshotWriter::WriteBlock(std::string_view block) {
   const size_t packed = ZSTD_compressCCtx(
       context_.get(), packed_.data() + kBlockFrameBytes, packed_.size() - kBlockFrameBytes,
       block.data(), block.size(), tries ? kCompressionLevel : ZSTD_minCLevel());
+  if (ZSTD_getErrorCode(packed) == ZSTD_error_memory_allocation) throw std::bad_alloc();
   TM_ASSERT(!ZSTD_isError(packed));
   if (!tries) {
     --unpacked_blocks_;
