@@ -45,6 +45,14 @@ def in_background(function: Callable[..., object], *arguments: Any) -> None:
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
+class EndedError(RuntimeError):
+    """A process has ended before it listened."""
+
+    def __init__(self, program: object, status: int, log: str) -> None:
+        super().__init__(f"{program} has ended with status {status}: {log[-2000:]}")
+        self.status = status
+
+
 class Stack(contextlib.ExitStack):
     """A temporary directory, ports and processes, which all end with the `with` statement."""
 
@@ -81,7 +89,7 @@ class Stack(contextlib.ExitStack):
 
         def listens() -> bool:
             if (status := process.poll()) is not None:
-                raise RuntimeError(f"{command[0]} has ended with status {status}: {log.read_text()[-2000:]}")
+                raise EndedError(command[0], status, log.read_text())
             with socket.socket() as probe:
                 return probe.connect_ex((host, port)) == 0
 

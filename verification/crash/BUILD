@@ -1,7 +1,9 @@
 # Tests real nodes on real disks that crash, fail and fill up.
 
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
+load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//visibility:private"])
@@ -127,6 +129,33 @@ cc_test(
         "//third_party:absl",
     ],
 )
+
+cc_binary(
+    name = "failing_calls.so",
+    srcs = ["failing_calls.cc"],
+    linkopts = ["-ldl"],
+    linkshared = True,
+)
+
+[sh_test(
+    name = name,
+    size = size,
+    srcs = ["failing_calls_test.py"],
+    args = args,
+    data = [
+        ":failing_calls.so",
+        "//client_cli",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    tags = [
+        tag,
+        "no-sanitizers",
+    ],
+) for name, size, tag, args in [
+    ("failing_calls_test", "large", "long", ["--per-kind=2"]),
+    ("failing_calls_full_test", "enormous", "full", []),
+]]
 
 bundled_tests(
     name = "tests",
