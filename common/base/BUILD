@@ -16,6 +16,7 @@ bundled_library(
         "fatal_message.h",
         "hash.h",
         "in_place.h",
+        "mutex.h",
         "overloaded.h",
         "random.h",
         "shared_bytes.h",

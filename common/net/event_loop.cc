@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <iterator>
 #include <map>
-#include <mutex>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -20,6 +19,7 @@
 #include "absl/status/status.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/mutex.h"
 #include "common/net/clock.h"
 
 namespace tidemark::net {
@@ -36,8 +36,8 @@ constexpr Duration kMaxSleep = Duration::Millis(60'000);
 
 // A lookup cannot be interrupted, so its thread may outlive the loop that waits for it.
 struct LoopHandle {
-  std::mutex mutex;
-  EventLoop* loop = nullptr;  // null once it is gone
+  Mutex mutex;
+  EventLoop* loop TM_GUARDED_BY(mutex) = nullptr;  // null once it is gone
 };
 
 int Checked(int result) {
@@ -80,9 +80,9 @@ struct EventLoop::State {
   const int epoll;
   const int bell;
   std::atomic<bool> stopped = false;
-  std::mutex mutex;  // for the next two
-  std::vector<Task> posted;
-  bool sleeps = false;  // and nobody has rung the bell
+  Mutex mutex;
+  std::vector<Task> posted TM_GUARDED_BY(mutex);
+  bool sleeps TM_GUARDED_BY(mutex) = false;  // and nobody has rung the bell
   std::vector<Task> running;
   std::multimap<Time, Task> timers;
   std::vector<Watch> watches;  // by descriptor
@@ -118,7 +118,7 @@ void EventLoop::State::Turn(Duration longest) {
 
 int EventLoop::State::SleepMs(Duration longest) {
   if (!timers.empty()) longest = std::min(longest, timers.begin()->first - Now());
-  const std::lock_guard lock(mutex);
+  const MutexLock lock(mutex);
   sleeps = posted.empty() && longest.us > 0;
   return sleeps ? static_cast<int>((longest.us + 999) / 1'000) : 0;
 }
@@ -135,7 +135,7 @@ void EventLoop::State::TakeHandlers(const epoll_event& event) {
 
 void EventLoop::State::RunTasks() {
   {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     sleeps = false;
     running.swap(posted);
   }
@@ -168,7 +168,7 @@ EventLoop::EventLoop() : state_(std::make_shared<State>()) { state_->loop_handle
 // Handlers and tasks own descriptors, which need the loop when they are destroyed.
 EventLoop::~EventLoop() {
   {
-    const std::lock_guard lock(state_->loop_handle->mutex);
+    const MutexLock lock(state_->loop_handle->mutex);
     state_->loop_handle->loop = nullptr;
   }
   state_->stopped = true;
@@ -194,7 +194,7 @@ void EventLoop::Post(std::function<void()> task) {
   TM_ASSERT(task != nullptr);
   const std::shared_ptr<State> state = state_;  // the task may lead to the end of the loop
   {
-    const std::lock_guard lock(state->mutex);
+    const MutexLock lock(state->mutex);
     state->posted.push_back(std::move(task));
     if (!std::exchange(state->sleeps, false)) return;
   }
@@ -202,7 +202,7 @@ void EventLoop::Post(std::function<void()> task) {
 }
 
 bool EventLoop::sleeps() const {
-  const std::lock_guard lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   return state_->sleeps;
 }
 
@@ -233,7 +233,7 @@ void EventLoop::Resolve(const Address& address, ResolveCallback done) {
   try {
     std::thread([loop_handle = state_->loop_handle, address, finish] {
       const Endpoints found = LookUp(address);
-      const std::lock_guard lock(loop_handle->mutex);
+      const MutexLock lock(loop_handle->mutex);
       if (loop_handle->loop != nullptr) loop_handle->loop->Post([finish, found] { finish(found); });
     }).detach();
   } catch (const std::system_error& error) {

@@ -12,11 +12,11 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
-#include <mutex>
 #include <new>
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/mutex.h"
 #include "common/text/one_line.h"
 
 namespace tidemark {
@@ -95,7 +95,7 @@ class Progress::Ticker {
 
   ~Ticker() {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       ended_ = true;
     }
     ends_.notify_one();
@@ -109,7 +109,7 @@ class Progress::Ticker {
   Told* told() const { return told_; }
 
   void Hide() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!terminal_) return;
     if (std::exchange(drawn_, false)) Put(kEraseLine);
     due_ = std::max(due_, Clock::now() + kHiddenFor);
@@ -122,7 +122,7 @@ class Progress::Ticker {
   }
 
   void Run() {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     while (!ended_) {
       const Clock::time_point due = due_;
       if (Clock::now() < due) {
@@ -133,7 +133,7 @@ class Progress::Ticker {
     }
   }
 
-  void Show() {
+  void Show() TM_REQUIRES(mutex_) {
     told_->whole.CopyTo(&whole_);
     told_->part.CopyTo(&part_);
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(Clock::now() - began_);
@@ -151,13 +151,13 @@ class Progress::Ticker {
   Told* told_ = nullptr;
   pthread_t thread_ = {};
   bool runs_ = false;
-  std::mutex mutex_;  // guards all that follows
+  Mutex mutex_;
   std::condition_variable ends_;
-  Clock::time_point due_ = began_ + kSilentFor;
-  bool ended_ = false;
-  bool drawn_ = false;
-  std::string whole_;
-  std::string part_;
+  Clock::time_point due_ TM_GUARDED_BY(mutex_) = began_ + kSilentFor;
+  bool ended_ TM_GUARDED_BY(mutex_) = false;
+  bool drawn_ TM_GUARDED_BY(mutex_) = false;
+  std::string whole_ TM_GUARDED_BY(mutex_);
+  std::string part_ TM_GUARDED_BY(mutex_);
 };
 
 Progress::Ticker* Progress::current_ = nullptr;

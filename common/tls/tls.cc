@@ -6,7 +6,6 @@
 #include <cerrno>
 #include <cstring>
 #include <limits>
-#include <mutex>
 #include <new>
 #include <optional>
 #include <utility>
@@ -14,6 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/mutex.h"
 #include "common/tls/certificates.h"
 #include "common/tls/openssl.h"
 #include "common/tls/problems.h"
@@ -110,37 +110,37 @@ struct Tls::Shared {
   const TlsUse use;
 
   std::shared_ptr<const Credentials> Get() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return credentials_;
   }
 
   Reloaded Reload(bool always) {
-    const std::lock_guard reloading(reload_mutex_);
+    const MutexLock reloading(reload_mutex_);
     Reloaded reloaded;
     if (use.asks != Certificates::kNone) {
       ca_files_.Reload(
-          always, [this] { return ReadTrust(); }, &reloaded);
+          always, [this]() TM_REQUIRES(reload_mutex_) { return ReadTrust(); }, &reloaded);
     }
     if (!files.certificate.empty()) {
       own_files_.Reload(
-          always, [this] { return ReadOwn(); }, &reloaded);
+          always, [this]() TM_REQUIRES(reload_mutex_) { return ReadOwn(); }, &reloaded);
     }
     if (!reloaded.taken && Get() != nullptr) return reloaded;
     std::shared_ptr<const Credentials> now = NewCredentials(own_, trust_, use.asks);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     credentials_.swap(now);
     return reloaded;
   }
 
  private:
-  absl::Status ReadTrust() {
+  absl::Status ReadTrust() TM_REQUIRES(reload_mutex_) {
     absl::StatusOr<std::shared_ptr<const Trust>> read = Trust::Read(files.ca);
     if (!read.ok()) return read.status();
     trust_ = *std::move(read);
     return absl::OkStatus();
   }
 
-  absl::Status ReadOwn() {
+  absl::Status ReadOwn() TM_REQUIRES(reload_mutex_) {
     absl::StatusOr<std::shared_ptr<const Identity>> read = Identity::Read(files);
     if (!read.ok()) return read.status();
     const Identity& own = **read;
@@ -164,13 +164,13 @@ struct Tls::Shared {
     return absl::OkStatus();
   }
 
-  std::mutex reload_mutex_;  // guards the following four
-  WatchedFiles ca_files_;
-  WatchedFiles own_files_;
-  std::shared_ptr<const Trust> trust_;
-  std::shared_ptr<const Identity> own_;
-  mutable std::mutex mutex_;
-  std::shared_ptr<const Credentials> credentials_;
+  Mutex reload_mutex_;
+  WatchedFiles ca_files_ TM_GUARDED_BY(reload_mutex_);
+  WatchedFiles own_files_ TM_GUARDED_BY(reload_mutex_);
+  std::shared_ptr<const Trust> trust_ TM_GUARDED_BY(reload_mutex_);
+  std::shared_ptr<const Identity> own_ TM_GUARDED_BY(reload_mutex_);
+  mutable Mutex mutex_;
+  std::shared_ptr<const Credentials> credentials_ TM_GUARDED_BY(mutex_);
 };
 
 class Tls::Connection final : public Transport {

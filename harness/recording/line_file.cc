@@ -74,6 +74,7 @@ LineFile::~LineFile() {
 
 absl::Status LineFile::Create() {
   constexpr mode_t kOwner = 0600;
+  const MutexLock lock(mutex_);
   if (DescriptorNamed(path_, STDOUT_FILENO) == STDOUT_FILENO) {
     return absl::InvalidArgumentError("stdout carries the node's messages: name a file for --out");
   }
@@ -96,7 +97,7 @@ absl::Status LineFile::Create() {
 void LineFile::Add(Direction direction, std::string_view line) {
   const absl::StatusOr<json::Json> json = json::ParseJson(line, json::kNestedLimits);
   const bool is_message = json.ok() && IsMessage(*json);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!is_message) return Write(NoteOf(direction, line));
   if (!named_ && direction == Direction::kToNode) TakeName(NameInInit(*json));
   const size_t brace = line.rfind('}');

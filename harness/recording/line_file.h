@@ -2,11 +2,11 @@
 #ifndef TIDEMARK_HARNESS_RECORDING_LINE_FILE_H_
 #define TIDEMARK_HARNESS_RECORDING_LINE_FILE_H_
 
-#include <mutex>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 
 namespace tidemark::recording {
 
@@ -32,15 +32,15 @@ class LineFile {
   void Add(Direction direction, std::string_view line);
 
  private:
-  void Write(std::string_view text);
-  void TakeName(const std::string& node);
+  void Write(std::string_view text) TM_REQUIRES(mutex_);
+  void TakeName(const std::string& node) TM_REQUIRES(mutex_);
 
   const std::string folder_;  // empty: the file has its name already
   const std::string command_;
-  std::mutex mutex_;
-  std::string path_;
-  int fd_ = -1;
-  bool named_ = false;
+  Mutex mutex_;
+  std::string path_ TM_GUARDED_BY(mutex_);
+  int fd_ TM_GUARDED_BY(mutex_) = -1;
+  bool named_ TM_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace tidemark::recording

@@ -23,34 +23,34 @@ Inbox::Inbox(std::function<void()> announce)
 Inbox::~Inbox() { close(wake_fd_); }
 
 void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   persisted_ = server::Persisted{sequence};
   if (room) room_ = room;
-  Wake(std::move(lock));
+  Wake(&lock);
 }
 
 void Inbox::PostRoom(const server::Room& room) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   room_ = room;
-  Wake(std::move(lock));
+  Wake(&lock);
 }
 
 void Inbox::Post(server::Input input) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   others_.push_back(std::move(input));
-  Wake(std::move(lock));
+  Wake(&lock);
 }
 
 void Inbox::Fail(absl::Status status) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   status_.Update(std::move(status));
-  Wake(std::move(lock));
+  Wake(&lock);
 }
 
-void Inbox::Wake(std::unique_lock<std::mutex> lock) {
+void Inbox::Wake(std::unique_lock<std::mutex>* lock) {
   if (announce_ != nullptr) {
     if (std::exchange(awake_, true)) return;
-    lock.unlock();  // or the thread that wakes up would wait for it
+    lock->unlock();  // or the thread that wakes up would wait for it
     return announce_();
   }
   if (awake_ || std::this_thread::get_id() == collector_) return;
@@ -60,7 +60,7 @@ void Inbox::Wake(std::unique_lock<std::mutex> lock) {
 }
 
 std::vector<server::Input> Inbox::Collect() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(awake_, false) && announce_ == nullptr) {
     uint64_t count = 0;
     TM_ASSERT(read(wake_fd_, &count, sizeof count) == sizeof count);
@@ -74,12 +74,12 @@ std::vector<server::Input> Inbox::Collect() {
 }
 
 absl::Status Inbox::status() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return status_;
 }
 
 bool Inbox::ready() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return persisted_ || room_ || !others_.empty() || !status_.ok();
 }
 

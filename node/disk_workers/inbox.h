@@ -4,12 +4,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "node/server/io.h"
 
 namespace tidemark::disk_workers {
@@ -43,17 +43,18 @@ class Inbox {
   int wake_fd() const { return wake_fd_; }
 
  private:
-  void Wake(std::unique_lock<std::mutex> lock);
+  // May release `lock`, so the caller must return next.
+  void Wake(std::unique_lock<std::mutex>* lock) TM_REQUIRES(mutex_);
 
   const std::function<void()> announce_;
   const int wake_fd_;
   const std::thread::id collector_;
-  mutable std::mutex mutex_;
-  std::optional<server::Persisted> persisted_;
-  std::optional<server::Room> room_;
-  std::vector<server::Input> others_;
-  absl::Status status_;
-  bool awake_ = false;  // the posts were announced
+  mutable Mutex mutex_;
+  std::optional<server::Persisted> persisted_ TM_GUARDED_BY(mutex_);
+  std::optional<server::Room> room_ TM_GUARDED_BY(mutex_);
+  std::vector<server::Input> others_ TM_GUARDED_BY(mutex_);
+  absl::Status status_ TM_GUARDED_BY(mutex_);
+  bool awake_ TM_GUARDED_BY(mutex_) = false;  // the posts were announced
 };
 
 }  // namespace tidemark::disk_workers

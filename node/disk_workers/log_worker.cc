@@ -36,7 +36,7 @@ LogWorker::~LogWorker() {
 
 void LogWorker::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stop_ = true;
   }
   changed_.notify_one();
@@ -50,7 +50,7 @@ void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence, In
     return;
   }
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     work_.batches.push_back(std::move(records));
     work_.sequence = sequence;
     Hint(committed);
@@ -61,7 +61,7 @@ void LogWorker::Write(std::vector<server::Record> records, uint64_t sequence, In
 void LogWorker::NoteCommitted(Index committed) {
   if (!thread_.joinable()) return log_->NoteCommitted(committed);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!Hint(committed)) return;
   }
   changed_.notify_one();
@@ -80,7 +80,7 @@ void LogWorker::DropBelow(Index first) {
     return;
   }
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (first <= work_.first) return;
     work_.first = first;
   }
@@ -88,7 +88,7 @@ void LogWorker::DropBelow(Index first) {
 }
 
 void LogWorker::Run() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
     Await(&lock);
     if (stop_) break;
@@ -105,7 +105,7 @@ void LogWorker::Run() {
   WriteHint();
 }
 
-void LogWorker::Await(std::unique_lock<std::mutex>* lock) {
+void LogWorker::Await(MutexLock* lock) {
   while (!stop_ && Idle()) {
     const Clock::time_point due = NextDue();
     if (due <= Clock::now()) return;

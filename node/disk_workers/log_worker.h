@@ -5,12 +5,12 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "node/disk_workers/inbox.h"
 #include "node/raft/types.h"
 #include "node/server/io.h"
@@ -60,16 +60,18 @@ class LogWorker {
 
   void Run();
   // Waits until there is work, something is due, or it is time to stop.
-  void Await(std::unique_lock<std::mutex>* lock);
-  Clock::time_point NextDue() const;
-  // Notes a new hint. The mutex must be held. Returns true if the thread must be woken up, because
+  void Await(MutexLock* lock) TM_REQUIRES(mutex_);
+  Clock::time_point NextDue() const TM_REQUIRES(mutex_);
+  // Notes a new hint. Returns true if the thread must be woken up, because
   // it does not know yet that a hint is waiting.
-  bool Hint(Index committed);
+  bool Hint(Index committed) TM_REQUIRES(mutex_);
   absl::Status CheckLock() const;
   // Writes the latest hint. Returns false as Do does.
   bool WriteHint();
   bool Fail(absl::Status status);
-  bool Idle() const { return work_.batches.empty() && work_.first == dropped_ && !more_room_; }
+  bool Idle() const TM_REQUIRES(mutex_) {
+    return work_.batches.empty() && work_.first == dropped_ && !more_room_;
+  }
   // Returns false after a failure, which has then been posted to the inbox.
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);
@@ -90,12 +92,13 @@ class LogWorker {
   bool failed_ = false;
   Clock::time_point looked_at_;  // for room, and at the lock
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  Work work_;
-  bool hint_pending_ = false;     // the latest hint may not have been written yet
-  Clock::time_point hint_since_;  // when the hint last changed
-  bool stop_ = false;
+  Work work_ TM_GUARDED_BY(mutex_);
+  bool hint_pending_ TM_GUARDED_BY(mutex_) =
+      false;  // the latest hint may not have been written yet
+  Clock::time_point hint_since_ TM_GUARDED_BY(mutex_);  // when the hint last changed
+  bool stop_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

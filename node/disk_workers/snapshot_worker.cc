@@ -19,7 +19,7 @@ SnapshotWorker::~SnapshotWorker() {
 
 void SnapshotWorker::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stop_ = true;
   }
   changed_.notify_one();
@@ -27,8 +27,8 @@ void SnapshotWorker::Stop() {
 
 void SnapshotWorker::Take(storage::EncodedSlice slice) {
   if (!slice.abandoned) {
-    const std::lock_guard lock(mutex_);
-    ++slices_;
+    const MutexLock lock(mutex_);
+    if (thread_.joinable()) ++slices_;
     ++waiting_slices_;
     if (slices_ < kMaxSlices || !thread_.joinable()) AnswerWaitingSlice();
   }
@@ -49,12 +49,11 @@ void SnapshotWorker::Free(std::shared_ptr<kv::StateMachine> state) {
 
 void SnapshotWorker::Submit(storage::SnapshotTask task) {
   if (!thread_.joinable()) {
-    slices_ = 0;
     Do(task);
     return;
   }
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     tasks_.push_back(std::move(task));
   }
   changed_.notify_one();
@@ -67,9 +66,9 @@ void SnapshotWorker::AnswerWaitingSlice() {
 }
 
 void SnapshotWorker::Run() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return stop_ || !tasks_.empty(); });
+    while (!stop_ && tasks_.empty()) changed_.wait(lock);
     if (stop_) return;
     storage::SnapshotTask task = std::move(tasks_.front());
     tasks_.pop_front();

@@ -6,10 +6,10 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "node/disk_workers/inbox.h"
 #include "node/disk_workers/log_worker.h"
 #include "node/raft/snapshot.h"
@@ -49,7 +49,7 @@ class SnapshotWorker {
   void Submit(storage::SnapshotTask task);
   void Run();
   // Called when a slice leaves the queue.
-  void AnswerWaitingSlice();
+  void AnswerWaitingSlice() TM_REQUIRES(mutex_);
   // Returns false after a failure, which has then been posted to the inbox.
   bool Do(const storage::SnapshotTask& task);
 
@@ -58,12 +58,12 @@ class SnapshotWorker {
   Inbox* const inbox_;
   bool failed_ = false;
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<storage::SnapshotTask> tasks_;
-  size_t slices_ = 0;          // how many of the tasks are slices
-  size_t waiting_slices_ = 0;  // submitted, but not answered yet
-  bool stop_ = false;
+  std::deque<storage::SnapshotTask> tasks_ TM_GUARDED_BY(mutex_);
+  size_t slices_ TM_GUARDED_BY(mutex_) = 0;          // how many of the tasks are slices
+  size_t waiting_slices_ TM_GUARDED_BY(mutex_) = 0;  // submitted, but not answered yet
+  bool stop_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -7,12 +7,12 @@
 #include <cerrno>
 #include <condition_variable>
 #include <deque>
-#include <mutex>
 #include <string_view>
 #include <thread>
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/base/mutex.h"
 
 namespace tidemark::logging {
 namespace {
@@ -44,37 +44,39 @@ struct Writer::State {
   const Options options;
   const Lost lost;
 
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable changed;  // notifies the thread
   std::condition_variable idle;     // notifies Finish
   struct Item {
     std::string line;
     uint64_t lost = 0;  // not 0: this line reports that so many lines were dropped
   };
-  std::deque<Item> queue;
-  size_t bytes = 0;  // in the queue
-  uint64_t dropped = 0;
-  bool failed = false;  // the last line could not be written
-  bool writing = false;
-  bool stop = false;
+  std::deque<Item> queue TM_GUARDED_BY(mutex);
+  size_t bytes TM_GUARDED_BY(mutex) = 0;  // in the queue
+  uint64_t dropped TM_GUARDED_BY(mutex) = 0;
+  bool failed TM_GUARDED_BY(mutex) = false;  // the last line could not be written
+  bool writing TM_GUARDED_BY(mutex) = false;
+  bool stop TM_GUARDED_BY(mutex) = false;
 
-  bool Done() const { return queue.empty() && !writing && (dropped == 0 || failed); }
+  bool Done() const TM_REQUIRES(mutex) {
+    return queue.empty() && !writing && (dropped == 0 || failed);
+  }
 
-  void Push(Item item) {
+  void Push(Item item) TM_REQUIRES(mutex) {
     bytes += item.line.size();
     queue.push_back(std::move(item));
   }
 
   // The report goes between the lines before and after the dropped ones, which shows where and when
   // lines are missing.
-  void PushLost() {
+  void PushLost() TM_REQUIRES(mutex) {
     if (dropped == 0) return;
     Push({lost(dropped), dropped});
     dropped = 0;
   }
 
   void Run() {
-    std::unique_lock lock(mutex);
+    MutexLock lock(mutex);
     while (!stop) {
       Await(&lock);
       if (queue.empty()) PushLost();
@@ -83,8 +85,10 @@ struct Writer::State {
     }
   }
 
-  void Await(std::unique_lock<std::mutex>* lock) {
-    const auto wanted = [this] { return stop || !queue.empty() || (dropped > 0 && !failed); };
+  void Await(MutexLock* lock) TM_REQUIRES(mutex) {
+    const auto wanted = [this]() TM_REQUIRES(mutex) {
+      return stop || !queue.empty() || (dropped > 0 && !failed);
+    };
     if (dropped > 0) {
       changed.wait_for(*lock, options.retry, wanted);
     } else {
@@ -92,7 +96,7 @@ struct Writer::State {
     }
   }
 
-  void WriteQueue(std::unique_lock<std::mutex>* lock) {
+  void WriteQueue(std::unique_lock<std::mutex>* lock) TM_REQUIRES(mutex) {
     while (!queue.empty() && !stop) {
       const Item item = std::move(queue.front());
       queue.pop_front();
@@ -114,14 +118,14 @@ Writer::Writer(int fd, const Options& options, Lost lost)
 }
 
 Writer::~Writer() {
-  const std::lock_guard lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   state_->stop = true;
   state_->changed.notify_all();
 }
 
 void Writer::Write(std::string line) {
   TM_ASSERT(!line.empty() && line.back() == '\n');
-  const std::lock_guard lock(state_->mutex);
+  const MutexLock lock(state_->mutex);
   if (state_->bytes + line.size() > state_->options.max_queued_bytes) {
     ++state_->dropped;
     return;
@@ -132,15 +136,16 @@ void Writer::Write(std::string line) {
 }
 
 bool Writer::Finish(std::chrono::milliseconds timeout) {
-  std::unique_lock lock(state_->mutex);
-  return state_->idle.wait_for(lock, timeout, [this] { return state_->Done(); });
+  MutexLock lock(state_->mutex);
+  return state_->idle.wait_for(lock, timeout,
+                               [this]() TM_REQUIRES(state_->mutex) { return state_->Done(); });
 }
 
 void Writer::FlushBeforeExit(std::chrono::milliseconds timeout) {
   for (std::chrono::milliseconds waited(0); waited < timeout; waited += kBetweenLooks) {
-    if (std::unique_lock lock(state_->mutex, std::try_to_lock);
-        lock.owns_lock() && state_->Done()) {
-      return;
+    if (state_->mutex.try_lock()) {
+      const MutexLock lock(state_->mutex, std::adopt_lock);
+      if (state_->Done()) return;
     }
     poll(nullptr, 0, static_cast<int>(kBetweenLooks.count()));
   }

@@ -18,7 +18,7 @@ Mailbox::Mailbox(size_t max_bytes, std::function<void()> announce)
 void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
   if (inputs->empty()) return;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     bytes_ += bytes;
     if (contents_.inputs.empty()) {
       contents_.inputs.swap(*inputs);
@@ -33,7 +33,7 @@ void Mailbox::Put(std::vector<server::Input>* inputs, size_t bytes) {
 
 void Mailbox::Put(LogMessage message) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (contents_.log_messages.size() < kMaxLogMessages || !message.notice.subject.empty()) {
       contents_.log_messages.push_back(std::move(message));
     } else {
@@ -46,7 +46,7 @@ void Mailbox::Put(LogMessage message) {
 
 void Mailbox::Put(Task task) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     contents_.tasks.push_back(std::move(task));
     empty_ = false;
   }
@@ -56,7 +56,7 @@ void Mailbox::Put(Task task) {
 MailboxContents Mailbox::TakeAll() {
   MailboxContents taken;
   if (empty_) return taken;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::swap(taken, contents_);
   taken.was_full = full();
   bytes_ = 0;

@@ -5,10 +5,10 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "node/logging/notice.h"
 #include "node/server/io.h"
 
@@ -55,10 +55,10 @@ class Mailbox {
  private:
   const size_t max_bytes_;
   const std::function<void()> announce_;
-  std::mutex mutex_;               // for all changes
+  Mutex mutex_;
   std::atomic<size_t> bytes_ = 0;  // of the inputs
   std::atomic<bool> empty_ = true;
-  MailboxContents contents_;
+  MailboxContents contents_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::net

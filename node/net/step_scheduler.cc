@@ -33,8 +33,9 @@ void StepScheduler::Announce() {
 // An I/O thread never waits for the core: if another thread has it, the core thread takes over.
 void StepScheduler::TryStep() {
   step_is_posted = false;
-  if (const std::unique_lock lock(mutex_, std::try_to_lock); lock.owns_lock() && lent_) {
-    const std::optional<Time> next = step_();
+  if (mutex_.try_lock()) {
+    const MutexLock lock(mutex_, std::adopt_lock);
+    const std::optional<Time> next = lent_ ? step_() : std::nullopt;
     if (next && *next >= wakes_at_) return;
     if (!next) lent_ = false;
   }
@@ -43,13 +44,13 @@ void StepScheduler::TryStep() {
 
 bool StepScheduler::Sleep(Time deadline, int fd, bool lends) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     wakes_at_ = deadline;
     lent_ = lends;
   }
   const bool readable = bell_.Wait(MillisUntil(deadline), fd).other;
   lent_ = false;
-  const std::lock_guard step_has_ended(mutex_);
+  const MutexLock step_has_ended(mutex_);
   return readable;
 }
 

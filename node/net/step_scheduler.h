@@ -7,9 +7,9 @@
 
 #include <atomic>
 #include <functional>
-#include <mutex>
 #include <optional>
 
+#include "common/base/mutex.h"
 #include "common/base/time.h"
 #include "common/net/doorbell.h"
 #include "common/net/event_loop.h"
@@ -38,9 +38,9 @@ class StepScheduler {
 
   const Step step_;
   Doorbell bell_;
-  std::mutex mutex_;  // is held during a step of an I/O thread
+  Mutex mutex_;  // is held during a step of an I/O thread
   std::atomic<bool> lent_ = false;
-  Time wakes_at_;  // the core thread; guarded by the mutex
+  Time wakes_at_ TM_GUARDED_BY(mutex_);  // the core thread
 };
 
 }  // namespace tidemark::net

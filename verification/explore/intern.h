@@ -8,12 +8,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "common/base/assert.h"
+#include "common/base/mutex.h"
 
 namespace tidemark::explore {
 
@@ -23,7 +23,7 @@ class InternTable {
   // Returns the number of the value with this fingerprint, or nullopt if there is none.
   std::optional<uint32_t> Find(uint64_t fingerprint) const {
     const Shard& shard = ShardOf(fingerprint);
-    std::lock_guard lock(shard.mutex);
+    MutexLock lock(shard.mutex);
     const auto it = shard.ids.find(fingerprint);
     if (it == shard.ids.end()) return std::nullopt;
     return it->second;
@@ -34,7 +34,7 @@ class InternTable {
   template <typename Make>
   uint32_t Intern(uint64_t fingerprint, Make make) {
     Shard& shard = ShardOf(fingerprint);
-    std::lock_guard lock(shard.mutex);
+    MutexLock lock(shard.mutex);
     const auto [it, is_new] = shard.ids.try_emplace(fingerprint, 0);
     if (is_new) it->second = Keep(make());
     return it->second;
@@ -54,8 +54,8 @@ class InternTable {
   static constexpr size_t kMaxChunks = 16384;
 
   struct alignas(64) Shard {
-    mutable std::mutex mutex;
-    absl::flat_hash_map<uint64_t, uint32_t> ids;
+    mutable Mutex mutex;
+    absl::flat_hash_map<uint64_t, uint32_t> ids TM_GUARDED_BY(mutex);
   };
   using Slot = std::optional<T>;
 
@@ -63,7 +63,7 @@ class InternTable {
   const Shard& ShardOf(uint64_t fingerprint) const { return shards_[fingerprint >> 56]; }
 
   uint32_t Keep(T value) {
-    std::lock_guard lock(growth_);
+    MutexLock lock(growth_);
     const size_t id = size_.load(std::memory_order_relaxed);
     TM_ASSERT(id < kChunk * kMaxChunks);
     if (id % kChunk == 0) {
@@ -76,8 +76,8 @@ class InternTable {
   }
 
   std::array<Shard, kShards> shards_;
-  std::mutex growth_;
-  std::array<std::unique_ptr<Slot[]>, kMaxChunks> owned_;
+  Mutex growth_;
+  std::array<std::unique_ptr<Slot[]>, kMaxChunks> owned_ TM_GUARDED_BY(growth_);
   std::array<std::atomic<Slot*>, kMaxChunks> chunks_ = {};
   std::atomic<size_t> size_ = 0;
 };

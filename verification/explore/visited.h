@@ -5,9 +5,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <mutex>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/base/mutex.h"
 
 namespace tidemark::explore {
 
@@ -17,7 +17,7 @@ class Visited {
   // one of them gets true.
   bool Insert(uint64_t fingerprint) {
     Shard& shard = shards_[fingerprint >> 55];
-    std::lock_guard lock(shard.mutex);
+    MutexLock lock(shard.mutex);
     return shard.fingerprints.insert(fingerprint).second;
   }
 
@@ -30,8 +30,8 @@ class Visited {
 
  private:
   struct alignas(64) Shard {
-    std::mutex mutex;
-    absl::flat_hash_set<uint64_t> fingerprints;
+    Mutex mutex;
+    absl::flat_hash_set<uint64_t> fingerprints TM_GUARDED_BY(mutex);
   };
 
   std::array<Shard, 512> shards_;
