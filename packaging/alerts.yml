@@ -66,6 +66,14 @@ groups:
           summary: "The data at {{ $labels.instance }} has {{ humanizePercentage $value }} of the cluster's limit"
           manual: docs/monitor.md#tidemarkdataalmostfull
 
+      - alert: TidemarkMemoryAlmostFull
+        expr: tidemark_data_bytes / (tidemark_data_capacity_bytes > 0) > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data at {{ $labels.instance }} has {{ humanizePercentage $value }} of what its memory holds"
+          manual: docs/monitor.md#tidemarkmemoryalmostfull
+
       - alert: TidemarkSlowDisk
         expr: >-
           histogram_quantile(0.99, rate(tidemark_sync_seconds_bucket[5m])) > 0.5

@@ -87,8 +87,16 @@ cc_library(
 
 cc_library(
     name = "processors",
-    srcs = ["processors.cc"],
-    hdrs = ["processors.h"],
+    srcs = [
+        "cgroup.cc",
+        "cgroup.h",
+        "memory.cc",
+        "processors.cc",
+    ],
+    hdrs = [
+        "memory.h",
+        "processors.h",
+    ],
 )
 
 cc_test(

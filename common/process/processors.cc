@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <fstream>
-#include <sstream>
 #include <thread>
+
+#include "common/process/cgroup.h"
 
 namespace tidemark {
 namespace {
@@ -21,31 +22,6 @@ cpu_set_t Usable() {
 size_t CountOf(const cpu_set_t& set) {
   const int count = CPU_COUNT(&set);
   return count > 0 ? static_cast<size_t>(count) : std::max(1U, std::thread::hardware_concurrency());
-}
-
-bool NamesCpu(const std::string& list) {
-  return ("," + list + ",").find(",cpu,") != std::string::npos;
-}
-
-// Returns the path of this process's group for the CPU; empty if it has none in this version.
-std::string OwnGroup(const std::string& root, bool v2) {
-  std::ifstream file(root + "/proc/self/cgroup");
-  std::string id, controllers, path;
-  while (std::getline(file, id, ':') && std::getline(file, controllers, ':') &&
-         std::getline(file, path)) {
-    if (v2 ? controllers.empty() : NamesCpu(controllers)) return path;
-  }
-  return "";
-}
-
-// In mountinfo, blanks and backslashes are written as \040 and \134. systemd's names have the
-// latter.
-std::string Unescaped(std::string path) {
-  for (size_t at = 0; (at = path.find('\\', at)) < path.size() && at + 4 <= path.size(); ++at) {
-    const int code = (path[at + 1] - '0') * 64 + (path[at + 2] - '0') * 8 + (path[at + 3] - '0');
-    path.replace(at, 4, 1, static_cast<char>(code));
-  }
-  return path;
 }
 
 // Without a quota, version 2 says "max" and version 1 says -1.
@@ -65,28 +41,7 @@ std::optional<size_t> QuotaOfGroup(const std::string& directory, bool v2) {
 }  // namespace
 
 std::optional<size_t> ProcessorQuota(const std::string& root) {
-  std::optional<size_t> lowest;
-  std::ifstream mounts(root + "/proc/self/mountinfo");
-  for (std::string line; std::getline(mounts, line);) {
-    std::istringstream fields(line);
-    std::string other, top, place, type, options;
-    fields >> other >> other >> other >> top >> place;
-    while (fields >> other && other != "-") continue;
-    fields >> type >> other >> options;
-    const bool v2 = type == "cgroup2";
-    if (!v2 && !(type == "cgroup" && NamesCpu(options))) continue;
-    // A container sees only the groups from `top` down.
-    top = top == "/" ? "" : Unescaped(top);
-    std::string group = OwnGroup(root, v2);
-    if (!(group + "/").starts_with(top + "/")) continue;
-    const std::string mounted = root + Unescaped(place);
-    for (group.erase(0, top.size());; group.erase(group.rfind('/'))) {
-      const std::optional<size_t> quota = QuotaOfGroup(mounted + group, v2);
-      if (quota && (!lowest || *quota < *lowest)) lowest = quota;
-      if (group.empty()) break;
-    }
-  }
-  return lowest;
+  return LowestGroupLimit(root, "cpu", QuotaOfGroup);
 }
 
 size_t UsableProcessors() {

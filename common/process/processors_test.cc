@@ -4,6 +4,7 @@
 #include <fstream>
 #include <string>
 
+#include "common/process/memory.h"
 #include "gtest/gtest.h"
 
 namespace tidemark {
@@ -51,6 +52,18 @@ TEST_F(ProcessorQuotaTest, AContainerOfVersionOneSeesItsGroupAtTheTop) {
   EXPECT_EQ(Quota(), 2u);
   Put("/proc/self/cgroup", "2:cpu,cpuacct:/a\\x2dbc");
   EXPECT_EQ(Quota(), 0u) << "the mount shows another group";
+}
+
+TEST_F(ProcessorQuotaTest, MemoryIsLimitedByTheGroupsOfBothVersions) {
+  EXPECT_GT(UsableMemory(0, root_), 30'000'000u);
+  Put("/proc/self/mountinfo",
+      "30 2 0:26 / /cg rw - cgroup2 cgroup2 rw\n31 2 0:27 / /old rw - cgroup cgroup rw,memory");
+  Put("/proc/self/cgroup", "4:memory:/b\n0::/pods/a");
+  Put("/cg/pods/a/memory.max", "max");
+  Put("/cg/pods/memory.max", "30000000");
+  EXPECT_EQ(UsableMemory(0, root_), 30'000'000u);
+  Put("/old/b/memory.limit_in_bytes", "20000000");
+  EXPECT_EQ(UsableMemory(0, root_), 20'000'000u);
 }
 
 }  // namespace

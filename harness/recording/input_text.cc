@@ -65,6 +65,9 @@ std::string InputText(const NodeId& node, const server::Input& input) {
             return Concat("it is to hand over its leadership",
                           transfer.to.empty() ? "" : Concat(" to ", transfer.to));
           },
+          [](const server::ClientLeft&) {
+            return std::string("a client has closed its connection");
+          },
           [](const server::Draining&) {
             return std::string("it is going to stop, and lets no request wait for a change");
           },

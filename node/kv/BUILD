@@ -69,6 +69,7 @@ bundled_library(
         "item.cc",
         "ordered_keys.cc",
         "sort_key.cc",
+        "value_refs.cc",
     ],
     hdrs = [
         "arena.h",
@@ -80,6 +81,7 @@ bundled_library(
         "pooled_set.h",
         "run_both.h",
         "sort_key.h",
+        "value_refs.h",
     ],
     visibility = ["//visibility:private"],
     deps = [

@@ -128,6 +128,7 @@ LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion
   const uint64_t order = OrderOf(key);
   const size_t table = TableOfHash(order);
   const Slot* slot = SlotOf(table, key);
+  if (slot != nullptr) Detach(*slot->item);
   if (slot == nullptr || Frozen(table, *slot->item) ||
       !slot->item->Fits(text.size(), version.expires())) {
     return Store(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
@@ -158,6 +159,10 @@ LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex m
   return before;
 }
 
+bool Data::AppendsInPlace(const Item& list, std::string_view element) const {
+  return list.FitsWith(element) && Find(list.key()) == &list && !Frozen(TableOf(list.key()), list);
+}
+
 bool Data::Erase(std::string_view key) {
   Sweep(kSweepPerChange);
   const size_t table = TableOf(key);
@@ -170,6 +175,7 @@ bool Data::Erase(std::string_view key) {
   if (below != nullptr) Cover(key);
   if (own) {
     Item* item = at->item;
+    Detach(*item);
     Table& keys = tables_[table];
     keys.erase(at);
     if (keys.capacity() >= kMinShrunk && keys.size() < keys.capacity() / 4) keys.rehash(0);
@@ -201,7 +207,10 @@ size_t Data::SetExpiring(const Item& item, const KeyVersion& version) {
   const size_t table = TableOf(item.key());
   const Slot* slot = SlotOf(table, item.key());
   const size_t bytes = item.text().size();
-  if (slot == nullptr || Frozen(table, item) || !(item.expires() || item.Fits(bytes, true))) {
+  if (slot != nullptr && bytes >= Item::kLongText) {
+    if (Frozen(table, item)) copy_->versions.emplace(&item, item.version());
+  } else if (slot == nullptr || Frozen(table, item) ||
+             !(item.expires() || item.Fits(bytes, true))) {
     Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, version));
     return bytes;
   }
@@ -241,9 +250,11 @@ bool Data::NextParts(Slice* slice) {
     for (; copy_->given < copy_->items.size(); ++copy_->given) {
       if (slice->full()) return false;
       const auto& [order, item] = copy_->items[copy_->given];
-      slice->Add(KeyPart{item->key(), item->text(), item->version()},
+      const auto former = copy_->versions.extract(item);
+      const KeyVersion version = former ? former.mapped() : item->version();
+      slice->Add(KeyPart{item->key(), item->text(), version},
                  item->key().size() + item->text().size());
-      copy_->given_hash += HashWithVersion(HashText(order, item->text()), item->version());
+      copy_->given_hash += HashWithVersion(HashText(order, item->text()), version);
     }
   }
   // hash_ is updated by each change, so it does not notice if a text changes by itself.
@@ -328,6 +339,11 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
   if (base_ == nullptr) arena_->Of(item->key()).ordered->Add(item);
   if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();
   return before;
+}
+
+void Data::Detach(const Item& item) {
+  if (refs_ == nullptr || item.text().size() < kMinReferredBytes) return;
+  refs_->Detach(item.key(), item.text());
 }
 
 void Data::Count(const Item& item) {

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -17,6 +18,7 @@
 
 #include "node/kv/item.h"
 #include "node/kv/run_both.h"
+#include "node/kv/value_refs.h"
 #include "protocol/query.h"
 
 namespace tidemark::kv {
@@ -52,15 +54,20 @@ class Data {
   // The key does not expire afterwards. REQUIRES: it is missing or holds a list.
   protocol::LogIndex Append(std::string_view key, std::string_view element,
                             protocol::LogIndex mod_index = 0);
+  // Whether that would not copy `list`, which ItemOf has returned.
+  bool AppendsInPlace(const Item& list, std::string_view element) const;
   // Returns false if the key is missing.
   bool Erase(std::string_view key);
+
+  // From now on, tells `refs` before a long value is replaced or deleted.
+  void Notify(std::shared_ptr<ValueRefs> refs) const { refs_ = std::move(refs); }
 
   // The first item of that queue, or nullptr. Valid until the next change.
   const Item* FirstIn(ExpiryQueue queue) const;
   // Moves `item`, which FirstIn has returned, from the first queue to the second.
   void FixDeadline(const Item& item, uint64_t deadline_ms);
   // Gives `item`, which ItemOf or FirstIn has returned, a version that expires. Returns the bytes
-  // that had to be copied for this.
+  // that had to be copied for this. Only a fork copies a long value.
   size_t SetExpiring(const Item& item, const KeyVersion& version);
   // How many keys are in both queues.
   size_t expiring() const { return expiring_; }
@@ -111,6 +118,8 @@ class Data {
     uint64_t given_hash = 0;  // the same for what has been copied, computed from its texts
     // Items that were replaced or deleted since BeginCopy and still have to be copied, by table.
     std::vector<ItemList> aside;
+    // The versions as of BeginCopy of the long items that have got another lifetime since.
+    std::map<const Item*, KeyVersion> versions;
   };
 
   BlockPool* BlocksOf(std::string_view key);
@@ -130,6 +139,7 @@ class Data {
   // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none). Returns
   // what Put returns.
   protocol::LogIndex Store(size_t table, const Slot* slot, Item* item);
+  void Detach(const Item& item);
   // Add an item to the sums and queues, and take it out. It is `own` unless it is base's.
   void Count(const Item& item);
   void Uncount(const Item& item, bool own = true);
@@ -164,6 +174,7 @@ class Data {
   uint32_t epoch_ = 0;
   std::optional<Copy> copy_;
   std::vector<ItemList> garbage_;
+  mutable std::shared_ptr<ValueRefs> refs_;  // may be null
 };
 
 }  // namespace tidemark::kv

@@ -25,7 +25,7 @@ constexpr size_t kMaxBytes = std::numeric_limits<uint32_t>::max();
 constexpr uint64_t kNotFixed = uint64_t{1} << 63;
 
 size_t RoomFor(size_t text_bytes, bool expires) {
-  return text_bytes + (expires ? sizeof(uint64_t) : 0);
+  return text_bytes + (expires || text_bytes >= Item::kLongText ? sizeof(uint64_t) : 0);
 }
 
 }  // namespace
@@ -123,6 +123,10 @@ void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& ve
   hash.Grow(text);
   hash_state_ = hash.state();
   SetVersion(version);
+}
+
+bool Item::FitsWith(std::string_view element) const {
+  return RoomFor(BytesWith(element), /*expires=*/false) <= arena_;
 }
 
 void Item::Append(std::string_view element) {

@@ -40,6 +40,8 @@ struct KeyCount {
 class Item {
  public:
   static constexpr uint32_t kMaxHandle = (uint32_t{1} << 31) - 1;
+  // An item with such a text always has room for a lifetime, so that setting one copies nothing.
+  static constexpr size_t kLongText = 1024;
 
   // Allocates an item from `blocks`. The owner chooses `epoch`.
   static Item* New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
@@ -60,7 +62,8 @@ class Item {
   uint32_t epoch() const { return epoch_; }
   bool expires() const { return expires_; }
   KeyVersion version() const;
-  // REQUIRES: if `version` expires, the item does already, or Fits has said that there is room.
+  // REQUIRES: if `version` expires, the item does already, or is long, or Fits has said that there
+  // is room.
   void SetVersion(const KeyVersion& version);
   // Its name in OrderedKeys.
   uint32_t handle() const { return handle_; }
@@ -73,7 +76,7 @@ class Item {
   // `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(), version.expires()).
   void Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version = {});
 
-  bool FitsWith(std::string_view element) const { return BytesWith(element) <= arena_; }
+  bool FitsWith(std::string_view element) const;
   // Appends in place, so building a list of n elements costs O(n). REQUIRES: the text is a list,
   // FitsWith(element), and !expires().
   void Append(std::string_view element);

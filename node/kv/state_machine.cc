@@ -266,6 +266,7 @@ void StateMachine::NoteChange(std::string_view key, Change::Kind kind) {
   change.key.clear();
   change.key.append(key);
   change.kind = kind;
+  change.base = change.base_bytes = 0;
 }
 
 }  // namespace tidemark::kv

@@ -28,6 +28,10 @@ namespace tidemark::kv {
 struct ChangedKey {
   std::string key;
   protocol::Change::Kind kind = protocol::Change::Kind::kWrite;
+  // If the entry has only appended to the value or set its lifetime: the version and the size that
+  // the value had before. Otherwise zero.
+  protocol::LogIndex base = 0;
+  size_t base_bytes = 0;
   bool operator==(const ChangedKey&) const = default;
 };
 
@@ -78,7 +82,7 @@ class StateMachine : public Keyspace {
   // The keys that the entry at last_applied() has changed, each once, in the order of their first
   // changes. Empty in a fork, below kLevelOfVersions, and in a state that was just loaded.
   std::span<const ChangedKey> changed() const { return {changed_.data(), changes_}; }
-  // What that entry has cost beyond its own size, because it is a tick or has set lifetimes: the
+  // What that entry has cost beyond its own size, because it is a tick or has copied values: the
   // size of entries that would have taken as long to apply.
   uint64_t extra_work() const { return extra_work_; }
 
@@ -143,12 +147,17 @@ class StateMachine : public Keyspace {
   // These execute `op`, which must be possible, and give it the value of its result.
   void ExecuteOp(protocol::TxnOp* op);
   void Add(protocol::TxnOp* op);
+  void Append(const protocol::TxnOp& op);
   void SetTtl(protocol::TxnOp* op);
   // Leaves one change of each key that a transaction has deleted, or none if the key neither
   // `existed` before the transaction nor exists now.
   void MergeChanges(const std::map<std::string_view, bool>& existed);
   void Put(std::string_view key, std::string_view text, uint64_t ttl_ms = 0);
   void NoteChange(std::string_view key, protocol::Change::Kind kind);
+  // Notes a change that keeps the value of `item`. To be called before the change.
+  void NoteDelta(const Item& item);
+  // Clears the base of each change whose value `txn` has also replaced.
+  void ClearReplacedBases(const protocol::Txn& txn);
 
   // The first condition that does not hold, if any.
   std::optional<protocol::IndexMismatch> Violated(std::string_view key,

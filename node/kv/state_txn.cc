@@ -35,6 +35,22 @@ void Prefetch(const Data& data, std::span<const TxnOp> ops) {
   data.Prefetch({keys.data(), count});
 }
 
+bool ReplacesValue(TxnOp::Kind kind) {
+  switch (kind) {
+    case TxnOp::Kind::kRead:
+    case TxnOp::Kind::kIfIndex:
+    case TxnOp::Kind::kAppend:
+    case TxnOp::Kind::kSetTtl:
+    case TxnOp::Kind::kSetTtlIfNone:
+      return false;
+    case TxnOp::Kind::kWrite:
+    case TxnOp::Kind::kAdd:
+    case TxnOp::Kind::kDelete:
+      break;
+  }
+  return true;
+}
+
 }  // namespace
 
 // A transaction is executed completely or not at all. It is checked before any of it is executed,
@@ -57,6 +73,7 @@ Result StateMachine::Execute(const Txn& txn) {
     ExecuteOp(&done.ops[i]);
   }
   if (!existed.empty()) MergeChanges(existed);
+  if (std::ranges::any_of(changed(), &ChangedKey::base)) ClearReplacedBases(txn);
   return done;
 }
 
@@ -68,10 +85,7 @@ void StateMachine::ExecuteOp(TxnOp* op) {
     case TxnOp::Kind::kWrite:
       return Put(op->key, op->value);
     case TxnOp::Kind::kAppend:
-      if (data_.Append(op->key, op->value, versions_ ? last_applied_ : 0) != last_applied_) {
-        NoteChange(op->key, Change::Kind::kWrite);
-      }
-      return;
+      return Append(*op);
     case TxnOp::Kind::kIfIndex:
       return;
     case TxnOp::Kind::kAdd:
@@ -83,6 +97,34 @@ void StateMachine::ExecuteOp(TxnOp* op) {
     case TxnOp::Kind::kSetTtl:
     case TxnOp::Kind::kSetTtlIfNone:
       return SetTtl(op);
+  }
+}
+
+void StateMachine::Append(const TxnOp& op) {
+  const Item* const item = data_.ItemOf(op.key);
+  item == nullptr ? NoteChange(op.key, Change::Kind::kWrite) : NoteDelta(*item);
+  if (item != nullptr && item->text().size() >= Item::kLongText &&
+      !data_.AppendsInPlace(*item, op.value)) {
+    extra_work_ += item->text().size();
+  }
+  data_.Append(op.key, op.value, versions_ ? last_applied_ : 0);
+}
+
+void StateMachine::NoteDelta(const Item& item) {
+  if (base_ != nullptr || !versions_ || item.version().mod_index == last_applied_) return;
+  NoteChange(item.key(), Change::Kind::kWrite);
+  ChangedKey& change = changed_[changes_ - 1];
+  change.base = std::max(item.version().mod_index, versions_->from);
+  change.base_bytes = item.text().size();
+}
+
+void StateMachine::ClearReplacedBases(const Txn& txn) {
+  std::set<std::string_view> replaced;
+  for (const TxnOp& op : txn.ops) {
+    if (ReplacesValue(op.kind)) replaced.insert(op.key);
+  }
+  for (ChangedKey& change : std::span(changed_).first(changes_)) {
+    if (replaced.contains(change.key)) change.base = change.base_bytes = 0;
   }
 }
 
@@ -105,7 +147,7 @@ void StateMachine::SetTtl(TxnOp* op) {
   const Item* const item = data_.ItemOf(op->key);
   if (item == nullptr || !versions_) return;
   if (op->kind == TxnOp::Kind::kSetTtl || !item->expires()) {
-    if (item->version().mod_index != last_applied_) NoteChange(op->key, Change::Kind::kWrite);
+    NoteDelta(*item);
     extra_work_ += data_.SetExpiring(*item, {last_applied_, static_cast<uint64_t>(ttl_ms), 0});
   }
   op->value = std::to_string(MetaOf(op->key).value_or(protocol::KeyMeta()).ttl_ms.value_or(0));

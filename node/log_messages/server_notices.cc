@@ -37,6 +37,12 @@ struct ServerNotices {
                          " could not write a snapshot of its state: the disk is full. The log "
                          "grows until there is room; free some space")};
   }
+  Notice operator()(const server::OwnSnapshotDamaged& e) const {
+    return {Level::kError,
+            absl::StrCat("the snapshot at index ", e.last_included.value(), " on the disk of ", me,
+                         " is damaged, so ", me,
+                         " writes a new one from its memory. Look for disk errors (dmesg)")};
+  }
   Notice operator()(const server::SnapshotDamaged& e) const {
     return {Level::kError,
             absl::StrCat("the snapshot at index ", e.last_included.value(), " that ", me,

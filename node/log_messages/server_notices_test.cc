@@ -135,6 +135,8 @@ std::vector<Case> MakeCases() {
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");
   add(server::SnapshotDamaged{Index(9), "too short"}, Level::kError,
       "the snapshot at index 9 that n1 was sent is damaged (too short)");
+  add(server::OwnSnapshotDamaged{Index(9)}, Level::kError,
+      "the snapshot at index 9 on the disk of n1 is damaged");
   add(server::OpeningForgotten{4, 3}, Level::kError,
       "the disk of n1 was rolled back: the log has a writer that n1 opened as its number 4, and "
       "its disk remembers 3 as the last");

@@ -60,6 +60,7 @@ FAULTS = [
     ("TidemarkDiskAlmostFull", {"tidemark_state_bytes": "300x40"}),
     (None, {"tidemark_max_data_bytes": "230x40"}),
     ("TidemarkDataAlmostFull", {"tidemark_max_data_bytes": "210x40"}),
+    ("TidemarkMemoryAlmostFull", {"tidemark_data_capacity_bytes": "210x40"}),
     ("TidemarkSlowDisk", {'tidemark_sync_seconds_bucket,le="0.5"': "0+900x40"}),
     ("TidemarkSlowDisk", {"tidemark_sync_pending_seconds": "0+15x40"}),
     ("TidemarkStateDiverged", {"tidemark_diverged": "0x38 1 1"}),

@@ -48,6 +48,12 @@ void Observer::Expose(Time now, Exposition* out) const {
   out->Metric("tidemark_sync_pending_seconds", "How long the present sync has taken so far.")
       .Add(sync_ ? now - sync_->begun_at : Duration());
   out->Metric("tidemark_disk_full", "1 while the disk has no room for entries.").Add(disk_full_);
+  out->Metric("tidemark_data_capacity_bytes",
+              "The data that this node's memory safely holds; 0 without the memory guard.")
+      .Add(data_capacity_);
+  out->Metric("tidemark_memory_guard_limits_total",
+              "How often this node's memory guard has set a data limit.")
+      .Add(guard_limits_);
 }
 
 }  // namespace tidemark::monitoring

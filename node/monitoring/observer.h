@@ -18,6 +18,8 @@ class Observer {
   void Emit(const server::Event& event);
   // To be called after each step.
   void Stepped(const raft::Raft& raft, Time begun_at, Time now);
+  void set_data_capacity(uint64_t bytes) { data_capacity_ = bytes; }
+  void CountGuardLimit() { ++guard_limits_; }
 
   void Expose(Time now, Exposition* out) const;
 
@@ -42,6 +44,8 @@ class Observer {
   std::optional<Sync> sync_;
   uint64_t elections_won_ = 0;
   uint64_t leaders_lost_ = 0;
+  uint64_t data_capacity_ = 0;
+  uint64_t guard_limits_ = 0;
   bool disk_full_ = false;
   raft::BootId boot_id_;
 };

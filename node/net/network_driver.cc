@@ -8,6 +8,8 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/process/names.h"
+#include "node/kv/command_bytes.h"
 #include "node/log_messages/server_notices.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
@@ -17,6 +19,10 @@ namespace tidemark::net {
 namespace {
 
 constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
+// No connection has a name of this length.
+constexpr std::string_view kMemoryGuardClient = "memory guard";
+constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
+constexpr Duration kLimitRetryInterval = Duration::Millis(10);
 constexpr char kBootstrapAdvice[] =
     "If this is to be a new cluster, start each of its nodes once with --bootstrap";
 
@@ -56,6 +62,7 @@ NetworkDriver::NetworkDriver(NetworkOptions options, Signals* signals, logging::
       options_(std::move(options)),
       urgent_mailbox_(options_.mailbox_bytes, [this] { scheduler_.Announce(); }) {
   TM_ASSERT(options_.cluster.contains(options_.id));
+  if (options_.data_capacity) memory_guard_.emplace(options_.data_capacity);
 }
 
 NetworkDriver::~NetworkDriver() { StopThreads(); }
@@ -171,6 +178,7 @@ void NetworkDriver::Step() {
   }
   if (phase() == Phase::kGivingUp) inputs.emplace_back(server::Stopping{});
   if (node_->disk_ready()) node_->TakeFromDisk(begun_at);
+  if (memory_guard_ && node_->status().ok()) GuardMemory(begun_at, &inputs);
   if (!inputs.empty()) node_->Step(begun_at, absl::MakeSpan(inputs));
   if (!node_->status().ok()) return;
   knows_leader_ = !node_->server().raft().leader().empty();
@@ -189,6 +197,46 @@ void NetworkDriver::Step() {
   EndStep(step);
 }
 
+void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
+  const server::Server& server = node_->server();
+  const raft::Raft& raft = server.raft();
+  const uint64_t data_bytes = server.machine().data_bytes();
+  const bool is_current = !raft.leader().empty() && server.applied() &&
+                          raft.log().TermAt(server.applied()) == raft.term();
+  const bool needs_limit =
+      memory_guard_->NeedsLimit(now, {data_bytes, server.machine().max_data_bytes(), is_current});
+  const uint64_t capacity = memory_guard_->capacity();
+  observer_.set_data_capacity(capacity);
+  if (!needs_limit) return;
+  // The entries before the limit must not take the data beyond it.
+  const protocol::SetLimit limit{
+      std::max(capacity, data_bytes + raft.log().BytesAfter(server.applied()))};
+  if (raft.leads() && raft.Allows(raft::Level(kv::LevelOf(protocol::Operation(limit))))) {
+    if (now < guard_again_at_) return;
+    guard_again_at_ = now + options_.server.request_timeout;
+    inputs->insert(inputs->begin(), protocol::ClientRequest{{std::string(kMemoryGuardClient)},
+                                                            protocol::WriteRequest{limit}});
+  } else if (data_bytes > capacity && now >= warn_again_at_) {
+    warn_again_at_ = now + kMemoryWarningInterval;
+    Log(logging::Level::kWarning,
+        Concat("the data has grown to ", data_bytes, " bytes, and the memory of ", options_.id,
+               " safely holds ", capacity, ". Give it more memory, or set a limit with `",
+               NameOf(Program::kClient), " limit BYTES`"));
+  }
+}
+
+void NetworkDriver::LimitAnswered(const protocol::Reply& reply) {
+  guard_again_at_ = Now() + kLimitRetryInterval;
+  if (!std::holds_alternative<protocol::SetLimitOk>(reply.body)) return;
+  observer_.CountGuardLimit();
+  Log(logging::Level::kWarning, Concat(options_.id, " has limited the cluster's data to ",
+                                       node_->server().machine().max_data_bytes(),
+                                       " bytes, because more could exhaust its memory "
+                                       "(--memory-guard). Reads and deletions go on. "
+                                       "Delete keys, or give all nodes more memory and run `",
+                                       NameOf(Program::kClient), " limit none`"));
+}
+
 void NetworkDriver::Flush() {
   node_->SaveRecording();
   peers_->Flush();
@@ -196,11 +244,15 @@ void NetworkDriver::Flush() {
 }
 
 void NetworkDriver::SendReply(protocol::Reply&& reply) {
+  if (reply.to.client == kMemoryGuardClient) return LimitAnswered(reply);
   // Only this front end has the flag.
   auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
       node_->server().raft().unbootstrapped() && !options_.start.join && !node_->had_data()) {
     ConcatTo(&error->text, ". ", kBootstrapAdvice);
+  }
+  if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
+    ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
   }
   SendToClient(std::move(reply));
 }

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "node/monitoring/monitor.h"
 #include "node/monitoring/observer.h"
 #include "node/net/driver.h"
+#include "node/net/memory_guard.h"
 #include "node/net/peers/peer_context.h"
 #include "node/net/peers/peer_port.h"
 #include "node/server/events.h"
@@ -35,6 +37,7 @@ struct NetworkOptions : ClientSide {
   PeerOptions peers;
   server::Options server;
   host::StartOptions start;
+  std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
 };
 
 class NetworkDriver final : public Driver, private host::FrontEnd {
@@ -62,6 +65,9 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   std::vector<server::Input> TakeInputs();
   void Flush();
   void UpdateLinks();
+  // Puts a request for a data limit before the `inputs`, if the MemoryGuard wants one.
+  void GuardMemory(Time now, std::vector<server::Input>* inputs);
+  void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
 
@@ -83,6 +89,9 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   Time started_at_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
   bool bootstraps_ = false;
+  std::optional<MemoryGuard> memory_guard_;
+  Time guard_again_at_;  // of a leader: it has asked for a limit
+  Time warn_again_at_;   // of a follower
 };
 
 }  // namespace tidemark::net

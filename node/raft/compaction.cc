@@ -38,6 +38,11 @@ void Raft::AdoptSnapshot(Snapshot snapshot) {
   if (newer) snapshot_ = std::move(snapshot);
 }
 
+void Raft::SnapshotWritten(Snapshot snapshot) {
+  if (snapshot_ && snapshot_->last_included == snapshot.last_included) snapshot_.reset();
+  AdoptSnapshot(std::move(snapshot));
+}
+
 void Raft::CompactLog() {
   const Index base = log_.base().index;
   const Index possible = std::max(snapshot_index(), Releasable());

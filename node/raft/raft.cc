@@ -290,13 +290,16 @@ bool Raft::HasRoomToLead() const { return HasRoomFor(RoomFor(Entry{{}, NoOp{}}))
 
 // A successor that has only the reserved room could write nothing. It would hand over again, until
 // the reserve is used up.
-bool Raft::HasRoomToTakeOver() const { return HasRoomForCommands(RoomFor(Entry{{}, NoOp{}})); }
+bool Raft::HasRoomToTakeOver() const {
+  return !filters_commands() && HasRoomForCommands(RoomFor(Entry{{}, NoOp{}}));
+}
 
 // Commands of earlier terms may use the reserved room, because they precede the leader's first
 // entry.
 bool Raft::HasRoomToAccept(const Entry& entry) const {
   const bool is_new_command =
       std::holds_alternative<Payload>(entry.body) && entry.at.term == hard_state_.term;
+  if (is_new_command && !PassesFilter(std::get<Payload>(entry.body))) return false;
   return is_new_command ? HasRoomForCommands(RoomFor(entry)) : HasRoomFor(RoomFor(entry));
 }
 

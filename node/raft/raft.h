@@ -223,6 +223,8 @@ class Raft {
   // `snapshot`, of committed entries, is on disk. From now on it is sent to peers that need one,
   // and the log up to it may be truncated (§7). Has no effect if there is a newer one.
   void AdoptSnapshot(Snapshot snapshot);
+  // The same for one that this node has written, which may replace a damaged file of that index.
+  void SnapshotWritten(Snapshot snapshot);
   // Has its effect with the next CollectReady.
   void SetRetention(const Retention& retention) { retention_ = retention; }
   // Answers a SnapshotRead. No bytes: the file does not exist any more.
@@ -242,6 +244,13 @@ class Raft {
   // does not start an election and appends no entries. If the disk is `full`, no more room is
   // being made, and a leader hands over to a node that may have some.
   void SetRoom(uint64_t sequence, uint64_t bytes, bool full = false);
+  // While there is a filter, the disk has room only for the new commands that pass it.
+  using CommandFilter = bool (*)(const Payload&);
+  void SetCommandFilter(CommandFilter filter) { command_filter_ = filter; }
+  bool filters_commands() const { return command_filter_ != nullptr; }
+  bool PassesFilter(const Payload& command) const {
+    return !filters_commands() || command_filter_(command);
+  }
   // This node's state differs from that of a majority. It steps down, and does not start
   // an election until it is restarted. It still votes and acknowledges entries, because its log is
   // not in doubt.
@@ -608,6 +617,7 @@ class Raft {
   // The last snapshot of which the disk has every piece, until the disk says what became of it.
   std::optional<Snapshot> installing_;
   Room room_;
+  CommandFilter command_filter_ = nullptr;
   bool quarantined_ = false;
   bool contradicted_ = false;
   std::optional<LogPosition> lost_entry_;

@@ -59,6 +59,7 @@ constexpr CaseLabel LabelOf(const SnapshotReceived*) { return {12, "snapshot_ins
 constexpr CaseLabel LabelOf(const TransferLeadership*) { return {13, "transfer_leadership"}; }
 constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
 constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
+constexpr CaseLabel LabelOf(const ClientLeft*) { return {16, "client_left"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
@@ -113,8 +114,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, SnapshotTaken> taken) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, SnapshotBytes> read) {
-  auto& [piece] = read;
+  auto& [piece, damaged] = read;
   visit.Object("piece", piece);
+  DescribeAddedFlag(visit, "damaged", damaged);
 }
 
 template <typename Visitor>
@@ -138,6 +140,13 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, TransferLeadership> transfer) {
   auto& [to] = transfer;
   visit.OptionalText("to", to);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, ClientLeft> left) {
+  auto& [client, may_read] = left;
+  visit.Bytes("client", client, kMaxCount);
+  visit.Bool("may_read", may_read);
 }
 
 }  // namespace tidemark::server

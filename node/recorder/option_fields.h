@@ -69,7 +69,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
-         request_catch_up, snapshot_state_percent, counts_short_terms, keep_fresh] = options;
+         request_catch_up, snapshot_state_percent, counts_short_terms, keep_fresh, paces_by_work,
+         limits_forwarded_reads, checks_connected_peers] = options;
   visit.Object("raft", raft);
   if constexpr (Visitor::kFills) counts_short_terms = false;
   DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
@@ -89,6 +90,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   AsMicros{}(visit, "audit_interval", state_check_interval);
   visit.Bool("proved_reads", proved_reads);
   visit.Bool("request_catch_up", request_catch_up);
+  if constexpr (Visitor::kFills)
+    paces_by_work = limits_forwarded_reads = checks_connected_peers = false;
   if (!HasVersion(visit, 3)) return;
   visit.Bits("max_waiting_changes", max_waiting_changes);
   visit.Bits("change_history_bytes", change_history_bytes);
@@ -96,6 +99,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
       visit, "snapshot_state_percent", snapshot_state_percent,
       [](auto& added, std::string_view name, auto& percent) { added.Count(name, percent); });
   DescribeAdded(visit, "keep_fresh", keep_fresh, AsMicros{});
+  DescribeAddedFlag(visit, "paces_by_work", paces_by_work);
+  DescribeAddedFlag(visit, "limits_forwarded_reads", limits_forwarded_reads);
+  DescribeAddedFlag(visit, "checks_connected_peers", checks_connected_peers);
 }
 
 template <typename Visitor>

@@ -1,7 +1,9 @@
 #include "node/replica/copy.h"
 
 #include <algorithm>
+#include <map>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -32,9 +34,12 @@ std::optional<kv::History> HistoryOf(const protocol::FeedHeader& header, uint32_
 
 bool IsWellFormed(const FeedChange& change) {
   const bool writes = change.kind == protocol::Change::Kind::kWrite;
+  const bool is_delta = change.value.empty() ? change.ttl_ms != 0 || change.deadline_ms != 0
+                                             : kv::IsList(change.value) && change.value != "[]";
   return !change.key.empty() && change.key.size() <= kMaxLimits.key &&
-         writes != change.value.empty() && change.value.size() <= kMaxLimits.value &&
-         change.ttl_ms <= protocol::kMaxTtlMs &&
+         (change.base == 0 ? writes != change.value.empty()
+                           : writes && is_delta && change.base < change.index) &&
+         change.value.size() <= kMaxLimits.value && change.ttl_ms <= protocol::kMaxTtlMs &&
          change.deadline_ms <= kv::kMaxClockMs + protocol::kMaxTtlMs &&
          (change.ttl_ms == 0 || change.deadline_ms == 0);
 }
@@ -61,7 +66,8 @@ absl::Status Copy::Check(const FeedOk& page, const kv::History& history) const {
     return absl::InvalidArgumentError("it does not begin where the last one has ended");
   }
   const auto is_loadable = [&](const FeedChange& key) {
-    return IsWellFormed(key) && !key.value.empty() && key.index <= page.position.index;
+    return IsWellFormed(key) && key.base == 0 && !key.value.empty() &&
+           key.index <= page.position.index;
   };
   const auto has_clock = [](const FeedTick& tick) { return tick.clock_ms <= kv::kMaxClockMs; };
   const bool has_valid_header =
@@ -72,7 +78,44 @@ absl::Status Copy::Check(const FeedOk& page, const kv::History& history) const {
       (loaded_ && !page.keys.empty())) {
     return absl::InvalidArgumentError("it is malformed");
   }
+  return std::ranges::any_of(page.changes, &FeedChange::base) ? CheckDeltas(page)
+                                                              : absl::OkStatus();
+}
+
+absl::Status Copy::CheckDeltas(const FeedOk& page) const {
+  struct Version {
+    LogIndex index = 0;  // zero: the key is missing
+    bool is_list = false;
+    size_t bytes = 0;
+    LogIndex changed_at = 0;  // in this page
+  };
+  std::map<std::string_view, Version> versions;
+  for (const FeedChange& change : page.changes) {
+    const auto [at, is_new] = versions.try_emplace(change.key);
+    Version& version = at->second;
+    if (const kv::Item* const item = is_new ? data_.ItemOf(change.key) : nullptr) {
+      version = {item->version().mod_index, kv::IsList(item->text()), item->text().size()};
+    }
+    if (std::exchange(version.changed_at, change.index) == change.index) {
+      return absl::InvalidArgumentError("an entry changes a key twice");
+    }
+    const std::string& value = change.value;
+    if (change.base == 0) {
+      version = {value.empty() ? 0 : change.index, kv::IsList(value), value.size(), change.index};
+    } else if (version.index != 0 || IsLoaded(change.key)) {
+      if (!value.empty()) version.bytes += value.size() - 2;
+      if (version.index != change.base || (!value.empty() && !version.is_list) ||
+          version.bytes > kMaxLimits.value) {
+        return absl::DataLossError("a change applies to another version of its key");
+      }
+      version.index = change.index;
+    }
+  }
   return absl::OkStatus();
+}
+
+bool Copy::IsLoaded(std::string_view key) const {
+  return loaded_ || (!loaded_to_.empty() && !kv::KeyBefore(loaded_to_, key));
 }
 
 absl::Status Copy::Apply(const FeedOk& page, server::ChangeHistory* changes) {
@@ -96,7 +139,7 @@ absl::Status Copy::Apply(const FeedOk& page, server::ChangeHistory* changes) {
   for (auto entry = page.changes.begin(), end = entry; entry != page.changes.end(); entry = end) {
     tick_up_to(entry->index);
     for (; end != page.changes.end() && end->index == entry->index; ++end) Apply(*end);
-    if (changes != nullptr) changes->Add(std::span(entry, end), limits_);
+    if (changes != nullptr) changes->Add(std::span(entry, end), *this);
   }
   tick_up_to(page.position.index);
 
@@ -108,11 +151,21 @@ absl::Status Copy::Apply(const FeedOk& page, server::ChangeHistory* changes) {
 }
 
 void Copy::Apply(const FeedChange& change) {
+  if (change.base != 0) return ApplyDelta(change);
   if (change.value.empty()) {
     data_.Erase(change.key);
   } else {
     data_.Put(change.key, change.value, {change.index, change.ttl_ms, change.deadline_ms});
   }
+}
+
+void Copy::ApplyDelta(const FeedChange& change) {
+  if (data_.ItemOf(change.key) == nullptr) return;  // the load will bring it
+  if (const std::string_view list = change.value; !list.empty()) {
+    data_.Append(change.key, list.substr(1, list.size() - 2), change.index);
+  }
+  const kv::KeyVersion version{change.index, change.ttl_ms, change.deadline_ms};
+  if (version.expires()) data_.SetExpiring(*data_.ItemOf(change.key), version);
 }
 
 // No key is deleted here. The feed says when the cluster has done that.

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "node/kv/keyspace.h"
@@ -16,7 +17,8 @@ namespace tidemark::replica {
 class Copy : public kv::Keyspace {
  public:
   // Applies the next page of a feed, and records its changes in `changes` unless that is null.
-  // Returns an error, and changes nothing, if no correct upstream sends such a page.
+  // Returns an error, and changes nothing, if no correct upstream sends such a page. DataLoss: a
+  // delta does not fit this copy, which must be loaded again.
   absl::Status Apply(const protocol::FeedOk& page, server::ChangeHistory* changes);
 
   // nullopt before the first page.
@@ -31,6 +33,9 @@ class Copy : public kv::Keyspace {
 
  private:
   absl::Status Check(const protocol::FeedOk& page, const kv::History& history) const;
+  absl::Status CheckDeltas(const protocol::FeedOk& page) const;
+  bool IsLoaded(std::string_view key) const;
+  void ApplyDelta(const protocol::FeedChange& change);
   void Apply(const protocol::FeedChange& change);
   void Apply(const protocol::FeedTick& tick);
 

@@ -34,6 +34,12 @@ struct SnapshotDamaged {
   bool operator==(const SnapshotDamaged&) const = default;
 };
 
+// This node's own snapshot was found to be damaged while it was sent.
+struct OwnSnapshotDamaged {
+  Index last_included;
+  bool operator==(const OwnSnapshotDamaged&) const = default;
+};
+
 // This node has opened a writer that its disk does not remember: its disk was rolled back.
 struct OpeningForgotten {
   uint64_t opened = 0;      // the writer's number
@@ -75,9 +81,10 @@ struct ImpossibleOutcome {
   bool operator==(const ImpossibleOutcome&) const = default;
 };
 
-using Event = std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten,
-                           SnapshotDamaged, OpeningForgotten, PeerStateDiffers, StateDiffers,
-                           NoMajorityOfStates, MajorityOfStates, ImpossibleOutcome>;
+using Event =
+    std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten, SnapshotDamaged,
+                 OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
+                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged>;
 
 }  // namespace tidemark::server
 

@@ -56,9 +56,11 @@ struct SliceAccepted {};
 struct SnapshotTaken {
   std::optional<raft::Snapshot> snapshot;
 };
-// The answer to a SnapshotRead. The piece is empty if that snapshot no longer exists.
+// The answer to a SnapshotRead. The piece is empty if that snapshot no longer exists, or if its
+// file is `damaged`.
 struct SnapshotBytes {
   raft::SnapshotPiece piece;
+  bool damaged = false;
 };
 // The received pieces up to `end` are written. If not `had_room`, there was no room for them, and
 // everything received of this snapshot was deleted.
@@ -89,16 +91,23 @@ struct PeerDisconnected {
   NodeId peer;
 };
 
+// A client that may wait for changes has closed its connection. TCP does not tell that from a
+// client that only sends no more, so it `may_read` until the connection has failed.
+struct ClientLeft {
+  std::string client;
+  bool may_read = false;
+};
+
 // This node is about to stop, and has no more time for the requests of its clients. Each is
 // answered as if its time had passed.
 struct Stopping {};
 // This node will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 
-using Input =
-    std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
-                 DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes,
-                 PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining>;
+using Input = std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
+                           DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken,
+                           SnapshotBytes, PieceWritten, SnapshotReceived, TransferLeadership,
+                           Stopping, Draining, ClientLeft>;
 
 // --- Output -------------------------------------------------------------------------------------
 

@@ -65,6 +65,12 @@ struct Options {
   // If set, the node renews its freshness for this bound even while no reads come. Otherwise a
   // quiet node is hours old when an outage begins.
   std::optional<Duration> keep_fresh;
+  // These are off in recordings of the releases that lacked them. A snapshot comes sooner if short
+  // entries are costly to replay. On a network, forwarded reads have a window (read_window.h). A
+  // peer's state is compared after it has connected.
+  bool paces_by_work = true;
+  bool limits_forwarded_reads = true;
+  bool checks_connected_peers = true;
 };
 
 }  // namespace tidemark::server

@@ -87,7 +87,8 @@ bool LogPort::MayForward(const raft::Payload& command) const {
 }
 
 bool LogPort::DiskHasRoomFor(const raft::Payload& command) const {
-  return raft_->HasRoomForCommands(raft::RoomFor(raft::Entry{{}, command}));
+  return raft_->HasRoomForCommands(raft::RoomFor(raft::Entry{{}, command})) &&
+         raft_->PassesFilter(command);
 }
 
 // Operators are asked to confirm what would leave the cluster without a majority that answers. A

@@ -232,11 +232,13 @@ void Server::RunUntilQuiet() {
     progress = UpdateLeadership() || progress;
     progress = UpdateMayPropose() || progress;
     progress = UpdateMembership() || progress;
+    progress = ryw_reads_.ForwardNext() || progress;
     progress = ticker_.Advance() || progress;
     progress = TakeAdmitted() || progress;
     progress = backups_.Advance() || progress;
     progress = feeds_.Advance() || progress;
     snapshots_.Advanced(state_.get(), backups_.wanted());
+    progress = UpdateRoom() || progress;
     state_check_.Advanced();
     progress = UpdateServing() || progress;
     // Another round is needed only if this one has given consensus something to do.

@@ -137,13 +137,13 @@ class Server {
   void Serve(protocol::ClientRequest* request, protocol::FeedRequest& feed);
   bool Overloads(const protocol::ClientRequest& request) const;
   void Handle(PeerMessage& message);
-  void Handle(PeerConnected& connected) {
-    consensus_.Change()->Connected(std::move(connected.peer));
-  }
-  void Handle(PeerDisconnected& ended) { consensus_.Change()->Disconnected(ended.peer); }
+  void Handle(PeerConnected& connected);
+  void Handle(PeerDisconnected& ended);
+  void Handle(ClientLeft& left);
   void Handle(DeadlinePassed&) {}
   void Handle(Persisted& persisted);
   void Handle(Room& room);
+  void ShareRoom();
   void Handle(SliceAccepted&) { snapshots_.SliceAccepted(); }
   void Handle(SnapshotTaken& taken);
   void Handle(SnapshotBytes& bytes);
@@ -186,6 +186,7 @@ class Server {
   bool UpdateLeadership();
   bool UpdateMayPropose();
   bool UpdateMembership();
+  bool UpdateRoom();
   void UpdateBootstrapDeadline();
   // Answers all open requests, because this node's state can no longer be trusted.
   [[gnu::cold]] void RefuseAll();
@@ -246,6 +247,7 @@ class Server {
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
   std::optional<TimedSync> timed_sync_;
+  Room room_;  // as the disk has last reported it
   CheckedValues last_checked_;
 };
 

@@ -53,6 +53,7 @@ void Server::ServeApplied() {
 
 void Server::Apply(Index index) {
   TM_ASSERT(index == node_.applied());
+  const uint64_t copied = history_.copied_bytes();
   std::optional<AppliedCommand> done = ApplyAt(raft_.log(), index, state_.get());
   // A node without peers compares its state with nobody's.
   if (!raft_.leads() || !raft_.peers().empty()) state_check_.Applied(index, state_->Hash());
@@ -61,7 +62,10 @@ void Server::Apply(Index index) {
   snapshots_.Applied(bytes);
   if (!done) return;
   // A short command may read much.
-  applied_bytes_ += AnswerBytes(done->applied) + state_->extra_work();
+  const uint64_t work =
+      AnswerBytes(done->applied) + state_->extra_work() + history_.copied_bytes() - copied;
+  applied_bytes_ += work;
+  snapshots_.Worked(bytes, work);
   // This is also done while the node serves nothing, because the entry may open its own writer.
   // Nobody gets an answer then: all requests have been refused.
   TM_ASSERT(serving_ == sound());

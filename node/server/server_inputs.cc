@@ -1,13 +1,42 @@
 // What Server does with the messages of other nodes, and with what its disk reports.
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <variant>
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
+#include "node/kv/command_bytes.h"
 #include "node/server/server.h"
 
 namespace tidemark::server {
+namespace {
+
+bool StoresNoValue(const raft::Payload& payload) {
+  const protocol::Operation outline = kv::OutlineOf(payload).operation;
+  if (!std::holds_alternative<protocol::Txn>(outline)) {
+    return !std::holds_alternative<protocol::Write>(outline) &&
+           !std::holds_alternative<protocol::Cas>(outline);
+  }
+  const protocol::Command command = kv::CommandIn(payload);
+  return std::ranges::none_of(
+      std::get<protocol::Txn>(command.operation).ops, [](const protocol::TxnOp& op) {
+        using Kind = protocol::TxnOp::Kind;
+        return op.kind == Kind::kWrite || op.kind == Kind::kAppend || op.kind == Kind::kAdd;
+      });
+}
+
+}  // namespace
+
+void Server::Handle(PeerConnected& connected) {
+  state_check_.Connected(connected.peer.node.id);
+  consensus_.Change()->Connected(std::move(connected.peer));
+}
+
+void Server::Handle(PeerDisconnected& ended) {
+  state_check_.Disconnected(ended.peer);
+  consensus_.Change()->Disconnected(ended.peer);
+}
 
 void Server::Handle(PeerMessage& message) {
   auto* consensus = std::get_if<raft::Body>(&message.body);
@@ -68,22 +97,38 @@ void Server::Handle(Persisted& persisted) {
 }
 
 void Server::Handle(Room& room) {
-  consensus_.Change()->SetRoom(room.sequence, room.bytes, room.full);
-  if (room.full != log_.disk_full()) {
-    events_.Report(room.full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
-  }
-  log_.set_disk_full(room.full);
+  room_ = room;
   snapshots_.DiskHas(room);
+  ShareRoom();
+}
+
+// Only a snapshot can shorten the log, so on a nearly full disk new values wait for it. They are
+// refused if it does not fit. Deletions go on, because they make the next attempt smaller.
+void Server::ShareRoom() {
+  const bool saves = snapshots_.needs_space();
+  const bool full = room_.full || (saves && snapshots_.failed());
+  consensus_.Change()->SetCommandFilter(saves ? StoresNoValue : nullptr);
+  consensus_.Change()->SetRoom(room_.sequence, room_.bytes, full);
+  if (full != log_.disk_full()) events_.Report(full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
+  log_.set_disk_full(full);
   writes_.RetryAppending();
   forwarded_.RetryAppending();
 }
 
+bool Server::UpdateRoom() {
+  if (snapshots_.needs_space() == raft_.filters_commands()) return false;
+  ShareRoom();
+  return true;
+}
+
 void Server::Handle(SnapshotTaken& taken) {
-  if (snapshots_.Written(taken.snapshot)) consensus_.Change()->AdoptSnapshot(*taken.snapshot);
+  if (snapshots_.Written(taken.snapshot)) consensus_.Change()->SnapshotWritten(*taken.snapshot);
   if (!taken.snapshot) backups_.SnapshotFailed();
+  if (raft_.filters_commands()) ShareRoom();
 }
 
 void Server::Handle(SnapshotBytes& bytes) {
+  if (bytes.damaged && bytes.piece.snapshot == raft_.snapshot()) snapshots_.Damaged();
   if (!backups_.TakePiece(bytes.piece)) consensus_.Change()->SnapshotBytes(bytes.piece);
 }
 

@@ -192,6 +192,11 @@ bool Server::HasPostponed(RequestClass kind) const {
          forwarded_.HasPostponed(kind);
 }
 
+void Server::Handle(ClientLeft& left) {
+  ryw_reads_.watchers().ClientLeft(left.client, left.may_read);
+  ryw_reads_.DecideWoken();
+}
+
 void Server::Handle(Draining&) {
   ryw_reads_.Drain();
   feeds_.EndAll("is shutting down");

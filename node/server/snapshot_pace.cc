@@ -29,6 +29,7 @@ void SnapshotPace::Taken(const kv::StateMachine& state) {
 
 void SnapshotPace::DiskHas(const Room& room) {
   scarce_ = room.scarce;
+  nearly_full_ = room.scarce && (room.full || nearly_full_);
   if (room.full) snapshot_size_ = 0;
 }
 
@@ -55,6 +56,8 @@ void SnapshotPace::Watch(const NodeView& node) {
 // By the present size alone, a state that only grows would never be written.
 uint64_t SnapshotPace::Distance(const NodeView& node) const {
   const Options& options = node.options();
+  // The log could fill the disk again before the usual distance.
+  if (nearly_full_) return (options.snapshot_log_bytes + 3) / 4;
   if (!options.snapshot_state_percent || scarce_) return options.snapshot_log_bytes;
   const uint64_t size = std::min(snapshot_size_, SizeOfState(node.state()));
   return std::max(options.snapshot_log_bytes, LogBytesFor(size, options));

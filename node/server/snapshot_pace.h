@@ -20,6 +20,8 @@ class SnapshotPace {
   // The distance is the least one while room is scarce, and after a full disk until the next
   // snapshot.
   void DiskHas(const Room& room);
+  // The disk has been full, and room has been scarce ever since.
+  bool nearly_full() const { return nearly_full_; }
   // Looks whether the state has shrunk. To be called after entries were applied, and at deadline().
   void Watch(const NodeView& node);
 
@@ -39,6 +41,7 @@ class SnapshotPace {
   Time settled_at_ = Time::Never();
   Index outdated_;
   bool scarce_ = false;
+  bool nearly_full_ = false;
 };
 
 }  // namespace tidemark::server

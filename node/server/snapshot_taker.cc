@@ -1,5 +1,6 @@
 #include "node/server/snapshot_taker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -12,14 +13,37 @@ namespace {
 constexpr size_t kSliceBytes = size_t{64} << 10;
 // How long to wait before the state is copied again after the disk was full.
 constexpr Duration kAfterFailure = Duration::Millis(1'000);
+// So many bytes are copied in the time that one byte of ordinary entries takes to replay.
+constexpr uint64_t kCopiedPerReplayed = 16;
 
 }  // namespace
+
+void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
+  if (!node_.options().paces_by_work || !node_.options().snapshot_state_percent) return;
+  applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
+}
+
+bool SnapshotTaker::needs_space() const {
+  if (!pace_.nearly_full()) return false;
+  const uint64_t distance = pace_.Distance(node_);
+  return distance > 0 && applied_bytes_ >= distance;
+}
+
+Time SnapshotTaker::deadline() const {
+  const bool retries = not_before_ > node_.now() && needs_space();
+  return std::min(pace_.deadline(), retries ? not_before_ : Time::Never());
+}
+
+void SnapshotTaker::Damaged() {
+  if (std::exchange(damaged_, true)) return;
+  events_.Report(OwnSnapshotDamaged{node_.raft().snapshot_index()});
+}
 
 bool SnapshotTaker::Due(Index wanted) const {
   const uint64_t limit = pace_.Distance(node_);
   const raft::Raft& raft = node_.raft();
   const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
-  const bool needed = asked || (limit > 0 && applied_bytes_ >= limit);
+  const bool needed = damaged_ || asked || (limit > 0 && applied_bytes_ >= limit);
   return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
 }
 
@@ -63,6 +87,7 @@ bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
   }
   if (!taking_ || copying_) return false;
   taking_.reset();
+  failed_ = !snapshot;
   if (!snapshot) {
     not_before_ = node_.now() + kAfterFailure;
     events_.Report(SnapshotNotWritten{});
@@ -70,6 +95,7 @@ bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
   }
   TM_ASSERT(applied_bytes_ >= taking_bytes_);
   applied_bytes_ -= taking_bytes_;
+  damaged_ = false;
   pace_.Taken(node_.state());
   return true;
 }

@@ -22,14 +22,23 @@ class SnapshotTaker {
 
   // An entry of `bytes` bytes was applied.
   void Applied(size_t bytes) { applied_bytes_ += bytes; }
+  // That entry has also read or copied so many bytes, as each replay of it will.
+  void Worked(size_t bytes, uint64_t work);
   // Call this after everything committed is applied, and at deadline(). Begins a snapshot if one is
   // due, or if a backup has `wanted` an index that the last one lacks.
   void Advanced(kv::StateMachine* state, Index wanted);
-  Time deadline() const { return pace_.deadline(); }
+  Time deadline() const;
   // The node's state was loaded from a snapshot.
   void Replaced() { pace_.Taken(node_.state()); }
   void DiskHas(const Room& room) { pace_.DiskHas(room); }
   raft::Retention retention() const { return pace_.RetentionOf(node_); }
+
+  // Whether the next snapshot must get the disk's space before the log does, and whether the last
+  // one has found too little.
+  bool needs_space() const;
+  bool failed() const { return failed_; }
+  // The file of the current snapshot does not have its checksum any more, and is written again.
+  void Damaged();
 
   // The disk has accepted the last slice.
   void SliceAccepted() { slice_due_ = copying_; }
@@ -62,6 +71,8 @@ class SnapshotTaker {
   // How many abandoned snapshots the disk has got completely and not answered yet.
   uint64_t unanswered_ = 0;
   Time not_before_;  // when the next one may begin, after one that failed
+  bool failed_ = false;
+  bool damaged_ = false;
 };
 
 }  // namespace tidemark::server

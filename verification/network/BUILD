@@ -91,6 +91,16 @@ sh_test(
 )
 
 sh_test(
+    name = "resilience_test",
+    size = "medium",
+    srcs = ["resilience_test.py"],
+    data = [
+        "//cluster:loopback.py",
+        "//node",
+    ],
+)
+
+sh_test(
     name = "slow_link_test",
     size = "medium",
     srcs = ["slow_link_test.py"],

@@ -252,6 +252,7 @@ void ClientConnection::OnEndOfInput() {
   if (last && !disconnects()) HandleLine(*last);
   line_begun_at_ = Time::Never();
   owner()->SubmitRequests();
+  owner()->ClientLeft(number(), /*may_read=*/true);
   CloseIfDone();
 }
 

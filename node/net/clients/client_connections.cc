@@ -129,12 +129,22 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
 void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t bytes,
                                    protocol::ClientRequest request) {
   request.from = RefOf(connection, number, request.from.in_session);
+  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+  if (changes != nullptr && changes->max_wait > Duration() && connections_.contains(connection))
+    watching_.insert(connection);
   requests_.emplace_back(std::move(request));
   request_bytes_ += bytes;
 }
 
 void ClientConnections::SubmitRequests() {
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
+}
+
+void ClientConnections::ClientLeft(uint64_t connection, bool may_read) {
+  if (!watching_.contains(connection)) return;
+  if (!may_read) watching_.erase(connection);
+  requests_.emplace_back(server::ClientLeft{RefOf(connection, 0, false).client, may_read});
+  SubmitRequests();
 }
 
 void ClientConnections::Log(logging::Level level, std::string text, std::string kind) {
@@ -184,6 +194,7 @@ void ClientConnections::Linger(int fd, bool still_writes) {
 
 void ClientConnections::Remove(ServedConnection* connection) {
   CountBufferedBytes(connection, 0);
+  ClientLeft(connection->number(), /*may_read=*/false);
   if (connection->is_spare()) {
     std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });
   } else {

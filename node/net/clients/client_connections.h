@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "common/net/connection.h"
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
@@ -83,6 +84,8 @@ class ClientConnections {
   void AddRequest(uint64_t connection, size_t number, size_t bytes,
                   protocol::ClientRequest request);
   void SubmitRequests();
+  // Tells the core, if the connection has ever waited for changes. See server::ClientLeft.
+  void ClientLeft(uint64_t connection, bool may_read);
   RequestCounts* answered() { return &answered_; }  // any thread may read it
   void CountRefusedLine() { ++counts_->refused_lines; }
   void CountDisconnected() { ++counts_->disconnected; }
@@ -111,6 +114,7 @@ class ClientConnections {
   wire::GatewayOptions gateway_options_;
   absl::flat_hash_map<uint64_t, std::shared_ptr<ServedConnection>> connections_;  // by number
   std::vector<std::shared_ptr<ServedConnection>> spare_;  // those of them, the oldest first
+  absl::flat_hash_set<uint64_t> watching_;                // those that have waited for changes
   uint64_t next_number_;
   size_t buffered_bytes_ = 0;  // of this thread's connections
   bool finishing_ = false;

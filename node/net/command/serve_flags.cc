@@ -1,12 +1,15 @@
 #include "node/net/command/serve_flags.h"
 
+#include <algorithm>
 #include <map>
 #include <string_view>
 #include <utility>
 
 #include "CLI/CLI.hpp"
+#include "absl/strings/numbers.h"
 #include "common/base/concat.h"
 #include "common/net/address.h"
+#include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -22,6 +25,11 @@ namespace {
 constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
 // This takes a few milliseconds, and the shortest election timeout is 150 ms.
 constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
+// Each node confirms its freshness four times within this. Otherwise the quiet node to which a
+// client fails over would not know its age, and stale_if_error_ms could not help there.
+constexpr Duration kAlwaysKeptFresh = Duration::Millis(4'000);
+constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
+constexpr uint64_t kThreadsBesideIo = 6;
 
 void DescribeDev(CLI::App* app, ServeFlags* flags) {
   app->add_flag(
@@ -186,6 +194,23 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
   return ToClientSide(flags.clients, flags.id, hosts, options);
 }
 
+Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
+  if (flags.memory_guard == "off") return "";
+  uint64_t named = 0;
+  if (flags.memory_guard != "auto" &&
+      (!absl::SimpleAtoi(flags.memory_guard, &named) || named < kLeastGuardedMemory)) {
+    return Concat("--memory-guard is \"", OneLine(flags.memory_guard, 100),
+                  "\": give auto, off, or this node's memory in bytes, at least ",
+                  kLeastGuardedMemory);
+  }
+  // The nodes of --dev share one machine.
+  options->data_capacity = [named, threads = options->io_threads + kThreadsBesideIo,
+                            nodes = std::max<size_t>(flags.nodes, 1), in_memory = flags.in_memory] {
+    return DataCapacity(named != 0 ? named : UsableMemory(threads) / nodes, in_memory);
+  };
+  return "";
+}
+
 }  // namespace
 
 void DescribeServe(CLI::App* app, ServeFlags* flags) {
@@ -216,6 +241,12 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeTimes(app, &flags->node);
   group("Limits");
   flags::DescribeLimits(app, &flags->node);
+  app->add_option(
+         "--memory-guard", flags->memory_guard,
+         "if the cluster has no data limit, the leader sets one before its memory runs out. "
+         "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
+      ->type_name("auto|off|BYTES")
+      ->capture_default_str();
   group("Logging and recording");
   flags::DescribeLog(app, &flags->node.log);
   flags::DescribeRecording(app, &flags->node);
@@ -229,6 +260,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   Problem problem = Contradiction(flags);
   if (problem.empty()) problem = ParseCluster(flags, &options->cluster);
   if (problem.empty()) problem = SetClientSide(flags, options);
+  if (problem.empty()) problem = SetMemoryGuard(flags, options);
   if (problem.empty()) {
     problem = ParseListen("--peer-listen", flags.peer_listen, kPeerPort, &options->peer_listen);
   }
@@ -239,8 +271,9 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
+  options->server.keep_fresh = kAlwaysKeptFresh;
   if (options->http.stale_if_error && options->http.max_staleness > Duration()) {
-    options->server.keep_fresh = options->http.max_staleness;
+    options->server.keep_fresh = std::min(kAlwaysKeptFresh, options->http.max_staleness);
   }
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;
   // A new cluster would have another id than the one that the node is to join.

@@ -148,6 +148,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   void OnEndOfInput() override {
     conversation_.EndInput();
     Continue();
+    owner()->ClientLeft(number(), /*may_read=*/true);
   }
   void OnSent() override {
     conversation_.NoteSent();

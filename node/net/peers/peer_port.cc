@@ -5,13 +5,28 @@
 #include <optional>
 #include <random>
 #include <utility>
+#include <variant>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
+#include "node/server/sizes.h"
 
 namespace tidemark::net {
+namespace {
+
+// Zero unless the message is a long answer. Its question is repeated if it is lost.
+size_t LongAnswerBytes(const server::PeerMessage& message) {
+  constexpr size_t kLongAnswer = size_t{4} << 10;
+  const auto* const answer = std::get_if<server::Answer>(&message.body);
+  if (answer == nullptr) return 0;
+  const size_t bytes =
+      std::visit([](const auto& one) { return server::AnswerBytes(one); }, answer->result);
+  return bytes < kLongAnswer ? 0 : bytes;
+}
+
+}  // namespace
 
 PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links)
     : threads_(std::move(threads)),
@@ -143,6 +158,10 @@ void PeerPort::Send(server::PeerMessage message) {
   const std::optional<Route> route = links_->RouteOf(message);
   if (!route) return;
   Outbox& outbox = outboxes_.at(route->id);
+  const size_t bytes = LongAnswerBytes(message);
+  if (bytes > 0 && queued_answer_bytes_ + outbox.answer_bytes > context_.options.max_unsent_bytes)
+    return;
+  outbox.answer_bytes += bytes;
   outbox.version = route->version;
   outbox.messages.push_back(std::move(message));
 }
@@ -150,9 +169,12 @@ void PeerPort::Send(server::PeerMessage message) {
 void PeerPort::Flush() {
   for (auto& [id, outbox] : outboxes_) {
     if (outbox.messages.empty()) continue;
-    outbox.thread->loop()->Post([dialer = outbox.dialer, version = outbox.version,
+    const size_t bytes = std::exchange(outbox.answer_bytes, 0);
+    queued_answer_bytes_ += bytes;
+    outbox.thread->loop()->Post([this, bytes, dialer = outbox.dialer, version = outbox.version,
                                  messages = std::exchange(outbox.messages, {})] {
       if (const auto connection = dialer->connection()) connection->Send(messages, version);
+      queued_answer_bytes_ -= bytes;
     });
   }
 }

@@ -46,7 +46,7 @@ class PeerPort final : private PeerEvents {
   Time deadline() const;
 
   // Send collects messages, and Flush gives them to the I/O threads. A message for which there is
-  // no connection is dropped.
+  // no connection is dropped. So is a long answer while these threads are far behind.
   void Send(server::PeerMessage message);
   void Flush();
   // Sends a note (wire/peer/frame.h) to `header.to`, if that node is connected and knows notes.
@@ -66,6 +66,7 @@ class PeerPort final : private PeerEvents {
     std::shared_ptr<Dialer> dialer;
     uint8_t version = 0;
     std::vector<server::PeerMessage> messages;
+    size_t answer_bytes = 0;  // of the long answers among them
   };
 
   // PeerEvents
@@ -84,7 +85,8 @@ class PeerPort final : private PeerEvents {
   const std::unique_ptr<Links> links_;
   std::vector<std::unique_ptr<IncomingConnections>> incoming_;  // by thread, the urgent one last
   std::atomic<size_t> open_incoming_ = 0;                       // of all threads
-  std::atomic<size_t> new_incoming_ = 0;  // accepted, but their threads do not know them yet
+  std::atomic<size_t> new_incoming_ = 0;         // accepted, but their threads do not know them yet
+  std::atomic<size_t> queued_answer_bytes_ = 0;  // of long answers that wait for an I/O thread
   std::map<ConnectionId, Outbox> outboxes_;
   std::map<ConnectionId, IncomingHandle> greeters_;
   size_t next_dialing_thread_ = 0;

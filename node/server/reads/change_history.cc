@@ -12,11 +12,11 @@ namespace tidemark::server {
 namespace {
 
 constexpr size_t kLargestChunk = size_t{64} << 10;
-constexpr size_t kLongList = 1'024;
 constexpr size_t kLongValue = kLargestChunk;
 // So many changes are looked at for one page, in about a millisecond.
 constexpr size_t kMaxVisited = 100'000;
 constexpr size_t kFeedPageBytes = size_t{256} << 10;
+constexpr size_t kEmptyListBytes = 2;
 
 // The tick that `state` has just applied.
 protocol::FeedTick TickOf(const kv::StateMachine& state) {
@@ -35,13 +35,11 @@ protocol::FeedTick Within(std::string_view prefix, protocol::FeedTick tick) {
   return tick;
 }
 
-bool OnlyAppends(const protocol::Operation& operation) {
-  const auto* const txn = std::get_if<protocol::Txn>(&operation);
-  const auto writes = [](const protocol::TxnOp& op) {
-    using Kind = protocol::TxnOp::Kind;
-    return op.kind != Kind::kAppend && op.kind != Kind::kRead && op.kind != Kind::kIfIndex;
-  };
-  return txn != nullptr && std::none_of(txn->ops.begin(), txn->ops.end(), writes);
+// Returns the element that belongs to the record at `place`, or null.
+template <typename Detail>
+const Detail* DetailOf(const std::vector<Detail>& details, size_t place) {
+  const auto found = std::ranges::lower_bound(details, place, {}, &Detail::record);
+  return found != details.end() && found->record == place ? &*found : nullptr;
 }
 
 // The transaction, if its operations are plain writes that have each made one of the `changes`.
@@ -86,35 +84,46 @@ void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine&
     answer_bytes += AnswerBytesOf(change.key.size(), value_of(change).size());
   }
   const bool shows_values = answer_bytes <= state.limits().answer;
-  const bool has_values =
-      shows_values || (keeps_large_entries_ && answer_bytes <= kMaxLimits.answer);
-  if (has_values && write != nullptr && !state.changed().empty()) {
+  if (write != nullptr && !state.changed().empty()) {
     const uint64_t ttl_ms = write->ttl_ms.value_or(0);
     if (write->value.size() >= kLongValue) {
       AppendLong(state.last_applied(), std::move(*write));
     } else {
-      Append(state.last_applied(), protocol::Change::Kind::kWrite, write->key, write->value, false);
+      Append(state.last_applied(), protocol::Change::Kind::kWrite, write->key, write->value);
     }
     return Annotate(!shows_values, ttl_ms, 0);
   }
-  const bool appended = OnlyAppends(operation);
   for (const kv::ChangedKey& change : state.changed()) {
-    const std::string_view value = has_values ? value_of(change) : std::string_view();
-    Append(state.last_applied(), change.kind, change.key, value, appended);
+    if (change.base != 0) {
+      AppendDelta(*state.data().ItemOf(change.key), change.base, change.base_bytes, state);
+    } else {
+      Append(state.last_applied(), change.kind, change.key, value_of(change));
+    }
     const kv::Item* const item = state.expiring() > 0 ? state.data().ItemOf(change.key) : nullptr;
     const kv::KeyVersion version = item == nullptr ? kv::KeyVersion() : item->version();
     Annotate(!shows_values, version.ttl_ms, version.deadline_ms);
   }
 }
 
-void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const Limits& limits) {
+void ChangeHistory::Add(std::span<const protocol::FeedChange> entry, const kv::Keyspace& state) {
   uint64_t answer_bytes = 0;
   for (const protocol::FeedChange& change : entry) {
-    answer_bytes += AnswerBytesOf(change.key.size(), change.value.size());
+    const size_t bytes =
+        change.base == 0 ? change.value.size() : state.data().Get(change.key)->size();
+    answer_bytes += AnswerBytesOf(change.key.size(), bytes);
   }
   for (const protocol::FeedChange& change : entry) {
-    Append(change.index, change.kind, change.key, change.value, /*appended=*/false);
-    Annotate(answer_bytes > limits.answer, change.ttl_ms, change.deadline_ms);
+    if (change.base == 0) {
+      Append(change.index, change.kind, change.key, change.value);
+    } else {
+      const kv::Item& item = *state.data().ItemOf(change.key);
+      size_t base_bytes = item.text().size();
+      // A comma has taken the place of the elements' brackets, unless the list was empty.
+      if (!change.value.empty())
+        base_bytes = std::max(base_bytes + 1 - change.value.size(), kEmptyListBytes);
+      AppendDelta(item, change.base, base_bytes, state);
+    }
+    Annotate(answer_bytes > state.limits().answer, change.ttl_ms, change.deadline_ms);
   }
 }
 
@@ -136,24 +145,34 @@ void ChangeHistory::Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadlin
 }
 
 void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind,
-                           std::string_view key, std::string_view value, bool appended) {
-  const bool shares = appended && value.size() >= kLongList;
-  const size_t bytes = sizeof(Record) + key.size() + (shares ? 0 : value.size());
-  if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_ ||
-      chunks_.back().list_bytes > max_bytes_ / 4) {
-    BeginChunk();
-  }
-  if (!shares && !growing_.empty()) {
-    if (const auto list = growing_.find(key); list != growing_.end()) growing_.erase(list);
-  }
+                           std::string_view key, std::string_view value) {
+  const size_t bytes = sizeof(Record) + key.size() + value.size();
+  if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_) BeginChunk();
   Chunk& chunk = chunks_.back();
   chunk.records.push_back({index, static_cast<uint32_t>(chunk.texts.size()),
                            static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()),
-                           shares ? ExtendList(key, value) : uint16_t{0},
                            static_cast<uint8_t>(kind)});
   chunk.texts.append(key);
-  if (!shares) chunk.texts.append(value);
+  chunk.texts.append(value);
   bytes_ += bytes;
+}
+
+void ChangeHistory::AppendDelta(const kv::Item& item, protocol::LogIndex base, size_t base_bytes,
+                                const kv::Keyspace& state) {
+  const protocol::LogIndex index = item.version().mod_index;
+  const bool refers = item.text().size() >= kv::kMinReferredBytes;
+  if (refers && refs_ == nullptr) {
+    // Between two calls of Trim, as much may be copied as the history holds.
+    refs_ = std::make_shared<kv::ValueRefs>(2 * std::max(max_bytes_, kLargestChunk));
+    state.data().Notify(refs_);
+  }
+  Append(index, protocol::Change::Kind::kWrite, item.key(),
+         refers ? std::string_view() : item.text());
+  Chunk& chunk = chunks_.back();
+  chunk.records.back().value_bytes = static_cast<uint32_t>(item.text().size());
+  chunk.deltas.push_back({static_cast<uint32_t>(chunk.records.size() - 1),
+                          static_cast<uint32_t>(base_bytes), base,
+                          refers ? refs_->Take(item.key(), index) : nullptr});
 }
 
 // It fills a chunk, as a copy of it would.
@@ -161,7 +180,7 @@ void ChangeHistory::AppendLong(protocol::LogIndex index, protocol::Write&& write
   BeginChunk();
   Chunk& chunk = chunks_.back();
   chunk.records.push_back({index, 0, static_cast<uint32_t>(write.key.size()),
-                           static_cast<uint32_t>(write.value.size()), 0,
+                           static_cast<uint32_t>(write.value.size()),
                            static_cast<uint8_t>(protocol::Change::Kind::kWrite)});
   chunk.texts.append(write.key);
   chunk.long_value = std::move(write.value);
@@ -176,30 +195,13 @@ void ChangeHistory::BeginChunk() {
     if (last.records.size() < last.records.capacity() / 2) last.records.shrink_to_fit();
   }
   chunks_.push_back(std::exchange(spare_, {}));
-  growing_.clear();
-}
-
-uint16_t ChangeHistory::ExtendList(std::string_view key, std::string_view value) {
-  static_assert(kLargestChunk / sizeof(Record) < UINT16_MAX);
-  Chunk& chunk = chunks_.back();
-  auto known = growing_.find(key);
-  if (known == growing_.end()) {
-    chunk.lists.emplace_back();
-    known = growing_.emplace(key, static_cast<uint16_t>(chunk.lists.size())).first;
-  }
-  std::string& list = chunk.lists[known->second - 1];
-  TM_ASSERT(list.size() < value.size());
-  const std::string_view added = value.substr(list.size(), value.size() - list.size() - 1);
-  list.append(added);
-  chunk.list_bytes += added.size();
-  bytes_ += added.size();
-  return known->second;
 }
 
 void ChangeHistory::BeginAfter(protocol::LogIndex index) {
   horizon_ = index;
   chunks_.clear();
   ticks_.clear();
+  refs_.reset();
   bytes_ = 0;
 }
 
@@ -207,7 +209,7 @@ void ChangeHistory::TakeOver(ChangeHistory* other) {
   horizon_ = other->horizon_;
   chunks_ = std::exchange(other->chunks_, {});
   bytes_ = std::exchange(other->bytes_, 0);
-  growing_ = std::exchange(other->growing_, {});
+  refs_ = std::move(other->refs_);
   ticks_ = std::exchange(other->ticks_, {});
   last_tick_is_idle_ = false;
   Trim();
@@ -218,29 +220,75 @@ void ChangeHistory::Trim() {
   while (overfull() && chunks_.front().records.back().index < chunks_.back().records.back().index) {
     Chunk& oldest = chunks_.front();
     horizon_ = oldest.records.back().index;
-    bytes_ -= oldest.bytes() + oldest.list_bytes;
+    bytes_ -= oldest.bytes();
     spare_ = {std::move(oldest.records), std::move(oldest.texts)};
     spare_.records.clear();
     spare_.texts.clear();
     chunks_.pop_front();
   }
+  if (overfull()) ReleaseValues();
   while (!ticks_.empty() && ticks_.front().index <= horizon_) ticks_.pop_front();
+}
+
+// The records of a single chunk can refer to any amount of values that have left the state.
+void ChangeHistory::ReleaseValues() {
+  Chunk& oldest = chunks_.front();
+  for (Delta& delta : oldest.deltas) {
+    if (!overfull()) return;
+    if (delta.value == nullptr || delta.value->is_in_state) continue;
+    horizon_ = std::max(horizon_, oldest.records[delta.record].index);
+    delta.value.reset();
+  }
 }
 
 std::string_view ChangeHistory::Chunk::KeyOf(const Record& record) const {
   return {texts.data() + record.at, record.key_bytes};
 }
 
-std::string ChangeHistory::Chunk::ValueOf(const Record& record) const {
+std::string ChangeHistory::Chunk::ValueOf(const Record& record, const kv::Keyspace& state,
+                                          size_t skipped) const {
   if (!long_value.empty()) return long_value;
-  if (record.list == 0) return texts.substr(record.at + record.key_bytes, record.value_bytes);
-  return lists[record.list - 1].substr(0, record.value_bytes - 1) + ']';
+  const size_t bytes = record.value_bytes - skipped;
+  const Delta* const delta = DetailOf(deltas, &record - records.data());
+  if (delta == nullptr || record.value_bytes < kv::kMinReferredBytes) {
+    return texts.substr(record.at + record.key_bytes + skipped, bytes);
+  }
+  const kv::ValueRef& ref = *delta->value;
+  const std::string_view latest = ref.is_in_state ? state.data().Get(ref.key).value() : ref.text;
+  TM_ASSERT(latest.size() >= record.value_bytes);
+  std::string value(latest.substr(skipped, bytes));
+  if (latest.size() > record.value_bytes) value.back() = ']';  // the list has grown since
+  return value;
+}
+
+protocol::FeedChange ChangeHistory::Chunk::FeedChangeOf(const Record& record, bool as_delta,
+                                                        const kv::Keyspace& state) const {
+  protocol::FeedChange change{record.index, static_cast<protocol::Change::Kind>(record.kind),
+                              std::string(KeyOf(record))};
+  const auto place = static_cast<size_t>(&record - records.data());
+  if (const Lifetime* const lifetime = DetailOf(lifetimes, place)) {
+    change.ttl_ms = lifetime->ttl_ms;
+    change.deadline_ms = lifetime->deadline_ms;
+  }
+  const Delta* const delta = as_delta ? DetailOf(deltas, place) : nullptr;
+  if (delta == nullptr) {
+    change.value = ValueOf(record, state);
+    return change;
+  }
+  change.base = delta->base;
+  if (delta->base_bytes < record.value_bytes) {
+    // The new elements follow a comma, or the bracket of a list that was empty.
+    change.value =
+        ValueOf(record, state, delta->base_bytes == kEmptyListBytes ? 0 : delta->base_bytes - 1);
+    change.value.front() = '[';
+  }
+  return change;
 }
 
 protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol::LogIndex after,
                                          const kv::Keyspace& state, protocol::LogIndex applied,
                                          size_t* visited) const {
-  TM_ASSERT(horizon_ <= after && after <= applied);
+  TM_ASSERT(horizon() <= after && after <= applied);
   protocol::ChangePage page;
   const auto end_at = [&](protocol::LogIndex index) {
     page.since = state.history().At(index);
@@ -270,12 +318,13 @@ protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol:
   return end_at(AddEntry(entry, watch, state, &page, &bytes) ? applied : index - 1);
 }
 
-std::optional<protocol::LogIndex> ChangeHistory::Feed(std::string_view prefix,
+std::optional<protocol::LogIndex> ChangeHistory::Feed(std::string_view prefix, bool deltas,
+                                                      const kv::Keyspace& state,
                                                       protocol::LogIndex applied,
                                                       protocol::FeedOk* page,
                                                       size_t* visited) const {
   const protocol::LogIndex after = page->after;
-  TM_ASSERT(horizon_ <= after && after <= applied);
+  TM_ASSERT(horizon() <= after && after <= applied);
   const auto is_past = [after](const auto& one) { return one.index <= after; };
   const auto end_at = [&](protocol::LogIndex end) {
     auto tick = std::partition_point(ticks_.begin(), ticks_.end(), is_past);
@@ -300,19 +349,10 @@ std::optional<protocol::LogIndex> ChangeHistory::Feed(std::string_view prefix,
       index = it->index;
       const std::string_view key = chunk->KeyOf(*it);
       if (!prefix.empty() && !protocol::HasKeyPrefix(key, prefix)) continue;
-      protocol::FeedChange& change = page->changes.emplace_back(
-          protocol::FeedChange{index, static_cast<protocol::Change::Kind>(it->kind),
-                               std::string(key), chunk->ValueOf(*it)});
-      if (change.kind == protocol::Change::Kind::kWrite && change.value.empty())
-        return std::nullopt;
-      const auto place = static_cast<size_t>(it - begin);
-      const auto lifetime =
-          std::ranges::lower_bound(chunk->lifetimes, place, {}, &Lifetime::record);
-      if (lifetime != chunk->lifetimes.end() && lifetime->record == place) {
-        change.ttl_ms = lifetime->ttl_ms;
-        change.deadline_ms = lifetime->deadline_ms;
-      }
+      const protocol::FeedChange& change =
+          page->changes.emplace_back(chunk->FeedChangeOf(*it, deltas, state));
       bytes += ChangeBytes(key.size(), change.value.size(), /*meta=*/false);
+      if (!deltas && bytes > kMaxLimits.answer + kFeedPageBytes) return std::nullopt;
     }
   }
   return end_at(applied);
@@ -334,7 +374,7 @@ bool ChangeHistory::AddEntry(const std::vector<Found>& entry, const protocol::Wa
     change.index = record->index;
     change.kind = static_cast<protocol::Change::Kind>(record->kind);
     change.key = chunk->KeyOf(*record);
-    if (!watch.keys_only && !record->hides_value) change.value = chunk->ValueOf(*record);
+    if (!watch.keys_only && !record->hides_value) change.value = chunk->ValueOf(*record, state);
     if (watch.meta) change.since = state.history().At(record->index);
   }
   return true;

@@ -3,11 +3,11 @@
 #ifndef TIDEMARK_NODE_SERVER_READS_CHANGE_HISTORY_H_
 #define TIDEMARK_NODE_SERVER_READS_CHANGE_HISTORY_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
-#include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,24 +30,26 @@ class ChangeHistory {
   ~ChangeHistory();
 
   // Records the changes of `operation`, which `state` has just applied. It keeps the memory of a
-  // long value instead of copying it.
+  // long value instead of copying it. After an append or a new lifetime it refers to the value in
+  // the state, so all calls up to the next BeginAfter must get the same state.
   void Add(protocol::Operation&& operation, const kv::StateMachine& state);
   // The same for an entry of a feed: its tick, which comes first, and all its changes.
   void Add(const protocol::FeedTick& tick);
-  void Add(std::span<const protocol::FeedChange> entry, const Limits& limits);
-  // Requests for changes get no values of an entry beyond the limit for an answer, and feeds do. To
-  // copy these costs much, so it is done only if this is set.
-  void set_keeps_large_entries(bool keeps) { keeps_large_entries_ = keeps; }
+  void Add(std::span<const protocol::FeedChange> entry, const kv::Keyspace& state);
+  // The bytes of all values that had to be copied because they left the state.
+  uint64_t copied_bytes() const { return refs_ == nullptr ? 0 : refs_->copied(); }
   // Forgets everything. The next changes are those after `index`.
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  bool overfull() const { return bytes_ > max_bytes_; }
+  bool overfull() const { return bytes_ + (refs_ == nullptr ? 0 : refs_->bytes()) > max_bytes_; }
   // Forgets the oldest changes until it is not overfull, but never those of the last entry.
   void Trim();
 
   // All changes after this index are here.
-  protocol::LogIndex horizon() const { return horizon_; }
+  protocol::LogIndex horizon() const {
+    return refs_ == nullptr ? horizon_ : std::max(horizon_, refs_->lost());
+  }
   // Returns what `watch` selects after the index `after`, up to `applied`, where `state` is. Adds
   // the number of changes that it has looked at, which is bounded, to `*visited`. REQUIRES:
   // horizon() <= after <= applied.
@@ -55,17 +57,18 @@ class ChangeHistory {
                             const kv::Keyspace& state, protocol::LogIndex applied,
                             size_t* visited) const;
   // Sets the changes, the ticks and `complete` of a feed's page, which begins after `page->after`.
-  // Returns the index at which it ends, or nullopt if values are lacking. The rest is as in Page.
-  std::optional<protocol::LogIndex> Feed(std::string_view prefix, protocol::LogIndex applied,
+  // Returns the index at which it ends, or nullopt if an entry is too large without `deltas`. The
+  // rest is as in Page.
+  std::optional<protocol::LogIndex> Feed(std::string_view prefix, bool deltas,
+                                         const kv::Keyspace& state, protocol::LogIndex applied,
                                          protocol::FeedOk* page, size_t* visited) const;
 
  private:
   struct Record {
     protocol::LogIndex index;
-    uint32_t at;  // of the key in `texts`. The value follows, unless it is in `lists`
+    uint32_t at;  // of the key in `texts`. The value follows, unless a Delta refers to it
     uint32_t key_bytes;
     uint32_t value_bytes;  // zero: there is no value
-    uint16_t list;         // its place in `lists`, counted from 1
     uint8_t kind;
     bool hides_value = false;  // from requests for changes
 
@@ -76,24 +79,31 @@ class ChangeHistory {
     uint64_t ttl_ms;
     uint64_t deadline_ms;
   };
+  // An append or a new lifetime, as in kv::ChangedKey.
+  struct Delta {
+    uint32_t record;
+    uint32_t base_bytes;
+    protocol::LogIndex base;
+    std::shared_ptr<const kv::ValueRef> value;  // null if that is short
+  };
   // Memory is taken and given back in chunks, so a write costs no allocation.
   struct Chunk {
     std::vector<Record> records;
     std::string texts;
-    // Long lists without their last bracket. The value after an append is a beginning of the value
-    // after the next one, so they share a text, and an append does not cost a copy of the list.
-    std::vector<std::string> lists;
-    size_t list_bytes = 0;
     std::string long_value;  // if not empty: that of its only record
     // Of the keys that expire. Like the ticks, they are not counted against max_bytes, so that a
     // history of a given size reaches as far back as in releases without feeds.
     std::vector<Lifetime> lifetimes;
+    std::vector<Delta> deltas;  // nor are these
 
     size_t bytes() const {
       return records.size() * sizeof(Record) + texts.size() + long_value.size();
     }
     std::string_view KeyOf(const Record& record) const;
-    std::string ValueOf(const Record& record) const;
+    // Returns the record's value, without the first `skipped` bytes.
+    std::string ValueOf(const Record& record, const kv::Keyspace& state, size_t skipped = 0) const;
+    protocol::FeedChange FeedChangeOf(const Record& record, bool as_delta,
+                                      const kv::Keyspace& state) const;
   };
   struct Found {
     const Chunk* chunk;
@@ -101,12 +111,14 @@ class ChangeHistory {
   };
 
   void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
-              std::string_view value, bool appended);
+              std::string_view value);
+  void AppendDelta(const kv::Item& item, protocol::LogIndex base, size_t base_bytes,
+                   const kv::Keyspace& state);
   void AppendLong(protocol::LogIndex index, protocol::Write&& write);
   // Completes the record that was appended last.
   void Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms);
+  void ReleaseValues();
   void BeginChunk();
-  uint16_t ExtendList(std::string_view key, std::string_view value);
   // Adds what an entry has for `watch` to the page. Returns false if it has no room for all of it.
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                        const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes);
@@ -117,9 +129,7 @@ class ChangeHistory {
   std::deque<Chunk> chunks_;  // none is empty
   Chunk spare_;               // the memory of the last one that was forgotten
   size_t bytes_ = 0;
-  // The keys whose present values are among the `lists` of the last chunk.
-  std::map<std::string, uint16_t, std::less<>> growing_;
-  bool keeps_large_entries_ = false;
+  std::shared_ptr<kv::ValueRefs> refs_;  // null until one is needed
   std::deque<protocol::FeedTick> ticks_;
   bool last_tick_is_idle_ = false;  // it has only moved the clock, so the next one may replace it
 };

@@ -107,6 +107,36 @@ TEST_F(RecordedChanges, AnAppendDoesNotCostACopyOfItsList) {
   EXPECT_EQ(history_.horizon(), 0u);
 }
 
+TEST_F(RecordedChanges, RenewalsShareAValueThatOutlivesItsKey) {
+  Apply(protocol::Write{"1", TextOf(10'000)});
+  for (int i = 0; i < 500; ++i) Apply(protocol::Txn{{{Kind::kSetTtl, "1", "1000"}}});
+  EXPECT_EQ(history_.copied_bytes(), 0u);
+  Apply(protocol::Write{"1", TextOf(11'000)});
+  EXPECT_EQ(history_.copied_bytes(), 10'002u);
+  ASSERT_EQ(history_.horizon(), 0u);
+  EXPECT_TRUE(PageAfter(100).changes.front().value == TextOf(10'000));
+}
+
+TEST_F(RecordedChanges, OverwritingManyRenewedValuesCopiesABoundedAmount) {
+  protocol::Txn renewal, overwriting;
+  for (int i = 0; i < 100; ++i) {
+    Apply(protocol::Write{Concat(i), TextOf(15'000)});
+    renewal.ops.push_back({Kind::kSetTtl, Concat(i), "1000"});
+    overwriting.ops.push_back({Kind::kWrite, Concat(i), "1"});
+  }
+  state_.BeginCopy();
+  Apply(renewal);
+  EXPECT_EQ(state_.extra_work(), 0u);
+  for (std::vector<kv::StatePart> parts; state_.NextParts(100'000, &parts);) continue;
+  const protocol::LogIndex renewed = state_.last_applied();
+  EXPECT_LT(history_.horizon(), renewed);
+  Apply(overwriting);
+  EXPECT_LT(history_.copied_bytes(), 3 * kHistoryBytes);
+  EXPECT_FALSE(history_.overfull());
+  ASSERT_EQ(history_.horizon(), renewed);
+  EXPECT_EQ(PageAfter(renewed).changes.size(), 100u);
+}
+
 TEST_F(RecordedChanges, APageIsBoundedAndAnEntryThatIsTooLargeHasNoValues) {
   Apply(protocol::Write{"1", Concat("[", TextOf(15'000), "]")});
   Apply(protocol::Write{"2", Concat("[", TextOf(15'000), "]")});

@@ -98,10 +98,12 @@ void PendingRywReads::AwaitChange(Read* read, const protocol::Session& since) {
       wake_at);
 }
 
-bool PendingRywReads::MayWatch(const Read& read) const {
-  return read.listing->has_waited ||
-         (watches() < node_.options().max_waiting_changes &&
-          watchers_.text_bytes() + watch_bytes_ < node_.options().max_waiting_bytes);
+bool PendingRywReads::MayWatch(const Read& read) {
+  if (read.listing->has_waited) return true;
+  const bool has_bytes = watchers_.text_bytes() + watch_bytes_ < node_.options().max_waiting_bytes;
+  if (has_bytes && watches() < node_.options().max_waiting_changes) return true;
+  read.listing->has_waited = watchers_.Evict(has_bytes ? 0 : read.listing->TextBytes());
+  return read.listing->has_waited;
 }
 
 void PendingRywReads::DecideWoken() {

@@ -13,6 +13,7 @@
 #include "common/base/in_place.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
+#include "node/server/sizes.h"
 
 namespace tidemark::server {
 
@@ -110,6 +111,7 @@ std::unique_ptr<PendingRywReads::Pending> PendingRywReads::Remove(Pending* read)
   if (read->token) by_token_.erase({Index(read->token->index), number});
   awaiting_entries_.erase({read->need, number});
   postponed_[PortFor(*read).kind()].erase(number);
+  windows_[PortFor(*read).kind()].Remove(number);
   by_wait_.erase({read->wait_until, number});
   by_wait_.erase({read->fresh_deadline, number});
   by_freshness_.erase({read->fresh_as_of, number});
@@ -386,7 +388,7 @@ void PendingRywReads::LimitWait(Pending* read) {
 void PendingRywReads::Forward(Pending* read, Reason reason) {
   TM_ASSERT(!node_.leads());
   if (!MayAsk(*read, Pending::Asked::kServe)) return;
-  SetAsked(read, Pending::Asked::kServe);
+  if (!EnterWindow(read)) return;
   read->reason = reason;
   read->first_forwarded = std::min(read->first_forwarded, node_.now());
   ForwardRead ask{read->request.key, read->need, read->token, read->request.meta,
@@ -427,6 +429,7 @@ void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&&
   // question is repeated.
   const bool is_batch = pending->listing && pending->listing->is_batch();
   if (is_batch && !served.page->next.empty() && node_.state().history().empty()) return;
+  windows_[PortFor(*pending).kind()].Answered(AnswerBytes(served));
   const std::unique_ptr<Pending> read = Remove(pending);
   ServedByLeader by{leader, read->reason};
   CountServed(*read, &counters_.redirected);
@@ -475,6 +478,7 @@ void PendingRywReads::LeaderChanged() {
   catch_up_requests_.LeaderChanged();
   forecast_.LeaderChanged();
   pending_.ForEach([this](Pending* read) {
+    windows_[PortFor(*read).kind()].Remove(read->number);
     read->asked = Pending::Asked::kNothing;
     DecideAgain(read);
   });

@@ -23,6 +23,7 @@
 #include "node/server/reads/listing.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
+#include "node/server/reads/read_window.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/reads/watchers.h"
@@ -61,6 +62,8 @@ class PendingRywReads {
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
+  // Forwards the reads for which their window has room now. Returns whether there were any.
+  bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);
   bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
@@ -190,7 +193,8 @@ class PendingRywReads {
   // `is_fresh`: the bound holds for what was `found` even if it counts back from now.
   void ReplyListing(Read* read, ReadServed&& found, protocol::Served&& served, bool is_fresh);
   void AwaitChange(Read* read, const protocol::Session& since);
-  bool MayWatch(const Read& read) const;
+  // Takes the place of a client that has left, if there is no other.
+  bool MayWatch(const Read& read);
 
   // REQUIRES: not AnsweredAtOnce(decision).
   void AwaitWhatIsMissing(RywDecision decision, Pending* read);
@@ -199,6 +203,8 @@ class PendingRywReads {
   void AwaitFreshness(Pending* read);
   void LimitWait(Pending* read);
   void Forward(Pending* read, protocol::Reason reason);
+  // Returns false if the read has to wait for its window. Otherwise notes that it is forwarded.
+  bool EnterWindow(Pending* read);
   bool MayAsk(const Pending& read, Pending::Asked what) const;
   void SetAsked(Pending* read, Pending::Asked what);
 
@@ -221,6 +227,7 @@ class PendingRywReads {
   std::set<std::pair<Moment, uint64_t>> by_freshness_;
   PerClass<std::set<uint64_t>> postponed_;  // wait only for a step that has room for their answer
   std::map<uint64_t, uint64_t> by_read_id_;
+  PerClass<ReadWindow> windows_;
 
   CatchUpForecast forecast_;
   CatchUpRequests catch_up_requests_;

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
+#include "node/kv/command_bytes.h"
 #include "node/server/apply.h"
 #include "node/server/sizes.h"
 
@@ -12,6 +13,8 @@ namespace {
 
 // Executing this many short entries ahead takes some hundred microseconds.
 constexpr uint64_t kMaxEntriesAhead = 1000;
+// Readers wait for an entry that would copy more, instead of executing it ahead.
+constexpr uint64_t kMaxCopiedAhead = uint64_t{4} << 20;
 
 // Returns the stamp of the term of the entry at `index`, or zero if it has none.
 raft::Stamp StampAt(const NodeView& node, Index index) {
@@ -27,13 +30,19 @@ raft::Stamp StampAt(const NodeView& node, Index index) {
                     log.At(first)->body);
 }
 
-// A copy of `state` copies a list before it adds the first element.
-uint64_t CopiedBytes(const AppliedCommand& done, const kv::StateMachine& state) {
-  const auto* const txn = std::get_if<protocol::Txn>(&done.command.operation);
+// A fork of `state` copies a value before it appends to it or sets its lifetime.
+uint64_t BytesToCopy(const raft::Entry& entry, const kv::StateMachine& state) {
+  const auto* const payload = std::get_if<raft::Payload>(&entry.body);
+  if (payload == nullptr || !kv::KeyOf(*payload).empty()) return 0;
+  const protocol::Command command = kv::CommandIn(*payload);
+  const auto* const txn = std::get_if<protocol::Txn>(&command.operation);
   if (txn == nullptr) return 0;
   uint64_t copied = 0;
   for (const protocol::TxnOp& op : txn->ops) {
-    if (op.kind == protocol::TxnOp::Kind::kAppend) copied += state.Get(op.key).value_or("").size();
+    using Kind = protocol::TxnOp::Kind;
+    if (op.kind == Kind::kAppend || op.kind == Kind::kSetTtl || op.kind == Kind::kSetTtlIfNone) {
+      copied += state.Get(op.key).value_or("").size();
+    }
   }
   return copied;
 }
@@ -76,11 +85,14 @@ bool ProvedState::Reach(const protocol::Session& session) {
   while (at_.index < end) {
     if (!MayExecuteMore()) return false;
     const Index next = at_.index.Next();
+    const uint64_t copied = BytesToCopy(*log.At(next), node_.state());
+    executed_bytes_ += copied;
+    if (copied > kMaxCopiedAhead) return false;
     const std::optional<AppliedCommand> done = ApplyAt(log, next, machine_.get());
     at_ = log.At(next)->at;
     hash_ = log.HashAt(next);
     executed_bytes_ += log.At(next)->SizeBytes() + machine_->extra_work();
-    if (done) executed_bytes_ += AnswerBytes(done->applied) + CopiedBytes(*done, node_.state());
+    if (done) executed_bytes_ += AnswerBytes(done->applied);
   }
   TM_ASSERT(at_.index == end);
   return true;

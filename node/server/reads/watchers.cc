@@ -16,7 +16,40 @@ void Watchers::Add(Watcher&& watcher, Time wake_at) {
   const uint64_t number = next_number_++;
   by_key_.Add(watch, number);
   by_time_.emplace(wake_at, number);
+  by_client_.emplace(watcher.from.client, number);
+  const auto left = left_.find(watcher.from.client);
   waiting_.emplace(number, Waiting{std::move(watcher), wake_at});
+  if (left != left_.end()) Abandon(number, left->second);
+}
+
+void Watchers::ClientLeft(const std::string& client, bool may_read) {
+  constexpr size_t kMaxRemembered = 16'384;
+  if (left_.insert_or_assign(client, may_read).second) left_in_order_.push_back(client);
+  if (left_.size() > kMaxRemembered) {
+    left_.erase(left_in_order_.front());
+    left_in_order_.pop_front();
+  }
+  auto at = by_client_.lower_bound({client, 0});
+  while (at != by_client_.end() && at->first == client) Abandon(at++->second, may_read);
+}
+
+void Watchers::Abandon(uint64_t number, bool may_read) {
+  if (!may_read) return End(number);
+  evictable_.insert(number);
+}
+
+bool Watchers::Evict(size_t text_bytes) {
+  for (size_t freed = 0; !evictable_.empty();) {
+    freed += waiting_.at(*evictable_.begin()).watcher.TextBytes();
+    End(*evictable_.begin());
+    if (freed >= text_bytes) return true;
+  }
+  return false;
+}
+
+void Watchers::End(uint64_t number) {
+  waiting_.at(number).watcher.listing->until = node_.now();
+  Wake(number, node_.applied());
 }
 
 void Watchers::Changed(std::string_view key) {
@@ -43,6 +76,8 @@ void Watchers::Wake(uint64_t number, Index quiet) {
   protocol::Watch& watch = *watcher.listing->watch;
   by_key_.Remove(watch, number);
   by_time_.erase({wake_at, number});
+  by_client_.erase({watcher.from.client, number});
+  evictable_.erase(number);
   if (watch.since->index < quiet.value() &&
       VerdictOn(node_, watch.since) == protocol::Verdict::kHolds) {
     watch.since = node_.keyspace().history().At(quiet.value());

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -43,6 +44,12 @@ class Watchers {
   void Changed(std::string_view key);
   void WakeAll();
   void PassDeadlines();
+  // Ends the waits of this client, also those that are added later. If the client `may_read`, they
+  // go on until their places are needed.
+  void ClientLeft(const std::string& client, bool may_read);
+  // Ends such waits, at least one, and as many as have `text_bytes`. Returns false if there are too
+  // few.
+  bool Evict(size_t text_bytes);
 
   bool HasWoken() const { return !woken_.empty(); }
   // REQUIRES: HasWoken().
@@ -61,12 +68,20 @@ class Watchers {
 
   // Nothing that it selects has changed up to `quiet`.
   void Wake(uint64_t number, Index quiet);
+  // Wakes it as if its time had passed.
+  void End(uint64_t number);
+  void Abandon(uint64_t number, bool may_read);
 
   const StoreView& node_;
   uint64_t next_number_ = 0;
   std::map<uint64_t, Waiting> waiting_;
   WatchedKeys by_key_;
   std::set<std::pair<Time, uint64_t>> by_time_;
+  std::set<std::pair<std::string, uint64_t>> by_client_;
+  std::set<uint64_t> evictable_;
+  // The last clients that have left, and whether they may read.
+  std::map<std::string, bool> left_;
+  std::deque<std::string> left_in_order_;
   std::deque<Watcher> woken_;
   size_t text_bytes_ = 0;
 };

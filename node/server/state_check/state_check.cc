@@ -53,6 +53,10 @@ void StateCheck::Replaced(Index index, uint64_t hash) {
 // decide may have been lost, here or at another node.
 bool StateCheck::TimeToAsk() const {
   if (!node_.leads() || node_.now() < next_ask_) return false;
+  const auto is_unchecked = [this](const raft::Progress& one) {
+    return unchecked_.contains(one.peer().id);
+  };
+  if (!unchecked_.empty() && std::ranges::any_of(node_.raft().peers(), is_unchecked)) return true;
   return node_.applied() > asked_ || finding_ == Finding::kDoubt || SomeOpen() || !odd_.empty() ||
          ask_again_;
 }
@@ -98,9 +102,14 @@ void StateCheck::NotifyLeaderOfDoubt() {
   others_.Send(node_.leader(), StateHash{node_.applied(), *own});
 }
 
+void StateCheck::Connected(const NodeId& peer) {
+  if (node_.options().checks_connected_peers) unchecked_.insert(peer);
+}
+
 void StateCheck::Received(const Member& peer, const StateHash& hash) {
   if (finding_ == Finding::kDiffers) return;
   Keep(peer, hash);
+  unchecked_.erase(peer.id);
   // A node that answers twice is in doubt.
   if (hash.index == asked_) ask_again_ |= std::exchange(peers_[peer.id].answered, true);
   if (peer.id == node_.leader()) {

@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "common/base/time.h"
@@ -44,6 +45,10 @@ class StateCheck {
   void Advanced();
   // A peer has sent its hash. If that peer leads, this node sends its own hash to all.
   void Received(const Member& peer, const StateHash& hash);
+  // A peer that connects may have rebuilt its state from its disk. So the leader asks until that
+  // peer has answered, even if nothing is written.
+  void Connected(const NodeId& peer);
+  void Disconnected(const NodeId& peer) { unchecked_.erase(peer); }
   // A snapshot has replaced the state. It goes up to `index` and has this hash. Forgets what was
   // known about the former state.
   void Replaced(Index index, uint64_t hash);
@@ -100,6 +105,7 @@ class StateCheck {
 
   std::vector<Known> own_;  // hashes of the last states, at their index modulo the length
   std::map<NodeId, Peer> peers_;
+  std::set<NodeId> unchecked_;
   std::deque<Round> rounds_;  // a few; at most one for each index
   // Nodes whose state differed from that of a majority to which this node belonged. Their later
   // hashes do not count.

@@ -75,6 +75,14 @@ TEST_F(StateChecks, PutAFollowerThatDiffersUnderQuarantine) {
   EXPECT_FALSE(cluster_.node("n3").raft().leads());
 }
 
+TEST_F(StateChecks, CompareARestartedNodeInAnIdleCluster) {
+  Tamper("n3", "666");
+  cluster_.DeliverTogether("n1", {PeerConnected{{.node = cluster_.node("n3").raft().self()}}});
+  cluster_.Advance(3'000);
+  EXPECT_TRUE(cluster_.node("n3").raft().quarantined());
+  EXPECT_TRUE(Serves("n2"));
+}
+
 TEST_F(StateChecks, MakeALeaderThatDiffersStepDown) {
   const std::string leader = cluster_.leader();
   // All nodes come back, and the one that differs leads again, because no other one can be heard.

@@ -145,7 +145,7 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   if (!out.records.empty()) Write(out, &news);
   if (room && !hangs && (room != reported_room_ || !out.records.empty())) {
     reported_room_ = room;
-    news.emplace_back(Room{out.sequence, *room, full && *room == 0});
+    news.emplace_back(Room{out.sequence, *room, full && *room == 0, scarce});
   }
   log_first_ = std::max(log_first_, out.log_first);
   if (records_.size() > compact_at_) Compact();
@@ -181,6 +181,7 @@ void MemoryDisk::Take(const StateSlice& slice, std::vector<Input>* news) {
   if (slice.abandoned) return;
   for (const kv::StatePart& part : slice.parts) wire::AppendStatePart(part, &taking_);
   if (!slice.last) return (slow ? late_ : *news).push_back(SliceAccepted{});
+  if (!snapshots_fit) return news->push_back(SnapshotTaken{});
   Install(slice.snapshot, std::exchange(taking_, {}));
   news->push_back(SnapshotTaken{snapshot_});
 }

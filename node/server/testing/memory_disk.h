@@ -48,6 +48,8 @@ class MemoryDisk {
   kv::WriterLimits writers;  // of the states that it returns
   // The bytes for which there is room; nullopt: unlimited. Reported with the next step.
   std::optional<uint64_t> room;
+  bool scarce = false;  // is reported with the room
+  bool snapshots_fit = true;
 
  private:
   struct Arriving {

@@ -221,7 +221,9 @@ void PendingWrites::ProposeOrForward(Pending* write) {
     return;
   }
   write->bytes_in_window = size;
-  if (node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
+  // If this node keeps room for deletions, the leader probably does too.
+  const bool may_fit = node_.raft().filters_commands() && node_.raft().PassesFilter(write->payload);
+  if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
     return Refuse(write, reported_obstacle_);
   }
   SetMayBeInALog(write);

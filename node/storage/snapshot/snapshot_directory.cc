@@ -119,7 +119,9 @@ absl::StatusOr<raft::Snapshot> SnapshotDirectory::Finish() {
 absl::StatusOr<raft::Snapshot> SnapshotDirectory::FinishTaking() {
   absl::StatusOr<raft::Snapshot> snapshot = taking_->Finish();
   if (!snapshot.ok()) return snapshot;
-  if (HasOneAsLate(*snapshot)) {
+  const bool repairs = installed_ && installed_->damaged &&
+                       installed_->snapshot.last_included == snapshot->last_included;
+  if (HasOneAsLate(*snapshot) && !repairs) {
     absl::Status removed = file_system_->Remove(PathOf(kTakingName));
     if (!removed.ok()) return removed;
     return installed_->snapshot;
@@ -147,17 +149,17 @@ void SnapshotDirectory::Keep(std::vector<raft::Snapshot> snapshots) {
   std::erase_if(kept_, [this](const Installed& kept) { return !Wants(kept.snapshot); });
 }
 
-const SnapshotDirectory::Installed* SnapshotDirectory::Find(const raft::Snapshot& snapshot) const {
+SnapshotDirectory::Installed* SnapshotDirectory::Find(const raft::Snapshot& snapshot) {
   if (installed_ && installed_->snapshot == snapshot) return &*installed_;
   if (former_ && former_->snapshot == snapshot) return &*former_;
-  for (const Installed& kept : kept_) {
+  for (Installed& kept : kept_) {
     if (kept.snapshot == snapshot) return &kept;
   }
   return nullptr;
 }
 
 absl::StatusOr<raft::SnapshotPiece> SnapshotDirectory::Read(const raft::SnapshotRead& read) {
-  const Installed* from = Find(read.snapshot);
+  Installed* const from = Find(read.snapshot);
   if (from == nullptr) {
     return absl::NotFoundError(Concat("the snapshot up to entry ",
                                       read.snapshot.last_included.index.value(),
@@ -165,9 +167,27 @@ absl::StatusOr<raft::SnapshotPiece> SnapshotDirectory::Read(const raft::Snapshot
   }
   raft::SnapshotPiece piece{read.snapshot, std::min(read.offset, read.snapshot.bytes), ""};
   piece.bytes.resize(std::min(read.bytes, read.snapshot.bytes - piece.offset));
-  absl::Status done = from->file->ReadAt(piece.offset, piece.bytes.size(), piece.bytes.data());
+  absl::Status done = from->damaged ? Unlike("it is damaged") : ReadChecked(from, &piece);
+  from->damaged = absl::IsDataLoss(done);
   if (!done.ok()) return done;
   return piece;
+}
+
+// Pieces are mostly read in order, so the check rarely reads anything a second time.
+absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotPiece* piece) {
+  absl::Status read = from->file->ReadAt(piece->offset, piece->bytes.size(), piece->bytes.data());
+  const bool is_last = piece->end() == from->snapshot.bytes;
+  for (std::string skipped; read.ok() && is_last && from->checked < piece->offset;) {
+    skipped.resize(std::min(kSmallBytes, piece->offset - from->checked));
+    read = from->file->ReadAt(from->checked, skipped.size(), skipped.data());
+    from->checksum.Add(skipped);
+    from->checked += skipped.size();
+  }
+  if (!read.ok() || from->checked < piece->offset || from->checked > piece->end()) return read;
+  from->checksum.Add(std::string_view(piece->bytes).substr(from->checked - piece->offset));
+  from->checked = is_last ? 0 : piece->end();
+  if (!is_last || std::exchange(from->checksum, {}).value() == from->snapshot.checksum) return read;
+  return Unlike("it is damaged");
 }
 
 // --- Being sent one -----------------------------------------------------------------------------

@@ -14,6 +14,7 @@
 #include "node/kv/state_machine.h"
 #include "node/raft/snapshot.h"
 #include "node/storage/files/file_system.h"
+#include "node/storage/snapshot/snapshot_checksum.h"
 #include "node/storage/snapshot/snapshot_draft.h"
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/snapshot/snapshot_writer.h"
@@ -46,6 +47,9 @@ class SnapshotDirectory final : public SnapshotStore {
   struct Installed {
     raft::Snapshot snapshot;
     std::unique_ptr<File> file;
+    RunningChecksum checksum;  // of the first `checked` bytes
+    uint64_t checked = 0;
+    bool damaged = false;
   };
   struct Receiving {
     raft::Snapshot snapshot;
@@ -62,7 +66,8 @@ class SnapshotDirectory final : public SnapshotStore {
   bool HasOneAsLate(const raft::Snapshot& snapshot) const;
   absl::Status Adopt(const raft::Snapshot& installed);
   bool Wants(const raft::Snapshot& snapshot) const;
-  const Installed* Find(const raft::Snapshot& snapshot) const;
+  Installed* Find(const raft::Snapshot& snapshot);
+  static absl::Status ReadChecked(Installed* from, raft::SnapshotPiece* piece);
   // Replaces the installed snapshot by the file `draft`, which must be complete and on disk.
   absl::Status PutInPlace(const char* draft, const raft::Snapshot& snapshot);
   // Removes the file `draft`. If the disk is full, also gives up earlier snapshots, so that there

@@ -39,7 +39,8 @@ class SnapshotStore {
 
   // --- Sending one ------------------------------------------------------------------------------
   // Returns a part of the file; fewer bytes than requested at its end. NotFound: the snapshot is no
-  // longer here.
+  // longer here. DataLoss: its file is damaged, which shows at the last piece. Finish replaces such
+  // a file even by a snapshot of the same index.
   virtual absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) = 0;
   // Those of `snapshots` that can be read now stay readable until the next call, even if others are
   // installed. Only a full disk or a restart ends this.

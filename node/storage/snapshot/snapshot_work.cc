@@ -101,8 +101,10 @@ absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::
 absl::Status SnapshotWork::DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news) {
   raft::SnapshotPiece gone{read.snapshot, read.offset, ""};
   absl::StatusOr<raft::SnapshotPiece> piece = store_->Read(read);
-  if (!piece.ok() && !absl::IsNotFound(piece.status())) return piece.status();
-  news->emplace_back(server::SnapshotBytes{piece.ok() ? *std::move(piece) : std::move(gone)});
+  const bool damaged = absl::IsDataLoss(piece.status());
+  if (!damaged && !piece.ok() && !absl::IsNotFound(piece.status())) return piece.status();
+  news->emplace_back(
+      server::SnapshotBytes{piece.ok() ? *std::move(piece) : std::move(gone), damaged});
   return absl::OkStatus();
 }
 

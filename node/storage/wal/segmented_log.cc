@@ -235,12 +235,12 @@ class SegmentedLog final : public LogStore {
 
   absl::StatusOr<bool> MakeRoom() override {
     if (!DropBelow(needed_).ok()) return status_;
-    if (std::exchange(judged_segments_, segments_.size()) != segments_.size()) {
+    const absl::Status made = Prepare();
+    full_ = absl::IsResourceExhausted(made);
+    if (std::exchange(judged_segments_, segments_.size()) != segments_.size() || full_ || scarce_) {
       scarce_ =
           segments_.size() * SegmentBytes(place_) > file_system_->FreeBytes(place_.node_dir) / 4;
     }
-    const absl::Status made = Prepare();
-    full_ = absl::IsResourceExhausted(made);
     if (full_) return MayDrop();
     if (!made.ok()) {
       status_ = made;

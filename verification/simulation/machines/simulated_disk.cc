@@ -299,7 +299,7 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         [](const protocol::ClientRequest&) {}, [](const server::PeerMessage&) {},
                         [](const server::PeerConnected&) {}, [](const server::PeerDisconnected&) {},
                         [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
-                        [](const server::Draining&) {}},
+                        [](const server::ClientLeft&) {}, [](const server::Draining&) {}},
              news);
 }
 

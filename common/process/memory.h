@@ -1,0 +1,16 @@
+// Finds how much memory this process may use.
+#ifndef TIDEMARK_COMMON_PROCESS_MEMORY_H_
+#define TIDEMARK_COMMON_PROCESS_MEMORY_H_
+
+#include <cstdint>
+#include <string>
+
+namespace tidemark {
+
+// Returns the least of the machine's RAM, the limits of the control groups, and what the resource
+// limits leave beside the stacks of `threads` threads. `root` is put before all paths, for tests.
+uint64_t UsableMemory(uint64_t threads, const std::string& root = "");
+
+}  // namespace tidemark
+
+#endif  // TIDEMARK_COMMON_PROCESS_MEMORY_H_

@@ -1,0 +1,110 @@
+// Small requests must not cost a node much, or take what it needs for others.
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+class Costs : public Queries {
+ protected:
+  using OpKind = protocol::TxnOp::Kind;
+  Costs()
+      : Queries({.options = {.applied_bytes_per_step = 1 << 20,
+                             .max_waiting_changes = 2,
+                             .snapshot_log_bytes = 1 << 20,
+                             .snapshot_state_percent = 100}}) {}
+
+  static std::string Long(size_t bytes) { return Text(std::string(bytes, 'v')); }
+  // Returns the msg_id of a wait for changes at n2.
+  int64_t WaitAs(const std::string& client) {
+    cluster_.DeliverTogether(
+        "n2", {protocol::ClientRequest{{client, ++last_id_}, ChangesOf("a", {}, 50'000)}});
+    return last_id_;
+  }
+  void SetDisks(uint64_t room, bool snapshots_fit) {
+    for (const char* node : {"n1", "n2", "n3"}) {
+      cluster_.disk(node).room = room;
+      cluster_.disk(node).scarce = true;
+      cluster_.disk(node).snapshots_fit = snapshots_fit;
+    }
+    cluster_.Advance(1'500);
+  }
+
+  int64_t last_id_ = 1'000'000;
+};
+
+TEST_F(Costs, AClosedConnectionFreesThePlacesOfItsWaits) {
+  WaitAs("gone");
+  const int64_t other = WaitAs("other");
+  cluster_.DeliverTogether("n2", {ClientLeft{"gone"}});
+  EXPECT_EQ(cluster_.node("n2").open_requests().watches, 1u);
+  EXPECT_EQ(cluster_.Answer(other), nullptr);
+}
+
+TEST_F(Costs, AHalfClosedConnectionWaitsUntilItsPlaceIsNeeded) {
+  const int64_t half = WaitAs("half");
+  cluster_.DeliverTogether("n2", {ClientLeft{"half", /*may_read=*/true}});
+  WaitAs("other");
+  EXPECT_EQ(cluster_.Answer(half), nullptr);
+  const int64_t newcomer = WaitAs("new");
+  EXPECT_TRUE(ChangesIn(Await(half, 1)).complete);
+  ExpectUnavailable(Await(WaitAs("too many"), 1), protocol::Reason::kOverloaded);
+  Set("a", "1");
+  EXPECT_EQ(Listed(Await(newcomer, 100)), "\"a\"=1 ");
+}
+
+TEST_F(Costs, TheLeaderBuildsSlowForwardedPagesAboutOnce) {
+  Set("a", Long(900'000));
+  Delay<ReadServed>(700);
+  int pages = 0;
+  cluster_.on_send = [&](const PeerMessage& message) { pages += Tells<ReadServed>(message); };
+  std::vector<int64_t> scans(60);
+  for (int64_t& scan : scans)
+    scan = cluster_.Send("n2", protocol::ScanRequest{.prefer_follower = false});
+  cluster_.Advance(50);
+  EXPECT_EQ(pages, 4);
+  for (const int64_t scan : scans)
+    EXPECT_TRUE(std::holds_alternative<protocol::ScanOk>(Await(scan)));
+  EXPECT_LT(pages, 80);
+}
+
+TEST_F(Costs, AFollowerDoesNotCopyManyValuesToServeAProvedRead) {
+  protocol::Txn renewal;
+  for (const char* key : {"a", "b", "c", "d", "e"}) {
+    Set(key, Long(900'000));
+    renewal.ops.push_back({OpKind::kSetTtl, Text(key), "60000"});
+  }
+  cluster_.Advance(200);
+  const protocol::Reply wrote = cluster_.AskInSession("n1", protocol::WriteRequest{renewal});
+  ASSERT_LT(cluster_.node("n2").applied().value(), wrote.session->index);
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n2", GetOwn(), wrote.session).body), "0");
+  EXPECT_EQ(cluster_.node("n2").read_counters().proved, 0u);
+}
+
+TEST_F(Costs, ShortEntriesThatReadMuchBringTheSnapshotNearer) {
+  Set("a", Long(500'000));
+  ASSERT_FALSE(cluster_.disk("n1").snapshot());
+  for (int i = 0; i < 20; ++i)
+    cluster_.Ask("n1", protocol::WriteRequest{protocol::Txn{{{OpKind::kRead, Text("a")}}}});
+  EXPECT_TRUE(cluster_.disk("n1").snapshot());
+}
+
+TEST_F(Costs, FreedSpaceGoesToTheSnapshotAndToDeletionsFirst) {
+  Set("a", Long(500'000));
+  SetDisks(0, /*snapshots_fit=*/false);
+  SetDisks(1'000'000, /*snapshots_fit=*/false);
+  ExpectUnavailable(cluster_.Write("n1", "x", "1"), protocol::Reason::kNoRoom);
+  EXPECT_TRUE(std::holds_alternative<protocol::DeleteOk>(
+      cluster_.Ask("n2", protocol::WriteRequest{protocol::Delete{Text("a")}})));
+  SetDisks(1'000'000, /*snapshots_fit=*/true);
+  EXPECT_TRUE(cluster_.disk("n2").snapshot());
+  EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing

@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Real nodes with default flags survive what their clients and disks do to them."""
+import json
+import os
+import socket
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, "cluster")
+from loopback import Node, Stack, members, wait_for  # noqa: E402
+
+
+def decided(node, **body):
+    """Repeats a request until it has succeeded or is refused for good."""
+    return wait_for(lambda: (reply := node.ask(**body)).get("code") not in (11, 13) and reply, body["type"])
+
+
+class Resilience(unittest.TestCase):
+    def cluster(self, size, *flags):
+        self.stack = self.enterContext(Stack())
+        nodes = [Node(self.stack, f"n{i + 1}") for i in range(size)]
+        self.start = lambda node: node.start("--cluster", members(nodes), "--bootstrap", "--data-dir",
+                                             self.stack.dir / node.name, *flags)
+        for node in nodes:
+            self.start(node)
+        decided(nodes[0], type="write", key="flag", value=True)
+        return nodes
+
+    def test_growth_is_refused_before_memory_runs_out(self):
+        nodes = self.cluster(3, "--memory-guard", 16 << 20)
+        replies = (decided(nodes[1], type="write", key=key, value="v" * 50_000) for key in range(200))
+        refusal = next(reply for reply in replies if reply["type"] == "error")
+        self.assertEqual(refusal["reason"], "data_full")
+        self.assertIn("limit BYTES", refusal["text"])
+        self.assertEqual(decided(nodes[2], type="delete", key=0)["type"], "delete_ok")
+        wait_for(lambda: any("has limited the cluster's data" in node.log() for node in nodes))
+
+    def test_closed_connections_make_room_for_new_watchers(self):
+        [node] = self.cluster(1, "--max-waiting-changes", 2)
+        for _ in range(2):
+            with socket.create_connection((node.host, node.client_port)) as gone, gone.makefile() as lines:
+                gone.sendall(b'{"type":"changes","msg_id":1,"max_wait_ms":60000}\n{"type":"status","msg_id":2}\n')
+                self.assertEqual(json.loads(lines.readline())["type"], "status_ok")
+        decided(node, type="changes", max_wait_ms=1)
+        self.assertLess(node.ask(type="status")["uptime_ms"], 60_000, "the abandoned waits have only timed out")
+
+    def test_a_damaged_snapshot_is_written_again(self):
+        leader, learner = self.cluster(2, "--learners", "n2", "--snapshot-log-bytes", 1 << 16)
+        learner.kill()
+        for key in range(30):
+            decided(leader, type="write", key=key, value=os.urandom(20_000).hex())
+        decided(leader, type="backup")  # so that the new snapshot has the same index
+        [snapshot] = (self.stack.dir / "n1" / "n1").glob("snapshot-*")
+        with snapshot.open("r+b") as file:
+            file.seek(400_000)
+            file.write(b"damage")
+        self.start(learner)
+        self.assertEqual(decided(learner, type="read", key=29)["type"], "read_ok")
+        wait_for(lambda: "writes a new one" in leader.log())
+        leader.kill()
+        self.start(leader)
+        self.assertEqual(decided(leader, type="scan", count_only=True)["count"], 31)
+
+    def test_a_node_that_has_served_no_read_knows_its_age_in_an_outage(self):
+        leader, quiet = self.cluster(2, "--learners", "n2")
+        decided(quiet, type="read", key="flag")
+        leader.kill()
+        reply = decided(quiet, type="ryw_read", key="flag", max_staleness_ms=1, stale_if_error_ms=3_600_000)
+        self.assertIs(reply["value"], True)
+
+
+if __name__ == "__main__":
+    unittest.main()
