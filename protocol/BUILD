@@ -7,7 +7,10 @@ package(default_visibility = ["//:protocol_users"])
 
 cc_library(
     name = "protocol",
-    srcs = ["key_order.cc"],
+    srcs = [
+        "key_order.cc",
+        "replica_reports.cc",
+    ],
     hdrs = [
         "command.h",
         "feed.h",
@@ -16,6 +19,7 @@ cc_library(
         "limits.h",
         "membership.h",
         "query.h",
+        "replica_reports.h",
         "requests.h",
         "session.h",
         "tag.h",

@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_PROTOCOL_FEED_H_
 #define TIDEMARK_PROTOCOL_FEED_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -16,10 +17,39 @@
 
 namespace tidemark::protocol {
 
+// What a replica has last reported of itself. Its texts are not trustworthy.
+struct ReplicaReport {
+  std::string name;
+  Incarnation incarnation;  // differs for each start, also if names do not
+  std::string upstream;     // the name of the node or replica that feeds it
+  Incarnation upstream_incarnation;
+  std::string prefix;  // a string, or absent for all keys
+  uint64_t uptime_ms = 0;
+  LogIndex applied_index = 0;      // zero if it has no copy
+  uint64_t lag = 0;                // the entries that its upstream had beyond that
+  std::optional<uint64_t> age_ms;  // of its copy, at most; nullopt if that is not known
+  bool loading = false;
+  uint64_t reads_per_second = 0;
+  uint64_t forwarded_per_second = 0;  // of those reads
+  // The totals of the replicas below it for whose reports there was no room.
+  uint64_t unlisted = 0;
+  uint64_t unlisted_reads_per_second = 0;
+  uint64_t unlisted_forwarded_per_second = 0;
+  // These are set by those who keep the report.
+  uint64_t reported_ms_ago = 0;
+  bool silent = false;  // the next report is overdue
+  bool operator==(const ReplicaReport&) const = default;
+};
+
+// The upper limits for the reports in a request, and for those that a node or replica keeps.
+inline constexpr size_t kMaxSentReports = 256;
+inline constexpr size_t kMaxKeptReports = 4'096;
+
 // A subscriber sends requests ahead of time. Each is a credit for one page, which the upstream
 // pushes as soon as it has something new. A connection has one subscription.
 struct FeedRequest {
-  enum class Kind { kSubscribe, kCredit, kFreshness };
+  // kReplicas is for operators. It is answered at once, with FreshnessOk::replicas.
+  enum class Kind { kSubscribe, kCredit, kFreshness, kReplicas };
   Kind kind = Kind::kSubscribe;
   std::string prefix;  // a string, or absent for all keys; the same in all requests
   // Of kSubscribe. The upstream waits until it has `since`. With `resumes` the changes after that
@@ -30,11 +60,21 @@ struct FeedRequest {
   std::string after;
   uint64_t received = 0;  // of kCredit: the number of pages that have arrived
   Duration max_age;       // of kFreshness: the upstream renews its freshness if it is older
+  // Release 0.4 ignores the remaining fields.
+  bool deltas = false;   // of kSubscribe: the subscriber understands FeedChange::base
+  uint64_t window = 0;   // of kCredit: the bytes that may be unacknowledged; zero for kFeedWindow
+  bool confirm = false;  // of kFreshness: asks for FreshnessOk::confirmed
+  std::vector<ReplicaReport> reports;  // of kFreshness: the sender, and then the replicas below it
   bool operator==(const FeedRequest&) const = default;
 };
 
 // The upper limit for the credits that a subscriber may have open.
 inline constexpr uint64_t kMaxFeedCredits = 1'024;
+// The default and the upper limit of FeedRequest::window.
+inline constexpr uint64_t kFeedWindow = uint64_t{1} << 20;
+inline constexpr uint64_t kMaxFeedWindow = uint64_t{16} << 20;
+// A subscriber must acknowledge its pages when they have so many bytes. No window is smaller.
+inline constexpr uint64_t kMinFeedWindow = uint64_t{128} << 10;
 // An upstream pushes no more often than this while it has nothing left to send.
 inline constexpr Duration kFeedInterval{500};
 // After this time an upstream answers with the age that it has, whatever `max_age` is.
@@ -48,6 +88,9 @@ struct FeedChange {
   // A key that expires has the first until a tick fixes its deadline, and then the second.
   uint64_t ttl_ms = 0;
   uint64_t deadline_ms = 0;
+  // If not zero, this is a delta on the version of the key with that mod_index. `value` is then a
+  // list of the appended elements, or absent if only the lifetime is new.
+  LogIndex base = 0;
   bool operator==(const FeedChange&) const = default;
 };
 
@@ -101,6 +144,10 @@ struct FreshnessOk {
   NodeId leader;                // empty if not known
   // The incarnations of the replicas from the one that answers up to a node, sorted.
   std::vector<std::string> chain;
+  // `position` covers a read index of the leader that was asked for after the question arrived.
+  bool confirmed = false;
+  // For kReplicas: the replica that answers, if it is one, and all below. Sorted by name.
+  std::vector<ReplicaReport> replicas;
   bool operator==(const FreshnessOk&) const = default;
 };
 

@@ -20,6 +20,8 @@ constexpr CaseLabel LabelOf(FeedRequest::Kind kind) {
       return {2, "credit"};
     case FeedRequest::Kind::kFreshness:
       return {3, "freshness"};
+    case FeedRequest::Kind::kReplicas:
+      return {4, "replicas"};
   }
   return {};
 }
@@ -37,8 +39,33 @@ void DescribeUnlessEmpty(auto& visit, std::string_view name, auto& parts) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, ReplicaReport> report) {
+  auto& [name, incarnation, upstream, upstream_incarnation, prefix, uptime_ms, applied_index, lag,
+         age_ms, loading, reads, forwarded, unlisted, unlisted_reads, unlisted_forwarded,
+         reported_ms_ago, silent] = report;
+  visit.Name("name", name);
+  visit.Identity("incarnation", incarnation);
+  visit.OptionalText("upstream", upstream);
+  visit.IdentityIfKnown("upstream_incarnation", upstream_incarnation);
+  DescribePrefix(visit, prefix);
+  visit.Count("uptime_ms", uptime_ms);
+  visit.Count("applied_index", applied_index);
+  visit.Count("lag", lag);
+  DescribeOptional(visit, "age_ms", age_ms, AsCount{});
+  DescribeFlag(visit, "loading", loading);
+  visit.Count("reads_per_second", reads);
+  visit.Count("forwarded_per_second", forwarded);
+  DescribeUnlessZero(visit, "unlisted", unlisted);
+  DescribeUnlessZero(visit, "unlisted_reads_per_second", unlisted_reads);
+  DescribeUnlessZero(visit, "unlisted_forwarded_per_second", unlisted_forwarded);
+  visit.Count("reported_ms_ago", reported_ms_ago);
+  DescribeFlag(visit, "silent", silent);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedRequest> request) {
-  auto& [kind, prefix, since, resumes, loads, after, received, max_age] = request;
+  auto& [kind, prefix, since, resumes, loads, after, received, max_age, deltas, window, confirm,
+         reports] = request;
   DescribeCase(visit, "kind", kind, kFeedRequestKinds);
   DescribePrefix(visit, prefix);
   DescribeAdded(visit, "since", since, AsObject{});
@@ -50,11 +77,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedRequest> request) {
   if (IncludesField(visit, "max_age_us", max_age.us != 0)) {
     AsSigned{0, AsMillis().high * 1000}(visit, "max_age_us", max_age.us);
   }
+  DescribeAddedFlag(visit, "deltas", deltas);
+  if (visit.Has("window", window != 0)) visit.Count("window", window, 1);
+  DescribeAddedFlag(visit, "confirm", confirm);
+  if (visit.Has("reports", !reports.empty())) visit.List("reports", reports, 1, kMaxSentReports);
 }
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedChange> change) {
-  auto& [index, kind, key, value, ttl_ms, deadline_ms] = change;
+  auto& [index, kind, key, value, ttl_ms, deadline_ms, base] = change;
   visit.Count("index", index, 1);
   if (IncludesField(visit, "kind", kind != Change::Kind::kWrite)) {
     DescribeCase(visit, "kind", kind, kChangeKinds);
@@ -63,6 +94,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedChange> change) {
   DescribeAddedValue(visit, "value", value);
   DescribeUnlessZero(visit, "ttl_ms", ttl_ms);
   DescribeUnlessZero(visit, "deadline_ms", deadline_ms);
+  if (visit.Has("base", base != 0)) visit.Count("base", base, 1);
 }
 
 template <typename Visitor>
@@ -105,13 +137,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedOk> ok) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FreshnessOk> ok) {
-  auto& [position, age, waited, level, leader, chain] = ok;
+  auto& [position, age, waited, level, leader, chain, confirmed, replicas] = ok;
   visit.Object("position", position);
   DescribeOptional(visit, "age_us", age, AsMicros{});
   AsMicros{}(visit, "waited_us", waited);
   visit.Count("level", level, 0, UINT32_MAX);
   visit.OptionalText("leader", leader);
   visit.Names("chain", chain);
+  DescribeAddedFlag(visit, "confirmed", confirmed);
+  if (visit.Has("replicas", !replicas.empty())) visit.List("replicas", replicas, 1, SIZE_MAX);
 }
 
 }  // namespace tidemark::protocol

@@ -95,6 +95,15 @@ class RequestReader : public JsonFieldReader {
     RequestReader fields(field);
     fields.Read(part);
   }
+  void List(std::string_view name, auto& parts, size_t low, size_t high) {
+    const Checked list = object().Field(name);
+    const size_t size = list.Items(low, high);
+    for (size_t i = 0; i < size && list.ok(); ++i) {
+      const Checked item = list.Item(i);
+      item.Object();
+      RequestReader(item).Read(parts.emplace_back());
+    }
+  }
 
  private:
   void Read(auto& part) { Describe(*this, part); }
@@ -337,6 +346,8 @@ ClientRequest DecodeClientRequest(const RequestType& type, const Checked& body,
   // Programs may rely on other values being ignored.
   if (const Checked hops = body.Field("replica_hops"); hops.present()) {
     request.hops = std::min<uint64_t>(hops.json()->AsUint64().value_or(0), kMaxSafeInteger);
+    if (const Checked left = body.Field("replica_timeout_ms"); left.present())
+      request.time_left = Duration::Millis(left.Int(1, AsMillis().high));
   }
   const Checked session = body.Field("session");
   if (!session.present() || (type.traits & kTakesSession) == 0) return request;
@@ -408,6 +419,8 @@ std::string RequestLine(const NodeId& node, const ClientRequest& request) {
   WriteRequestBody(request.body, &message);
   if (request.from.in_session) WriteSession(request, &message);
   if (request.hops != 0) message.Integer("replica_hops", request.hops);
+  if (request.time_left.us != 0)
+    message.Integer("replica_timeout_ms", request.time_left.ToMillis());
   if (request.accept_restored) message.Bool("accept_restored", true);
   message.Close();
   message.Close();

@@ -229,13 +229,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, ClientRef> ref) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ClientRequest> request) {
-  auto& [from, body, session, accept_restored, seen_index, hops] = request;
+  auto& [from, body, session, accept_restored, seen_index, hops, time_left] = request;
   visit.Object("from", from);
   DescribeAlternative(visit, "type", body, kRequests);
   visit.OptionalObject("session", session);
   DescribeAddedFlag(visit, "accept_restored", accept_restored);
   DescribeAdded(visit, "seen_index", seen_index, AsCount{});
   if (visit.Has("replica_hops", hops != 0)) visit.Count("replica_hops", hops, 1);
+  if (visit.Has("replica_timeout_ms", time_left.us != 0))
+    AsMillis{}(visit, "replica_timeout_ms", time_left);
 }
 
 }  // namespace tidemark::protocol

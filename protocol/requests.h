@@ -148,6 +148,8 @@ struct ClientRequest {
   std::optional<Index> seen_index;
   // How many read replicas have forwarded the request.
   uint64_t hops = 0;
+  // The last of them needs the answer to a write within this time. Zero: it has not said.
+  Duration time_left;
 };
 
 // --- Replies ------------------------------------------------------------------------------------

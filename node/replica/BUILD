@@ -25,6 +25,7 @@ bundled_library(
     hdrs = [
         "copy.h",
         "coverage.h",
+        "forward_reason.h",
         "forwards.h",
         "freshness.h",
         "io.h",

@@ -61,6 +61,10 @@ class Freshness final : public server::FreshnessSource {
   // FreshnessSource
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
   void WantFreshAsOf(Time time) override;
+  server::Moment Arrival() const override { return {store_.now()}; }
+  server::Confirmation Confirm(server::Moment /*arrival*/) override {
+    return server::Confirmation::kUnavailable;
+  }
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
  private:

@@ -176,7 +176,8 @@ void Replica::Pass(ClientRequest& request) {
 }
 
 void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
-  if (options_.prefix.empty() || protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
+  if (feed.kind == protocol::FeedRequest::Kind::kReplicas || options_.prefix.empty() ||
+      protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
     return feeds_.Add(std::move(from), std::move(feed));
   }
   clients_.Reply(

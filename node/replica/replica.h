@@ -9,9 +9,11 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "common/base/random.h"
 #include "node/replica/copy.h"
+#include "node/replica/forward_reason.h"
 #include "node/replica/forwards.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
@@ -40,6 +42,7 @@ struct Statistics {
   uint64_t lag = 0;             // the entries that the upstream last had beyond the copy
   size_t subscribers = 0;
   size_t open_requests = 0;  // of clients, without those of subscribers
+  ForwardCounts forward_reasons{};
 };
 
 class Replica final : private Subscription::Listener {
@@ -60,6 +63,10 @@ class Replica final : private Subscription::Listener {
   // if it could. A max_staleness of zero asks whether an upstream renews the freshness.
   std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
   Statistics statistics(Time now) const;
+  // This replica and those that it feeds, directly or through others.
+  std::vector<protocol::ReplicaReport> replicas(Time now) const {
+    return feeds_.reports().List(now);
+  }
   // Those of subscribers included.
   size_t open_requests() const { return reads_.size() + forwards_.size() + feeds_.open_requests(); }
 

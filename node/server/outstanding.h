@@ -57,12 +57,20 @@ class Outstanding {
   // Removes the request and returns it.
   std::unique_ptr<T> Remove(T* request) {
     ScheduleRetry(request, Time::Never());
+    if (!early_.empty()) early_.erase({request->expires, request->number});
     Slot* const slot = Locate(request->number);
     TM_ASSERT(slot != nullptr && slot->request.get() == request);
     std::unique_ptr<T> removed = std::move(slot->request);
     --size_;
     DropEmpty();
     return removed;
+  }
+
+  // Lets the request expire at `at` if that is earlier. REQUIRES: it is called once for a request.
+  void ExpireBy(T* request, Time at) {
+    if (at >= request->expires) return;
+    request->expires = at;
+    early_.emplace(at, request->number);
   }
 
   // Schedules the next retry at `at` instead of its former time. Never() cancels it.
@@ -74,6 +82,7 @@ class Outstanding {
 
   // Returns a request that has expired, which the caller must remove; nullptr if there is none.
   T* NextExpired(Time now) {
+    if (!early_.empty() && early_.begin()->first <= now) return Find(early_.begin()->second);
     if (slots_.empty() || slots_.front().request->expires > now) return nullptr;
     return slots_.front().request.get();
   }
@@ -89,7 +98,8 @@ class Outstanding {
 
   // The time of the first expiry or retry.
   Time deadline() const {
-    const Time expiry = slots_.empty() ? Time::Never() : slots_.front().request->expires;
+    Time expiry = slots_.empty() ? Time::Never() : slots_.front().request->expires;
+    if (!early_.empty()) expiry = std::min(expiry, early_.begin()->first);
     return retries_.empty() ? expiry : std::min(expiry, retries_.begin()->first);
   }
 
@@ -140,9 +150,10 @@ class Outstanding {
     TM_ASSERT(slots_.size() == size_);
   }
 
-  std::deque<Slot> slots_;  // sorted by number, and therefore by expiry too
+  std::deque<Slot> slots_;  // sorted by number, and by expiry but for those in `early_`
   size_t size_ = 0;         // of the slots in use
   Time last_expiry_;
+  std::set<std::pair<Time, uint64_t>> early_;    // the expiries of ExpireBy: time and number
   std::set<std::pair<Time, uint64_t>> retries_;  // scheduled retries: time and number
 };
 

@@ -93,6 +93,10 @@ class Server {
             feeds_.open_requests()};
   }
   size_t subscribers() const { return feeds_.subscribers(); }
+  // The read replicas that this node feeds, directly or through others.
+  std::vector<protocol::ReplicaReport> replicas(Time now) const {
+    return feeds_.reports().List(now);
+  }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
   // The approximate memory that the limited ones take.
   size_t held_bytes() const {

@@ -88,7 +88,9 @@ void Server::Serve(ClientRequest* request, ReadRequest& read) {
 }
 
 void Server::Serve(ClientRequest* request, WriteRequest& write) {
-  writes_.Add(std::move(request->from), std::move(write), request->session);
+  const Time latest =
+      request->time_left > Duration() ? node_.now() + request->time_left : Time::Never();
+  writes_.Add(std::move(request->from), std::move(write), request->session, latest);
 }
 
 void Server::Serve(ClientRequest* request, RywReadRequest& read) {

@@ -119,27 +119,30 @@ size_t HeldBytes(const ClientRequest& request) {
 }
 
 size_t AnswerBytes(const ReplyBody& body) {
-  return kPlain + std::visit(Overloaded{[](const EchoOk& one) { return one.echo.size(); },
-                                        [](const ReadOk& one) { return one.value.size(); },
-                                        [](const WriteOk&) { return size_t{0}; },
-                                        [](const CasOk&) { return size_t{0}; },
-                                        [](const DeleteOk&) { return size_t{0}; },
-                                        [](const TxnOk& one) { return OpsBytes(one.ops); },
-                                        [](const OpenOk&) { return size_t{0}; },
-                                        [](const FateOk&) { return size_t{0}; },
-                                        [](const RywReadOk& one) { return one.value.size(); },
-                                        [](const StatusOk&) { return size_t{0}; },
-                                        [](const ChangeMemberOk&) { return size_t{0}; },
-                                        [](const SetLimitOk&) { return size_t{0}; },
-                                        [](const TransferOk&) { return size_t{0}; },
-                                        [](const MembersOk&) { return size_t{0}; },
-                                        [](const ScanOk& one) { return PageBytes(one.page); },
-                                        [](const ChangesOk& one) { return PageBytes(one.page); },
-                                        [](const BackupOk& one) { return one.data.size(); },
-                                        [](const protocol::FeedOk& one) { return PageBytes(one); },
-                                        [](const protocol::FreshnessOk&) { return size_t{0}; },
-                                        [](const Error& one) { return one.text.size(); }},
-                             body);
+  return kPlain +
+         std::visit(Overloaded{[](const EchoOk& one) { return one.echo.size(); },
+                               [](const ReadOk& one) { return one.value.size(); },
+                               [](const WriteOk&) { return size_t{0}; },
+                               [](const CasOk&) { return size_t{0}; },
+                               [](const DeleteOk&) { return size_t{0}; },
+                               [](const TxnOk& one) { return OpsBytes(one.ops); },
+                               [](const OpenOk&) { return size_t{0}; },
+                               [](const FateOk&) { return size_t{0}; },
+                               [](const RywReadOk& one) { return one.value.size(); },
+                               [](const StatusOk&) { return size_t{0}; },
+                               [](const ChangeMemberOk&) { return size_t{0}; },
+                               [](const SetLimitOk&) { return size_t{0}; },
+                               [](const TransferOk&) { return size_t{0}; },
+                               [](const MembersOk&) { return size_t{0}; },
+                               [](const ScanOk& one) { return PageBytes(one.page); },
+                               [](const ChangesOk& one) { return PageBytes(one.page); },
+                               [](const BackupOk& one) { return one.data.size(); },
+                               [](const protocol::FeedOk& one) { return PageBytes(one); },
+                               [](const protocol::FreshnessOk& one) {
+                                 return one.replicas.size() * sizeof(protocol::ReplicaReport);
+                               },
+                               [](const Error& one) { return one.text.size(); }},
+                    body);
 }
 
 size_t AnswerBytes(const protocol::ApplyResult& result) { return kv::OutcomeBytes(result.outcome); }

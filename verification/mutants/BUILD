@@ -102,6 +102,7 @@ switched_sources(
         "//node/server:session_gate.cc",
         "//node/server:backup/pending_backups.cc",
         "//node/server:feeds/feeds.cc",
+        "//node/server:feeds/reports.cc",
         "//node/server:reads/catch_up_forecast.cc",
         "//node/server:reads/catch_up_requests.cc",
         "//node/server:reads/change_history.cc",

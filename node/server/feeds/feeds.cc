@@ -19,12 +19,15 @@ namespace {
 constexpr size_t kMaxSubscribers = 1'024;
 constexpr size_t kMaxQuestions = 8 * kMaxSubscribers;
 constexpr size_t kMaxFeedTextBytes = size_t{32} << 10;
-// No further page is sent to a subscriber that has not acknowledged so much.
-constexpr size_t kFeedWindowBytes = size_t{1} << 20;
+// Beyond so many unacknowledged bytes of all subscribers, each has only the smallest window.
+constexpr size_t kFeedBudgetBytes = 4 * protocol::kMaxFeedWindow;
 constexpr size_t kKeysPerLoad = 2'000;
 constexpr size_t kBytesPerLoad = size_t{256} << 10;
 // The core does not learn when a connection ends. A subscriber asks at least once a second.
 constexpr Duration kSubscriberTimeout = Duration::Millis(5'000);
+// Its requests are not read while pages wait to be sent, so it gets more time for these.
+constexpr size_t kSlowestBytesPerSecond = size_t{16} << 10;
+constexpr size_t kMaxSecondsForPages = 60;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr size_t kWorkPerChange = 16;
 
@@ -54,7 +57,9 @@ void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
     case FeedRequest::Kind::kCredit:
       return AddCredit(std::move(from), request);
     case FeedRequest::Kind::kFreshness:
-      return AddQuestion(std::move(from), request.max_age);
+      return AddQuestion(std::move(from), std::move(request));
+    case FeedRequest::Kind::kReplicas:
+      return ListReplicas(std::move(from), request);
   }
 }
 
@@ -73,6 +78,7 @@ void Feeds::Subscribe(ClientRef&& from, FeedRequest&& request) {
   }
   Subscriber& subscriber = subscribers_[from.client];
   subscriber.wants = std::move(request);
+  subscriber.wants.reports.clear();
   subscriber.heard_at = store_.now();
   subscriber.credits.push_back(std::move(from));
   ++credits_;
@@ -93,19 +99,42 @@ void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
   }
   subscriber.credits.push_back(std::move(from));
   ++credits_;
+  subscriber.wants.window = request.window;
   const uint64_t in_flight = subscriber.sent - std::min(request.received, subscriber.sent);
   while (subscriber.unacknowledged.size() > in_flight) {
     subscriber.unacknowledged_bytes -= subscriber.unacknowledged.front();
+    unacknowledged_bytes_ -= subscriber.unacknowledged.front();
     subscriber.unacknowledged.pop_front();
   }
 }
 
-void Feeds::AddQuestion(ClientRef&& from, Duration max_age) {
+void Feeds::AddQuestion(ClientRef&& from, FeedRequest&& request) {
+  if (!request.reports.empty()) reports_.Add(store_.now(), std::move(request.reports));
   if (questions_.size() >= kMaxQuestions) {
     return clients_.Reply(std::move(from), Unavailable(Reason::kOverloaded,
                                                        "has too many open questions of replicas"));
   }
-  questions_.push_back({std::move(from), store_.now(), store_.now() - max_age});
+  questions_.push_back({std::move(from), store_.now(), store_.now() - request.max_age});
+  if (request.confirm) questions_.back().to_confirm = freshness_.Arrival();
+}
+
+// Without a prefix, the front end has demanded the right to read all keys.
+void Feeds::ListReplicas(ClientRef&& from, const FeedRequest& request) {
+  if (!request.prefix.empty()) {
+    return clients_.Reply(std::move(from),
+                          Error{.text = "prefix: the list of replicas takes none"});
+  }
+  protocol::FreshnessOk answer = AnswerTo(store_.now());
+  answer.replicas = reports_.List(store_.now());
+  clients_.Reply(std::move(from), std::move(answer));
+}
+
+protocol::FreshnessOk Feeds::AnswerTo(Time arrived) const {
+  protocol::FreshnessOk answer{.position = *store_.session(), .waited = store_.now() - arrived};
+  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf())
+    answer.age = std::max(arrived - *fresh_as_of, Duration());
+  freshness_.DescribeSource(&answer);
+  return answer;
 }
 
 bool Feeds::Advance() {
@@ -129,26 +158,39 @@ bool Feeds::AnswerQuestions() {
   if (questions_.empty()) return false;
   const std::optional<Time> fresh_as_of = freshness_.FreshAsOf();
   std::optional<Time> wanted;
+  bool has_asked = false;
   for (Question& question : std::exchange(questions_, {})) {
     const Time expires = question.arrived + protocol::kFreshnessTimeout;
-    if (fresh_as_of < question.needs && store_.now() < expires) {
-      wanted = std::max(wanted.value_or(question.needs), question.needs);
+    const Confirmation confirmation =
+        question.to_confirm ? freshness_.Confirm(*question.to_confirm) : Confirmation::kUnavailable;
+    const bool is_pending = confirmation == Confirmation::kPending;
+    has_asked = has_asked || is_pending;
+    if ((is_pending || fresh_as_of < question.needs) && store_.now() < expires) {
+      if (!is_pending) wanted = std::max(wanted.value_or(question.needs), question.needs);
       WakeAt(std::min(expires, store_.now() + kAskAgainAfter));
       questions_.push_back(std::move(question));
       continue;
     }
-    protocol::FreshnessOk answer{.position = *store_.session(),
-                                 .waited = store_.now() - question.arrived};
-    if (fresh_as_of) answer.age = std::max(question.arrived - *fresh_as_of, Duration());
-    freshness_.DescribeSource(&answer);
+    protocol::FreshnessOk answer = AnswerTo(question.arrived);
+    answer.confirmed = confirmation == Confirmation::kConfirmed;
     clients_.Reply(std::move(question.from), std::move(answer));
   }
   if (wanted) freshness_.WantFreshAsOf(*wanted);
-  return wanted.has_value();
+  return has_asked || wanted.has_value();
+}
+
+bool Feeds::HasRoom(const Subscriber& subscriber) const {
+  uint64_t window = subscriber.wants.window != 0 ? subscriber.wants.window : protocol::kFeedWindow;
+  if (unacknowledged_bytes_ >= kFeedBudgetBytes) window = 0;
+  return subscriber.unacknowledged_bytes <
+         std::clamp(window, protocol::kMinFeedWindow, protocol::kMaxFeedWindow);
 }
 
 std::optional<Error> Feeds::Push(Subscriber* subscriber) {
-  const Time expires = subscriber->heard_at + kSubscriberTimeout;
+  const auto seconds = static_cast<int64_t>(
+      std::min(subscriber->unacknowledged_bytes / kSlowestBytesPerSecond, kMaxSecondsForPages));
+  const Time expires =
+      subscriber->heard_at + kSubscriberTimeout + Duration::Millis(1'000) * seconds;
   if (store_.now() >= expires)
     return Unavailable(Reason::kTimedOut, "has not heard of this subscriber");
   WakeAt(expires);
@@ -162,10 +204,7 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
       return Unavailable(Reason::kBehind, "has another history");
   }
   const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
-  if (!has_news || subscriber->credits.empty() ||
-      subscriber->unacknowledged_bytes >= kFeedWindowBytes) {
-    return std::nullopt;
-  }
+  if (!has_news || subscriber->credits.empty() || !HasRoom(*subscriber)) return std::nullopt;
   if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
   WakeAt(subscriber->next_push);
   return std::nullopt;
@@ -198,6 +237,7 @@ std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
   protocol::ReplyBody body = std::move(page);
   ++subscriber->sent;
   subscriber->unacknowledged_bytes += subscriber->unacknowledged.emplace_back(AnswerBytes(body));
+  unacknowledged_bytes_ += subscriber->unacknowledged.back();
   clients_.Reply(std::move(subscriber->credits.front()), std::move(body));
   subscriber->credits.pop_front();
   --credits_;
@@ -254,6 +294,7 @@ void Feeds::EndAll(const std::string& why) {
 Feeds::Subscribers::iterator Feeds::End(Subscribers::iterator subscriber, const Error& error) {
   for (ClientRef& credit : subscriber->second.credits)
     clients_.Reply(std::move(credit), Error(error));
+  unacknowledged_bytes_ -= subscriber->second.unacknowledged_bytes;
   credits_ -= subscriber->second.credits.size();
   history_.set_keeps_large_entries(subscribers_.size() > 1);
   return subscribers_.erase(subscriber);

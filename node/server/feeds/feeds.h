@@ -10,9 +10,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/base/time.h"
+#include "node/server/feeds/reports.h"
 #include "node/server/reads/change_history.h"
+#include "node/server/reads/staleness.h"
 #include "node/server/reply_port.h"
 #include "node/server/store_view.h"
 #include "protocol/requests.h"
@@ -28,6 +31,10 @@ class FreshnessSource {
   virtual std::optional<Time> FreshAsOf() const = 0;
   // A question waits for that. It may be called again and again.
   virtual void WantFreshAsOf(Time time) = 0;
+  // The moment of a request that arrives now.
+  virtual Moment Arrival() const = 0;
+  // Only a question that was sent after `arrival` confirms it. Sends one if none is under way.
+  virtual Confirmation Confirm(Moment arrival) = 0;
   // Sets `level`, `leader` and `chain`.
   virtual void DescribeSource(protocol::FreshnessOk* answer) const = 0;
 };
@@ -50,6 +57,8 @@ class Feeds {
   Time deadline() const { return deadline_; }
   size_t subscribers() const { return subscribers_.size(); }
   size_t open_requests() const { return credits_ + questions_.size(); }
+  Reports& reports() { return reports_; }
+  const Reports& reports() const { return reports_; }
 
  private:
   struct Subscriber {
@@ -69,12 +78,16 @@ class Feeds {
     protocol::ClientRef from;
     Time arrived;
     Time needs;
+    std::optional<Moment> to_confirm;
   };
   using Subscribers = std::map<std::string, Subscriber>;  // by client
 
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& request);
   void AddCredit(protocol::ClientRef&& from, const protocol::FeedRequest& request);
-  void AddQuestion(protocol::ClientRef&& from, Duration max_age);
+  void AddQuestion(protocol::ClientRef&& from, protocol::FeedRequest&& request);
+  void ListReplicas(protocol::ClientRef&& from, const protocol::FeedRequest& request);
+  protocol::FreshnessOk AnswerTo(Time arrived) const;
+  bool HasRoom(const Subscriber& subscriber) const;
   bool AnswerQuestions();
   // Sends at most one page. Returns an error if the subscription has to end.
   std::optional<protocol::Error> Push(Subscriber* subscriber);
@@ -94,6 +107,8 @@ class Feeds {
   Subscribers subscribers_;
   std::string first_;  // the subscriber that comes first in the next step
   size_t credits_ = 0;
+  size_t unacknowledged_bytes_ = 0;  // of all subscribers
+  Reports reports_;
   std::deque<Question> questions_;
   Time deadline_ = Time::Never();
 };

@@ -3,15 +3,6 @@
 #include <algorithm>
 
 namespace tidemark::server {
-namespace {
-
-// How long a node goes on renewing after the last read with a bound.
-constexpr Duration kRenewsFor = Duration::Millis(5'000);
-// It asks four times within the bound, which leaves the rest for the answer, or for a lost one.
-constexpr int64_t kRenewalsPerBound = 4;
-constexpr Duration kShortestRenewal = Duration::Millis(10);
-
-}  // namespace
 
 Freshness::Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index)
     : node_(*node), peers_(*peers), reads_(*read_index) {}
@@ -25,6 +16,12 @@ Moment Freshness::RequiredFreshness(Duration bound) const {
 
 bool Freshness::IsFreshAsOf(Moment moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
+}
+
+Confirmation Freshness::Confirm(Moment arrival) {
+  if (IsFreshAsOf(arrival)) return Confirmation::kConfirmed;
+  Want(arrival);
+  return Confirmation::kPending;
 }
 
 void Freshness::DescribeSource(protocol::FreshnessOk* answer) const {

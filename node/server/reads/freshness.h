@@ -19,14 +19,6 @@
 
 namespace tidemark::server {
 
-// Several steps can have one time, and a write may be acknowledged between them. A question leaves
-// when its step ends, so it comes after all requests of that step.
-struct Moment {
-  Time at;
-  uint64_t step = 0;
-  auto operator<=>(const Moment&) const = default;
-};
-
 class Freshness final : public FreshnessSource {
  public:
   Freshness(const NodeView* node, PeerPort* peers, ReadIndexPort* read_index);
@@ -57,6 +49,8 @@ class Freshness final : public FreshnessSource {
   // FreshnessSource
   std::optional<Time> FreshAsOf() const override;
   void WantFreshAsOf(Time time) override { Want({time, 0}); }
+  Moment Arrival() const override { return RequiredFreshness(Duration()); }
+  Confirmation Confirm(Moment arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
   // As in PendingReads.

@@ -18,11 +18,6 @@ using protocol::ScanRequest;
 
 namespace {
 
-constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
-// A watcher with a bound is decided again once in that time, within these limits. This keeps the
-// node renewing its freshness, and tells the watcher of a node that is cut off.
-constexpr Duration kSoonestCheck = Duration::Millis(500);
-constexpr Duration kLatestCheck = Duration::Millis(4'000);
 // In bytes of the AnswerBudget. One write may wake thousands that go on to wait for a read index.
 constexpr size_t kWorkPerWoken = 256;
 
@@ -91,7 +86,7 @@ void PendingRywReads::AwaitChange(Read* read, const protocol::Session& since) {
   const bool is_behind = since.index > node_.applied().value();
   Time wake_at = listing.until;
   if (bound > Duration() || is_behind) {
-    wake_at = std::min(wake_at, node_.now() + std::clamp(bound, kSoonestCheck, kLatestCheck));
+    wake_at = std::min(wake_at, node_.now() + WatcherCheckInterval(bound));
   }
   watchers_.Add(
       {std::move(read->from), std::move(read->request), read->token, std::move(read->listing)},

@@ -2,12 +2,39 @@
 #ifndef TIDEMARK_NODE_SERVER_READS_STALENESS_H_
 #define TIDEMARK_NODE_SERVER_READS_STALENESS_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <optional>
 
 #include "common/base/time.h"
 #include "protocol/requests.h"
 
 namespace tidemark::server {
+
+// Several steps can have one time, and a write may be acknowledged between them. A question leaves
+// when its step ends, so it comes after all requests of that step.
+struct Moment {
+  Time at;
+  uint64_t step = 0;
+  auto operator<=>(const Moment&) const = default;
+};
+
+// Whether a state is known to include all writes that were acknowledged before a Moment.
+enum class Confirmation { kConfirmed, kPending, kUnavailable };
+
+// How long freshness is renewed after the last read with a bound.
+inline constexpr Duration kRenewsFor = Duration::Millis(5'000);
+// Four questions within the bound leave the rest for the answer, or for a lost one.
+inline constexpr int64_t kRenewalsPerBound = 4;
+inline constexpr Duration kShortestRenewal = Duration::Millis(10);
+
+inline constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
+
+// Returns after what time a watcher with this bound is decided again. That keeps freshness being
+// renewed, and tells the watcher if its node or replica is cut off.
+constexpr Duration WatcherCheckInterval(Duration bound) {
+  return std::clamp(bound, Duration::Millis(500), Duration::Millis(4'000));
+}
 
 // Returns what may pass on this node's clock within `bound`. The clock may be a tenth too slow.
 constexpr Duration OnOwnClock(Duration bound) { return Duration{bound.us - bound.us / 10}; }

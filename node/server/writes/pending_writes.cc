@@ -101,7 +101,7 @@ PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort*
       window_(node),
       writer_(node, peers, log, storage, events, bits, writer_number) {}
 
-void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token) {
+void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& token, Time latest) {
   const bool has_clients_id = request.once.has_value();
   if (const auto beyond = BeyondByItself(node_, request.operation)) {
     return clients_.Reply(std::move(from),
@@ -127,13 +127,14 @@ void PendingWrites::Add(ClientRef&& from, WriteRequest&& request, const Token& t
   Enter(std::move(from),
         {request.once.value_or(protocol::WriteId()), std::move(request.operation), has_clients_id,
          token},
-        std::move(awaited));
+        std::move(awaited), latest);
 }
 
-void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft,
-                          std::vector<NodeId> awaited) {
+void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
+                          Time latest) {
   constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
   Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
+  pending_.ExpireBy(write, latest);
   write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
   write->from = std::move(from);
   write->awaited = std::move(awaited);

@@ -40,7 +40,9 @@ class PendingWrites {
 
   // Adds a write. `token` is what its client has seen. A write that comes with an id of its client
   // keeps that id.
-  void Add(protocol::ClientRef&& from, protocol::WriteRequest&& request, const Token& token);
+  // The write expires at `latest`, if that is before its usual time.
+  void Add(protocol::ClientRef&& from, protocol::WriteRequest&& request, const Token& token,
+           Time latest);
 
   // Call this when a command was applied, also if it was a repetition. May find that this node's
   // disk was rolled back.
@@ -105,7 +107,8 @@ class PendingWrites {
   };
 
   // Puts a write into the table. It is proposed as soon as it has an id.
-  void Enter(protocol::ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited);
+  void Enter(protocol::ClientRef&& from, protocol::Command&& draft, std::vector<NodeId> awaited,
+             Time latest = Time::Never());
   // Removes the write and returns it.
   std::unique_ptr<Pending> Remove(Pending* write);
   // Proposes the write as `command`, which gets an id unless it has one of its client.

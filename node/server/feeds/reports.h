@@ -1,0 +1,41 @@
+// The reports of the read replicas below a node or replica. They are soft state: they expire, have
+// a size limit, and never enter the log.
+#ifndef TIDEMARK_NODE_SERVER_FEEDS_REPORTS_H_
+#define TIDEMARK_NODE_SERVER_FEEDS_REPORTS_H_
+
+#include <map>
+#include <vector>
+
+#include "common/base/time.h"
+#include "protocol/feed.h"
+
+namespace tidemark::server {
+
+// Adds `left_out` to the totals of the replica above it.
+void CountAsUnlisted(const protocol::ReplicaReport& left_out, protocol::ReplicaReport* above);
+
+class Reports {
+ public:
+  // The first report is that of the sender. REQUIRES: there is one.
+  void Add(Time now, std::vector<protocol::ReplicaReport>&& reports);
+  // Sorted by name.
+  std::vector<protocol::ReplicaReport> List(Time now) const;
+
+ private:
+  struct Kept {
+    protocol::ReplicaReport report;
+    Time arrived;
+
+    uint64_t ReportedMsAgo(Time now) const;
+  };
+
+  bool HasRoomFor(const protocol::ReplicaReport& report) const;
+  void Keep(Time now, protocol::ReplicaReport&& report);
+
+  std::map<Incarnation, Kept> kept_;
+  Time next_expiry_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_FEEDS_REPORTS_H_
