@@ -82,7 +82,6 @@ void Feeds::Subscribe(ClientRef&& from, FeedRequest&& request) {
   subscriber.heard_at = store_.now();
   subscriber.credits.push_back(std::move(from));
   ++credits_;
-  history_.set_keeps_large_entries(true);
 }
 
 // The prefix is compared because the front end checks the rights of each request by it.
@@ -218,7 +217,9 @@ std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
   FeedOk page{.after = wants.resumes ? wants.since->index : applied};
   size_t visited = 0;
   std::optional<protocol::LogIndex> end;
-  if (page.after >= history_.horizon()) end = history_.Feed(wants.prefix, applied, &page, &visited);
+  if (page.after >= history_.horizon()) {
+    end = history_.Feed(wants.prefix, wants.deltas, store_.keyspace(), applied, &page, &visited);
+  }
   clients_.Spend(visited * kWorkPerChange);
   if (!end) {
     return Error{.code = protocol::ErrorCode::kPreconditionFailed,
@@ -296,7 +297,6 @@ Feeds::Subscribers::iterator Feeds::End(Subscribers::iterator subscriber, const 
     clients_.Reply(std::move(credit), Error(error));
   unacknowledged_bytes_ -= subscriber->second.unacknowledged_bytes;
   credits_ -= subscriber->second.credits.size();
-  history_.set_keeps_large_entries(subscribers_.size() > 1);
   return subscribers_.erase(subscriber);
 }
 
