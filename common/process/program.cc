@@ -92,8 +92,9 @@ void ReportAllocatorCrashes() {
   struct sigaction action = {};
   action.sa_flags = static_cast<int>(SA_SIGINFO | SA_RESETHAND);
   action.sa_sigaction = [](int number, siginfo_t* fault, void* /*context*/) {
-    constexpr uintptr_t kNearNull = uintptr_t{1} << 20;
-    if (errno == ENOMEM && reinterpret_cast<uintptr_t>(fault->si_addr) < kNearNull) NoMemory();
+    constexpr intptr_t kNearNull = intptr_t{1} << 20;  // MAP_FAILED is just below
+    const auto address = reinterpret_cast<intptr_t>(fault->si_addr);
+    if (errno == ENOMEM && address > -kNearNull && address < kNearNull) NoMemory();
     std::raise(number);
   };
   sigaction(SIGSEGV, &action, nullptr);

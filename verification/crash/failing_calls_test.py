@@ -6,6 +6,7 @@ Each time, the program has all acknowledged writes, or it ends with a message an
 import argparse
 import collections
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -22,7 +23,7 @@ SMALL = ["--segment-bytes", 1 << 18, "--max-line-bytes", 1 << 16, "--snapshot-lo
 def check_end(status, log):
     assert status > 0, f"it has ended with status {status}: {log[-500:]}"
     last = "\n".join(log.splitlines()[-5:]).lower()
-    assert "error" in last or "refuses" in last, f"it has ended without a message: {log[-500:]}"
+    assert re.search("error|refuses|cannot|no backup", last), f"it has ended without a message: {log[-500:]}"
 
 
 class Scenario:
