@@ -11,6 +11,8 @@ namespace tidemark::replica {
 
 namespace {
 
+constexpr protocol::ReadBounds kLinearizable{.max_staleness = Duration()};
+
 bool IsWithin(std::string_view prefix, std::string_view key) {
   return prefix.empty() || protocol::HasKeyPrefix(key, prefix);
 }
@@ -53,7 +55,10 @@ std::optional<Demand> DemandWithin(std::string_view prefix, const protocol::Requ
             }
             return demand;
           },
-          [](const protocol::ReadRequest&) { return Result(); },
+          [&](const protocol::ReadRequest& read) -> Result {
+            if (!IsWithin(prefix, read.key)) return std::nullopt;
+            return Demand{&kLinearizable};
+          },
           [](const protocol::WriteRequest&) { return Result(); },
           [](const protocol::StatusRequest&) { return Result(); },
           [](const protocol::EchoRequest&) { return Result(); },
@@ -62,6 +67,12 @@ std::optional<Demand> DemandWithin(std::string_view prefix, const protocol::Requ
           [](const protocol::BackupRequest&) { return Result(); },
           [](const protocol::FeedRequest&) { return Result(); }},
       request);
+}
+
+Index NeedOf(const protocol::ClientRequest& request) {
+  return std::max({DemandWithin("", request.body).value_or(Demand()).last_write_index,
+                   request.seen_index.value_or(Index()),
+                   Index(request.session ? request.session->index : 0)});
 }
 
 std::optional<Index> NeedIn(const server::StoreView& store, const protocol::ClientRequest& request,

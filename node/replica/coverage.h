@@ -10,7 +10,8 @@
 
 namespace tidemark::replica {
 
-// What a ryw_read, a scan and a request for changes have in common. It refers to the request.
+// What a read, a ryw_read, a scan and a request for changes have in common. It refers to the
+// request.
 struct Demand {
   const protocol::ReadBounds* bounds = nullptr;
   Index last_write_index;
@@ -23,6 +24,9 @@ struct Demand {
 
 // Returns nullopt unless `request` is such a read, and all that it selects has `prefix`.
 std::optional<Demand> DemandWithin(std::string_view prefix, const protocol::RequestBody& request);
+
+// Returns the highest index that the request's client has seen, whatever its history.
+Index NeedOf(const protocol::ClientRequest& request);
 
 // Returns the index that the copy must have for the request. Returns nullopt if it can tell that it
 // does not have the request's history: only the cluster refuses a session. REQUIRES: there is a

@@ -5,6 +5,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
+#include "node/replica/coverage.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
 
@@ -17,6 +18,13 @@ namespace {
 
 // Replicas that feed each other would otherwise pass a request around until its time ends.
 constexpr uint64_t kMaxHops = 16;
+constexpr uint32_t kMaxRepeats = 4;
+constexpr Duration kFirstRepeatAfter = Duration::Millis(50);
+constexpr size_t kLargeWriteBytes = size_t{16} << 10;
+// Beside two round trips, for the upstream's refusal of a write to arrive.
+constexpr Duration kReplyMargin = Duration::Millis(200);
+// What a line has beside keys and values, at most.
+constexpr size_t kBytesAroundWrite = 1'024;
 
 bool IsWrite(const protocol::ClientRequest& request) {
   return std::holds_alternative<protocol::WriteRequest>(request.body);
@@ -24,6 +32,27 @@ bool IsWrite(const protocol::ClientRequest& request) {
 
 bool IsWatch(const protocol::ClientRequest& request) {
   return std::holds_alternative<protocol::ChangesRequest>(request.body);
+}
+
+bool IsLarge(const protocol::WriteRequest& write) {
+  const auto* const txn = std::get_if<protocol::Txn>(&write.operation);
+  return server::HeldBytes(write.operation) > kLargeWriteBytes ||
+         (txn != nullptr &&
+          std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
+}
+
+// Whether the read was refused only because something above is failing over or shutting down.
+bool IsWorthRepeating(const OpenRequest& open, const ReplyBody& reply) {
+  using protocol::Reason;
+  const auto* const error = std::get_if<protocol::Error>(&reply);
+  if (error == nullptr || error->code != ErrorCode::kUnavailable) return false;
+  if (IsWrite(open.request) || open.request.hops > 0 || open.repeats >= kMaxRepeats) return false;
+  if (error->reason == Reason::kStale) {
+    const std::optional<Demand> demand = DemandWithin("", open.request.body);
+    return open.repeats == 0 && demand && !demand->max_wait && !demand->bounds->if_behind;
+  }
+  return error->reason == Reason::kTimedOut || error->reason == Reason::kNoLeader ||
+         (error->reason == Reason::kOverloaded && error->retry_after_ms == 0);
 }
 
 bool AnswersWrite(const ReplyBody& reply, const protocol::Operation& operation) {
@@ -91,64 +120,91 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
 }  // namespace
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
-                   const server::ReplyPort& clients, OutputPort* port)
-    : options_(*options), store_(*store), clients_(clients), port_(*port) {}
+                   const server::ReplyPort& clients, const Upstreams* upstreams)
+    : options_(*options), store_(*store), clients_(clients), upstreams_(*upstreams) {}
 
 void Forwards::Add(OpenRequest&& open) {
   if (open.request.hops >= kMaxHops) {
     return Fail({std::move(open)},
                 Concat("the request has passed ", kMaxHops, " replicas without reaching a node"));
   }
-  int64_t number = next_unsent_++;
-  if (connection_ != 0) {
-    protocol::ClientRequest onward = open.request;
-    ++onward.hops;
-    number = port_.Send(connection_, std::move(onward));
-    ++(IsWrite(open.request) ? writes_ : reads_);
-    ++open_on_[connection_];
+  const Time expires = open.expires;
+  Forward forward{std::move(open), expires, upstreams_.route()};
+  const int64_t number = forward.upstream != nullptr ? Send(&forward) : next_unsent_++;
+  Enter(number, std::move(forward));
+}
+
+int64_t Forwards::Send(Forward* forward) {
+  Upstream& upstream = *forward->upstream;
+  protocol::ClientRequest onward = forward->request;
+  ++onward.hops;
+  onward.time_left = Duration();
+  // It gets its position first. Otherwise "now" would be later at the next upstream.
+  if (forward->PollWithoutPosition() != nullptr)
+    std::get<protocol::ChangesRequest>(onward.body).max_wait = Duration();
+  Lane lane = Lane::kReads;
+  if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
+    // The writes of one client keep their order.
+    OpenWrites& writes = writes_by_client_[onward.from.client];
+    if (writes.count++ == 0) writes.lane = IsLarge(*write) ? Lane::kLargeWrites : Lane::kControl;
+    lane = writes.lane;
+    const int64_t left_ms = (forward->expires - store_.now()).ToMillis();
+    const int64_t margin_ms = kReplyMargin.ToMillis() + 2 * upstream.round_trip().ToMillis();
+    if (server::HeldBytes(onward) + kBytesAroundWrite <= store_.keyspace().limits().line)
+      onward.time_left =
+          Duration::Millis(std::max({left_ms - margin_ms, left_ms * 3 / 4, int64_t{1}}));
   }
-  bytes_ += server::HeldBytes(open.request);
-  watches_ += IsWatch(open.request) ? 1 : 0;
-  by_time_.emplace(open.expires, number);
-  open_.emplace(number, Forward{std::move(open), connection_});
+  ++(IsWrite(onward) ? writes_ : reads_);
+  ++upstream.forwarded;
+  const int64_t number = upstream.Send(lane, std::move(onward));
+  forward->connection = upstream.connection(lane);
+  return number;
+}
+
+void Forwards::Enter(int64_t number, Forward&& forward) {
+  bytes_ += server::HeldBytes(forward.request);
+  watches_ += IsWatch(forward.request) ? 1 : 0;
+  by_time_.emplace(forward.wake_at, number);
+  open_.emplace(number, std::move(forward));
 }
 
 Forwards::Forward Forwards::Remove(Table::iterator at) {
-  by_time_.erase({at->second.expires, at->first});
+  by_time_.erase({at->second.wake_at, at->first});
   Forward forward = std::move(open_.extract(at).mapped());
   bytes_ -= server::HeldBytes(forward.request);
   watches_ -= IsWatch(forward.request) ? 1 : 0;
-  if (forward.connection != 0) {
-    --open_on_[forward.connection];
-    CloseIfDone(forward.connection);
+  if (forward.connection == 0) return forward;
+  --forward.upstream->forwarded;
+  if (IsWrite(forward.request)) {
+    const auto writes = writes_by_client_.find(forward.request.from.client);
+    if (--writes->second.count == 0) writes_by_client_.erase(writes);
   }
   return forward;
 }
 
-void Forwards::CloseIfDone(ConnectionId connection) {
-  if (connection == connection_ || open_on_[connection] > 0) return;
-  open_on_.erase(connection);
-  port_.Close(&connection);
-}
-
-// A write is never sent twice, not even with `once`. A refusal of the second copy would look like a
-// refusal of the only one.
-std::vector<OpenRequest> Forwards::Use(ConnectionId connection) {
-  if (const ConnectionId former = std::exchange(connection_, connection); former != 0)
-    CloseIfDone(former);
-  std::vector<OpenRequest> again;
+// What was sent stays where it is, unless it is a read and only the new route reaches a leader.
+void Forwards::RouteChanged() {
   for (auto at = open_.begin(); at != open_.end();) {
     const auto here = at++;
-    const bool was_sent = here->second.connection != 0;
-    if (was_sent && IsWrite(here->second.request)) continue;
-    // Only the first replica repeats a read. In a cycle, each copy would be repeated in turn.
-    if (was_sent && here->second.request.hops > 0) {
-      Fail(Remove(here), "the upstream was left before it had answered");
-    } else {
-      again.push_back(Remove(here));
+    const Forward& forward = here->second;
+    if (forward.connection == 0) {
+      returned_.push_back(Remove(here));
+    } else if (!IsWrite(forward.request) && forward.repeats < kMaxRepeats &&
+               upstreams_.can_forward() && forward.upstream != upstreams_.route() &&
+               forward.upstream->suspect()) {
+      RepeatOrFail(Remove(here), "the upstream was left before it had answered");
     }
   }
-  return again;
+}
+
+void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
+  // A write is never sent twice, not even with `once`. A refusal of the second copy would look like
+  // a refusal of the only one.
+  if (IsWrite(forward.request)) return Fail(std::move(forward), why);
+  // Only the first replica repeats a read. In a cycle, each copy would be repeated in turn.
+  if (forward.request.hops > 0) return Fail(std::move(forward), why);
+  ++forward.repeats;
+  returned_.push_back(std::move(forward));
 }
 
 std::vector<OpenRequest> Forwards::TakeWatches() {
@@ -169,27 +225,49 @@ void Forwards::Handle(UpstreamReply&& input) {
   if (!Answers(reply.body, forward.request.body)) {
     return Fail(std::move(forward), "the upstream has sent a reply that does not fit the request");
   }
-  if (auto& why = reply.explanation) why->entry_in_log = why->last_index >= why->need;
+  if (TakePosition(&forward, reply.body)) return returned_.push_back(std::move(forward));
+  if (IsWorthRepeating(forward, reply.body)) {
+    const Time at = store_.now() + kFirstRepeatAfter * (int64_t{1} << forward.repeats++);
+    OpenRequest& open = forward;
+    if (at < open.expires) return Enter(next_unsent_++, {std::move(open), at});
+  }
+  // A verdict that is given at once has no explanation.
+  if (!reply.explanation) forward.explanation.reset();
   clients_.Reply(std::move(forward.request.from), std::move(reply.body), reply.session,
-                 reply.explanation);
+                 forward.explanation);
+}
+
+// Returns whether the request is a long poll that has yet to wait, from the position that it has
+// now.
+bool Forwards::TakePosition(Forward* forward, const ReplyBody& reply) const {
+  protocol::ChangesRequest* const poll = forward->PollWithoutPosition();
+  const auto* const ok = std::get_if<protocol::ChangesOk>(&reply);
+  if (poll == nullptr || ok == nullptr) return false;
+  if (forward->TakePositionIfOverdue(store_.now())) return true;
+  poll->watch.since = ok->page.since;
+  return ok->page.changes.empty();
 }
 
 void Forwards::Handle(const ConnectionLost& lost) {
-  if (!open_on_.contains(lost.connection)) return;
-  for (auto at = open_.begin(); at != open_.end();) {
+  for (auto at = open_.upper_bound(0); at != open_.end();) {
     const auto here = at++;
-    if (here->second.connection != lost.connection || !IsWrite(here->second.request)) continue;
-    Fail(Remove(here), Concat("the connection to the upstream was lost (", lost.why, ")"));
+    if (here->second.connection != lost.connection) continue;
+    RepeatOrFail(Remove(here), Concat("the connection to the upstream was lost (", lost.why, ")"));
   }
 }
 
 void Forwards::Expire(Time until, const std::string& problem) {
   while (!by_time_.empty() && by_time_.begin()->first <= until) {
-    const bool is_late = by_time_.begin()->first <= store_.now();
+    Forward forward = Remove(open_.find(by_time_.begin()->second));
+    if (forward.expires > until) {
+      returned_.push_back(std::move(forward));
+      continue;
+    }
+    const bool is_late = forward.expires <= store_.now();
     const std::string why = !is_late          ? "it is shutting down"
                             : problem.empty() ? "the upstream did not answer in time"
                                               : problem;
-    Fail(Remove(open_.find(by_time_.begin()->second)), why);
+    Fail(std::move(forward), why);
   }
 }
 
@@ -213,9 +291,12 @@ void Forwards::Fail(Forward&& forward, const std::string& why) {
             : "; this request may have taken effect, or may still do so: read the key to find out";
   } else {
     error.text += "; nothing was done: try again, or ask another node";
+    error.applied_index = store_.applied();
+    if (const Index need = NeedOf(forward.request); need && write == nullptr) error.need = need;
     error = server::OfThisTry(std::move(error), write != nullptr && write->once);
   }
-  clients_.Reply(std::move(forward.request.from), std::move(error));
+  clients_.Reply(std::move(forward.request.from), std::move(error), std::nullopt,
+                 forward.explanation);
 }
 
 }  // namespace tidemark::replica

@@ -11,30 +11,26 @@
 #include <vector>
 
 #include "node/replica/io.h"
+#include "node/replica/open_request.h"
 #include "node/replica/options.h"
+#include "node/replica/upstreams.h"
 #include "node/server/reply_port.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
-// A client's request, and the time at which it gets an error.
-struct OpenRequest {
-  protocol::ClientRequest request;
-  Time expires;
-};
-
 class Forwards {
  public:
   // All must outlive this object.
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
-           OutputPort* port);
+           const Upstreams* upstreams);
 
-  // While there is no connection, the request waits for one.
+  // While there is no route, the request waits for one.
   void Add(OpenRequest&& open);
-  // Forwards on this connection from now on. Zero: there is none. Returns the requests that wait
-  // and its own clients' reads that are under way, which are to be decided again. The former
-  // connection stays open until its writes are answered.
-  std::vector<OpenRequest> Use(ConnectionId connection);
+  // Upstreams::route() or can_forward() has changed.
+  void RouteChanged();
+  // Returns the requests that are to be decided again. Call it after each of the other functions.
+  std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
   // Returns the requests for changes, whose replies are ignored from now on.
   std::vector<OpenRequest> TakeWatches();
   void Handle(UpstreamReply&& input);
@@ -54,24 +50,33 @@ class Forwards {
 
  private:
   struct Forward : OpenRequest {
+    Time wake_at;  // before `expires` if it is to be repeated then
+    Upstream* upstream = nullptr;
     ConnectionId connection = 0;  // zero: it was not sent
+  };
+  struct OpenWrites {
+    Lane lane = Lane::kControl;
+    size_t count = 0;
   };
   // By the number of the request upstream. Those that were not sent have negative ones.
   using Table = std::map<int64_t, Forward>;
 
+  int64_t Send(Forward* forward);
+  void Enter(int64_t number, Forward&& forward);
   Forward Remove(Table::iterator at);
   void Fail(Forward&& forward, const std::string& why);
-  void CloseIfDone(ConnectionId connection);
+  void RepeatOrFail(Forward&& forward, const std::string& why);
+  bool TakePosition(Forward* forward, const protocol::ReplyBody& reply) const;
 
   const Options& options_;
   const server::StoreView& store_;
   server::ReplyPort clients_;
-  OutputPort& port_;
+  const Upstreams& upstreams_;
 
-  ConnectionId connection_ = 0;
   Table open_;
   std::set<std::pair<Time, int64_t>> by_time_;
-  std::map<ConnectionId, size_t> open_on_;
+  std::map<std::string, OpenWrites> writes_by_client_;
+  std::vector<OpenRequest> returned_;
   int64_t next_unsent_ = INT64_MIN;
   size_t bytes_ = 0;
   size_t watches_ = 0;

@@ -13,9 +13,11 @@ using protocol::WriteRequest;
 class ReplicaForwards : public ReplicaFixture {
  protected:
   ReplicaForwards() {
-    StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
+    StartReady({.name = "r1", .upstreams = {"n2", "n3"}, .prefix = Text("kept/")});
     fleet_.on_request = [this](const Ends&, const protocol::ClientRequest& request) {
-      if (request.hops > 0) sent_.push_back(request);
+      const bool is_check =
+          request.body == protocol::RequestBody(protocol::ReadRequest{kProbedKey});
+      if (request.hops > 0 && !is_check) sent_.push_back(request);
     };
   }
   void HoldRepliesOfN2() {
@@ -67,13 +69,10 @@ TEST_F(ReplicaForwards, ACycleDoesNotMultiplyARead) {
 }
 
 TEST_F(ReplicaForwards, AWriteGetsItsAnswerFromAnUpstreamThatWasLeft) {
-  HoldRepliesOfN2();
+  cluster_.Partition({{"n2"}, {"n1", "n3"}});
   const int64_t write = Send("r1", WriteOf("x", "1"));
-  fleet_.on_reply = [](const Ends& ends, Reply* reply) {
-    return ends.upstream != "n2" || !Is<protocol::FreshnessOk>(*reply);
-  };
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return StatisticsOf("r1").upstream == "n3"; }));
-  fleet_.holds = nullptr;
+  cluster_.Partition({{"n1", "n2", "n3"}});
   EXPECT_TRUE(Is<protocol::WriteOk>(Await(write)));
   EXPECT_EQ(sent_.size(), 1u);
 }
@@ -88,8 +87,36 @@ TEST_F(ReplicaForwards, AWriteThatWasNeverSentGetsADefiniteError) {
   EXPECT_TRUE(sent_.empty());
 }
 
+TEST_F(ReplicaForwards, ARefusalOfAWriteArrivesInTimeThroughAChain) {
+  StartReady({.name = "r2",
+              .upstreams = {"r1"},
+              .prefix = Text("kept/"),
+              .request_timeout = Duration::Millis(6'000)});
+  fleet_.Kill("n1");
+  fleet_.Kill("n3");
+  fleet_.Advance(1'000);
+  for (const char* name : {"r2", "r1"}) {
+    const Reply reply = Ask(name, WriteOf("x", "1"));
+    EXPECT_EQ(AsError(reply.body).code, ErrorCode::kUnavailable);
+    EXPECT_TRUE(Has(Listed(reply.body), "n2: no leader was found"));
+  }
+}
+
+TEST_F(ReplicaForwards, LargeRepliesDoNotHoldUpTheWriteOfAnotherCaller) {
+  Set("large", LongText(500'000));
+  fleet_.bytes_per_ms = 100;
+  const int64_t read = Send("r1", protocol::ReadRequest{Text("large")});
+  const protocol::Txn txn{{{protocol::TxnOp::Kind::kRead, Text("large")}}};
+  const int64_t reading = Send("r1", WriteRequest{txn});
+  fleet_.Advance(200);
+  fleet_.Give("r1", protocol::ClientRequest{{"c9", -1}, WriteOf("x", "1")});
+  EXPECT_TRUE(Is<protocol::WriteOk>(Await(-1, 100)));
+  EXPECT_TRUE(Is<protocol::ReadOk>(Await(read)));
+  EXPECT_TRUE(Is<protocol::TxnOk>(Await(reading)));
+}
+
 TEST_F(ReplicaForwards, ARequestCountsItsHops) {
-  StartReady({.name = "r2", .upstreams = {"r1"}});
+  StartReady({.name = "r2", .upstreams = {"r1"}, .prefix = Text("kept/")});
   const auto ask = [&](uint64_t hops) {
     return Await(fleet_.Send("r2", {.body = WriteOf("x", "1"), .hops = hops}));
   };

@@ -8,83 +8,130 @@ namespace tidemark::replica {
 
 namespace {
 
-// A quarter of a bound passes between two questions, and the upstream may be another quarter old.
-// Its age includes the whole chain, so the rest is left at any depth.
-constexpr int64_t kQuestionsPerBound = 4;
-constexpr Duration kShortestInterval = Duration::Millis(10);
 constexpr Duration kLongestInterval = Duration::Millis(1'000);
-constexpr Duration kExpectsFor = Duration::Millis(5'000);
 constexpr size_t kMaxOpenQuestions = 8;
 constexpr size_t kMaxClaims = 64;
 constexpr size_t kLongestChain = 64;
 // An election at the upstream takes longer than this.
 constexpr Duration kAnswerIsLate = Duration::Millis(100);
+// Slower answers, as during an election, do not make the replica more patient.
+constexpr Duration kLongestUsualAnswer = Duration::Millis(400);
+constexpr Duration kShortestGap{250};
+
+// A quarter of a bound passes between two questions, and the upstream may be another quarter old.
+// Its age includes the whole chain, so the rest is left at any depth.
+Duration IntervalFor(Duration bound) {
+  return std::clamp(Duration{bound.us / server::kRenewalsPerBound}, server::kShortestRenewal,
+                    kLongestInterval);
+}
 
 }  // namespace
 
-Freshness::Freshness(const Options* options, const server::StoreView* store, Incarnation self,
-                     OutputPort* port)
-    : options_(*options), store_(*store), port_(*port), unrenewed_since_(store->now()) {
+Freshness::Freshness(const Options* options, const server::StoreView* store, Incarnation self)
+    : options_(*options),
+      store_(*store),
+      unrenewed_since_(store->now()),
+      late_after_(kAnswerIsLate) {
   AppendHex(self.value(), 16, &self_);
 }
 
-void Freshness::Use(ConnectionId connection) {
-  connection_ = connection;
+void Freshness::Use(Upstream* upstream) {
+  upstream_ = upstream;
   unrenewed_since_ = unrenewed_since();
   asked_.clear();
   last_asked_.reset();
   asked_for_.reset();
   chain_.clear();
-  if (connection != 0) round_trip_.reset();
+  confirmation_asked_ = confirmed_;
+  confirms_ = true;
+  if (upstream == nullptr) has_renewed_ = false;
+  if (upstream != nullptr) round_trip_.reset();
+}
+
+Duration Freshness::UsualMaxAge() const {
+  return options_.max_staleness == Duration() ? kLongestInterval
+                                              : IntervalFor(options_.max_staleness);
 }
 
 Duration Freshness::Interval() const {
-  Duration bound = options_.max_staleness;
-  if (bound == Duration()) bound = kLongestInterval * kQuestionsPerBound;
-  if (store_.now() < expected_until_) bound = std::min(bound, expected_);
-  return std::clamp(Duration{bound.us / kQuestionsPerBound}, kShortestInterval, kLongestInterval);
+  return store_.now() < expected_until_ ? std::min(UsualMaxAge(), IntervalFor(expected_))
+                                        : UsualMaxAge();
 }
 
 void Freshness::Expect(Duration bound) {
   if (bound > expected_ && store_.now() < expected_until_) return;
   expected_ = bound;
-  expected_until_ = store_.now() + kExpectsFor;
+  expected_until_ = store_.now() + server::kRenewsFor;
 }
 
 void Freshness::WantFreshAsOf(Time time) {
   if (!IsFreshAsOf(time) && asked_for_ < time) wanted_ = std::max(wanted_.value_or(time), time);
 }
 
+server::Confirmation Freshness::Confirm(server::Moment arrival) {
+  if (confirmed_ >= arrival.step) return server::Confirmation::kConfirmed;
+  if (!confirms_) return server::Confirmation::kUnavailable;
+  confirmation_wanted_ = std::max(confirmation_wanted_, arrival.step);
+  return server::Confirmation::kPending;
+}
+
+void Freshness::Advance() {
+  if (store_.now() >= NextQuestionAt()) Ask();
+  deadline_ = NextQuestionAt();
+}
+
+Time Freshness::NextQuestionAt() const {
+  if (upstream_ == nullptr || asked_.size() >= kMaxOpenQuestions) return Time::Never();
+  const bool confirms = confirmation_wanted_ > confirmation_asked_;
+  if (!last_asked_ || (confirms && asked_.empty())) return store_.now();
+  const Duration interval = Interval();
+  if (confirms)
+    return *last_asked_ + std::clamp(Duration{last_answer_time_.us / 4}, kShortestGap, interval);
+  if (!wanted_) return *last_asked_ + interval;
+  return *last_asked_ + std::clamp(Duration{round_trip().us / 2}, Duration::Millis(1), interval);
+}
+
 // All that wait share one question, which has none of their tokens. Otherwise one made-up token
 // would hold up or fail them all.
-void Freshness::Advance() {
-  deadline_ = Time::Never();
-  if (connection_ == 0 || asked_.size() >= kMaxOpenQuestions) return;
+void Freshness::Ask() {
   const Time now = store_.now();
   const Duration interval = Interval();
-  const Duration soonest = std::clamp(Duration{round_trip().us / 2}, Duration::Millis(1), interval);
-  if (!last_asked_ || now >= *last_asked_ + (wanted_ ? soonest : interval)) {
-    const Duration max_age =
-        std::min(interval, now - std::exchange(wanted_, {}).value_or(now - interval));
-    const protocol::FeedRequest question{.kind = protocol::FeedRequest::Kind::kFreshness,
-                                         .prefix = options_.prefix,
-                                         .max_age = max_age};
-    asked_[port_.Send(connection_, {.body = question})] = {now, max_age};
-    last_asked_ = now;
-    asked_for_ = std::max(asked_for_.value_or(now - max_age), now - max_age);
-    unrenewed_since_ = unrenewed_since();
-  }
-  deadline_ = *last_asked_ + (wanted_ ? soonest : interval);
+  const Duration max_age =
+      std::min(interval, now - std::exchange(wanted_, {}).value_or(now - interval));
+  // After a failure, the usual questions find out when the upstream confirms again.
+  const bool confirm = confirmation_wanted_ > confirmation_asked_ || !confirms_;
+  const protocol::FeedRequest question{.kind = protocol::FeedRequest::Kind::kFreshness,
+                                       .prefix = options_.prefix,
+                                       .max_age = max_age,
+                                       .confirm = confirm};
+  ++questions_;
+  if (confirm) confirmation_asked_ = questions_;
+  asked_[upstream_->Send(Lane::kFeed, {.body = question})] = {now, max_age,
+                                                              confirm ? questions_ : 0};
+  last_asked_ = now;
+  asked_for_ = std::max(asked_for_.value_or(now - max_age), now - max_age);
+  unrenewed_since_ = unrenewed_since();
+}
+
+bool Freshness::IsCycle(const protocol::FreshnessOk& answer) const {
+  return std::ranges::count(answer.chain, self_) > 0 || answer.chain.size() >= kLongestChain;
+}
+
+void Freshness::Measure(Duration took, Duration waited) {
+  const Duration sample{took.us - std::clamp(waited, Duration(), took).us};
+  shortest_round_trip_ = round_trip_ ? std::min(shortest_round_trip_, sample) : sample;
+  round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
+  last_answer_time_ = std::min(took, kLongestUsualAnswer);
+  answer_time_.Add(store_.now(), last_answer_time_);
+  const Duration usual = std::max(shortest_round_trip_, answer_time_.At(store_.now()));
+  late_after_ = Duration{usual.us * 3 / 2 + kAnswerIsLate.us};
 }
 
 Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& answer) {
   const Question question = asked_.extract(request).mapped();
-  if (std::ranges::count(answer.chain, self_) > 0 || answer.chain.size() >= kLongestChain) {
-    return Finding::kCycle;
-  }
-  const Duration took = store_.now() - question.asked_at;
-  const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
-  round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
+  if (IsCycle(answer)) return Finding::kCycle;
+  Measure(store_.now() - question.asked_at, answer.waited);
+  if (question.confirms != 0) confirms_ = answer.confirmed;
   chain_ = std::move(answer.chain);
   level_ = answer.level;
   leader_ = std::move(answer.leader);
@@ -92,19 +139,22 @@ Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& 
   constexpr Duration kOldest = Duration::Millis(protocol::kMaxTtlMs);
   if (!answer.age || *answer.age < Duration() || *answer.age > kOldest) return Finding::kTooOld;
   // From the question, not from the answer: nobody knows how long that was under way.
-  claims_.push_back({answer.position, question.asked_at - *answer.age});
+  claims_.push_back(
+      {answer.position, question.asked_at - *answer.age, answer.confirmed ? question.confirms : 0});
   if (claims_.size() > kMaxClaims) claims_.erase(claims_.begin() + kMaxClaims / 2);
   if (*answer.age > question.max_age) return Finding::kTooOld;
   const auto later = asked_.upper_bound(request);
   unrenewed_since_ = later == asked_.end() ? Time::Never() : later->second.asked_at;
+  has_renewed_ = true;
   return Finding::kRenewed;
 }
 
-void Freshness::Confirm(const Copy& copy) {
+void Freshness::TakeCovered(const Copy& copy) {
   std::erase_if(claims_, [&](const Claim& claim) {
-    if (copy.Covers(claim.position) && !IsFreshAsOf(claim.as_of)) {
-      fresh_as_of_ = claim.as_of;
-      index_ = claim.position.index;
+    if (copy.Covers(claim.position)) {
+      if (!IsFreshAsOf(claim.as_of)) fresh_as_of_ = claim.as_of;
+      confirmed_ = std::max(confirmed_, claim.confirms);
+      index_ = std::max(index_, claim.position.index);
     }
     return claim.position.index <= copy.position()->index;
   });
@@ -112,12 +162,9 @@ void Freshness::Confirm(const Copy& copy) {
 
 void Freshness::Forget() {
   fresh_as_of_.reset();
+  confirmed_ = 0;
   index_ = 0;
   claims_.clear();
-}
-
-bool Freshness::renews() const {
-  return connection_ != 0 && store_.now() < unrenewed_since() + round_trip() * 2 + kAnswerIsLate;
 }
 
 void Freshness::DescribeSource(protocol::FreshnessOk* answer) const {

@@ -15,25 +15,31 @@
 #include "node/replica/copy.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
+#include "node/replica/upstream.h"
 #include "node/server/feeds/feeds.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
+// Within this time of its first unanswered question, a replica has found another upstream if there
+// is one, and so have the replicas above it.
+inline constexpr Duration kFailoverTime = Duration::Millis(3'000);
+
 class Freshness final : public server::FreshnessSource {
  public:
   // All must outlive this object.
-  Freshness(const Options* options, const server::StoreView* store, Incarnation self,
-            OutputPort* port);
+  Freshness(const Options* options, const server::StoreView* store, Incarnation self);
 
-  // Asks on this connection from now on. Zero: there is none.
-  void Use(ConnectionId connection);
+  // Asks on the feed of this upstream from now on. Null: there is none.
+  void Use(Upstream* upstream);
   bool Asked(int64_t request) const { return asked_.contains(request); }
   enum class Finding { kRenewed, kTooOld, kCycle };
   // REQUIRES: Asked(request).
   Finding Answered(int64_t request, protocol::FreshnessOk&& answer);
+  // Whether the upstream that has given this answer is fed by this replica.
+  bool IsCycle(const protocol::FreshnessOk& answer) const;
   // Takes the answers whose positions `copy` covers.
-  void Confirm(const Copy& copy);
+  void TakeCovered(const Copy& copy);
   // The copy was dropped.
   void Forget();
   // Sends the question that is due, if any.
@@ -49,9 +55,16 @@ class Freshness final : public server::FreshnessSource {
   // Since when a question has been without an answer that is as fresh as it asked for.
   Time unrenewed_since() const { return std::min(unrenewed_since_, store_.now()); }
   // Whether that is so short that the upstream can be expected to serve a read with a bound.
-  bool renews() const;
+  bool renews() const { return has_renewed_ && store_.now() < late_at(); }
+  bool awaits_answer() const { return unrenewed_since_ != Time::Never(); }
+  Time late_at() const { return unrenewed_since() + late_after_; }
+  Duration late_after() const { return late_after_; }
+  // What the questions demand unless reads have shorter bounds.
+  Duration UsualMaxAge() const;
   Time outage_at() const { return unrenewed_since() + options_.outage_after; }
   Duration round_trip() const { return round_trip_.value_or(Duration()); }
+  // Without the time that answers have waited for pages.
+  Duration shortest_round_trip() const { return shortest_round_trip_; }
   // What the upstream has last reported. The leader is empty unless freshness is renewed.
   uint32_t level() const { return level_; }
   NodeId leader() const { return store_.now() < outage_at() ? leader_ : NodeId(); }
@@ -61,30 +74,33 @@ class Freshness final : public server::FreshnessSource {
   // FreshnessSource
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }
   void WantFreshAsOf(Time time) override;
-  server::Moment Arrival() const override { return {store_.now()}; }
-  server::Confirmation Confirm(server::Moment /*arrival*/) override {
-    return server::Confirmation::kUnavailable;
-  }
+  server::Moment Arrival() const override { return {store_.now(), questions_ + 1}; }
+  server::Confirmation Confirm(server::Moment arrival) override;
   void DescribeSource(protocol::FreshnessOk* answer) const override;
 
  private:
   struct Question {
     Time asked_at;
     Duration max_age;
+    uint64_t confirms = 0;  // its number, if it asks for a confirmation
   };
   struct Claim {
     protocol::Session position;
     Time as_of;
+    uint64_t confirms = 0;
   };
 
   Duration Interval() const;
+  Time NextQuestionAt() const;
+  void Ask();
+  void Measure(Duration took, Duration waited);
 
   const Options& options_;
   const server::StoreView& store_;
-  OutputPort& port_;
   std::string self_;
 
-  ConnectionId connection_ = 0;
+  Upstream* upstream_ = nullptr;
+  bool has_renewed_ = false;  // that upstream
   std::map<int64_t, Question> asked_;
   std::optional<Time> last_asked_;  // on this connection
   std::optional<Time> asked_for_;   // the latest time that one of those questions has demanded
@@ -97,7 +113,18 @@ class Freshness final : public server::FreshnessSource {
   Time expected_until_;
   Time deadline_ = Time::Never();
 
+  // Linearizable reads go by the numbers of questions, because two events can have the same time.
+  uint64_t questions_ = 0;
+  uint64_t confirmation_wanted_ = 0;
+  uint64_t confirmation_asked_ = 0;  // of this upstream
+  uint64_t confirmed_ = 0;
+  bool confirms_ = true;  // the upstream has not failed to, the last time
+
   std::optional<Duration> round_trip_;
+  Duration shortest_round_trip_;
+  Duration last_answer_time_;
+  raft::DecayingMax answer_time_;
+  Duration late_after_;
   uint32_t level_ = 0;
   NodeId leader_;
   std::vector<std::string> chain_;

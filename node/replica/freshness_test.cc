@@ -58,7 +58,32 @@ TEST_F(ReplicaFreshness, PagesProveNothing) {
   fleet_.Advance(1'000);
   ASSERT_TRUE(AwaitCovered("r1", Set("x", "1")));
   EXPECT_GT(AgeMs("r1"), 1'000);
-  EXPECT_EQ(AsError(Ask("r1", ReadOf("x", Within(1'000))).body).reason, Reason::kStale);
+  EXPECT_EQ(ServerOf(Ask("r1", ReadOf("x", Within(1'000)))), "n2");
+  const Reply local = Ask("r1", ReadOf("x", Within(1'000, protocol::IfBehind::kWait)));
+  EXPECT_EQ(AsError(local.body).reason, Reason::kStale);
+}
+
+TEST_F(ReplicaFreshness, ATenthOfTheBoundIsLeftForClockDrift) {
+  KillNodes();
+  const auto is_served_at = [&](int64_t age_ms, const protocol::RequestBody& read) {
+    EXPECT_TRUE(fleet_.AdvanceUntil([&] { return AgeMs("r1") == age_ms; }));
+    return ServerOf(AskNow("r1", read)) == "r1";
+  };
+  EXPECT_TRUE(is_served_at(899, ReadOf("x", Within(1'000))));
+  EXPECT_FALSE(is_served_at(901, ReadOf("x", Within(1'000))));
+  EXPECT_NE(WhyNotReady("r1"), "");
+  EXPECT_TRUE(is_served_at(1'799, ReadOf("x", OrStale(Duration::Millis(2'000)))));
+  EXPECT_FALSE(is_served_at(1'801, ReadOf("x", OrStale(Duration::Millis(2'000)))));
+}
+
+TEST_F(ReplicaFreshness, ANewCopyDoesNotInheritTheFreshnessOfADroppedOne) {
+  const Fleet::Cluster::Copy disks = cluster_.CopyDisks();
+  ASSERT_TRUE(AwaitCovered("r1", Set("x", "1")));
+  fleet_.on_reply = [](const Ends&, Reply* reply) { return !Is<FreshnessOk>(*reply); };
+  Restore(disks);
+  ASSERT_TRUE(fleet_.AdvanceUntil([&] { return StatisticsOf("r1").loads == 2; }));
+  EXPECT_EQ(StatisticsOf("r1").age, std::nullopt);
+  EXPECT_NE(ServerOf(Ask("r1", ReadOf("x", Within(600'000)))), "r1");
 }
 
 TEST_F(ReplicaFreshness, AnAnswerCountsOnlyWhenTheCopyCoversItsPosition) {
@@ -113,9 +138,7 @@ TEST_F(ReplicaFreshness, AReadThatFindsOutAboutAnOutageGetsTheStaleAnswer) {
   // The last question that is answered has left just before the read, and the next one after it.
   int64_t last = 0;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest& request) {
-    const auto* const feed = std::get_if<protocol::FeedRequest>(&request.body);
-    if (last == 0 && feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kFreshness)
-      last = request.from.request;
+    if (last == 0 && IsQuestion(request)) last = request.from.request;
   };
   ASSERT_TRUE(fleet_.AdvanceUntil([&] { return last != 0; }));
   fleet_.holds = [&](const Ends&, const Reply& reply) { return reply.to.request > last; };

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_REPLICA_IO_H_
 #define TIDEMARK_NODE_REPLICA_IO_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -33,17 +34,29 @@ struct ConnectionLost {
   bool access_denied = false;  // the upstream has refused the replica's access token
 };
 
+// Bytes of a reply have arrived, and its end has not.
+struct BytesArrived {
+  ConnectionId connection = 0;
+};
+
+// An entry of Options::upstreams is a name with these addresses now. There is at least one.
+struct Resolved {
+  size_t upstream = 0;
+  std::vector<std::string> addresses;
+};
+
 // The replica will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 // It is about to stop. Each open request is answered as if its time had passed.
 struct Stopping {};
 
-using Input =
-    std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, Draining, Stopping>;
+using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, BytesArrived,
+                           Resolved, Draining, Stopping>;
 
 struct Connect {
   ConnectionId connection = 0;
   size_t upstream = 0;  // its place in Options::upstreams
+  std::string address;  // of Resolved; empty if there was none
 };
 
 // `request.from.request` is its `msg_id`. It must be sent at most once, after the connection is
@@ -79,13 +92,35 @@ struct Output {
   Time deadline = Time::Never();
 };
 
-// How the parts of a replica reach upstreams and the operator.
+// How the parts of a replica reach upstreams, the operator and the timer.
 class OutputPort {
  public:
   explicit OutputPort(Output* out) : out_(*out) {}
 
-  ConnectionId Open(size_t upstream) {
-    return out_.connects.emplace_back(Connect{++connections_, upstream}).connection;
+  void BeginStep(Time now) {
+    now_ = now;
+    auto& [connects, requests, closes, replies, events, discarded, deadline] = out_;
+    connects.clear();
+    requests.clear();
+    closes.clear();
+    replies.clear();
+    events.clear();
+    discarded.clear();
+    deadline = Time::Never();
+  }
+  Time now() const { return now_; }
+  // Asks for a step at `time`, if that is still to come. Each step has to ask again.
+  void WakeAt(Time time) {
+    if (time > now_) out_.deadline = std::min(out_.deadline, time);
+  }
+  // Returns whether `time` has come, and otherwise asks for a step then.
+  bool IsDue(Time time) {
+    WakeAt(time);
+    return now_ >= time;
+  }
+
+  ConnectionId Open(size_t upstream, const std::string& address) {
+    return out_.connects.emplace_back(Connect{++connections_, upstream, address}).connection;
   }
   // Returns the number that the reply will have. No two requests have the same one.
   int64_t Send(ConnectionId connection, protocol::ClientRequest request) {
@@ -106,6 +141,7 @@ class OutputPort {
 
  private:
   Output& out_;
+  Time now_;
   ConnectionId connections_ = 0;
   int64_t requests_ = 0;
 };

@@ -13,7 +13,7 @@ namespace tidemark::replica {
 
 struct Options {
   NodeId name;
-  // How messages call the upstreams, in the order in which they are tried. There is at least one.
+  // How messages call the upstreams, in the order of preference. There is at least one.
   std::vector<std::string> upstreams;
   std::string prefix;  // a string as canonical JSON, or empty for all keys
   // The replica renews its freshness so often that reads with this bound need not wait.

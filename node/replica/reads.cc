@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/base/concat.h"
+#include "node/server/node_view.h"
 #include "node/server/reads/listing.h"
 #include "node/server/reads/staleness.h"
 #include "node/server/replies.h"
@@ -13,7 +14,6 @@
 namespace tidemark::replica {
 
 using protocol::ChangesRequest;
-using protocol::IfBehind;
 using protocol::ReadBounds;
 using protocol::Reason;
 using protocol::RywReadRequest;
@@ -22,18 +22,18 @@ using server::RequestClass;
 
 namespace {
 
-constexpr uint32_t kLevelOfBatches = 3;
+using Decision = protocol::Explanation::Decision;
+
 // The feed usually brings a write within this time of its reply. After it, the upstream is asked to
 // catch up, which costs the leader a round of messages.
 constexpr Duration kAskAfter = Duration::Millis(2);
 // A read waits for four round trips and this, since each replica of a chain adds its own delay.
 constexpr Duration kWaitMargin = Duration::Millis(20);
-// How long a read waits for freshness beyond its max_wait. It covers a change of the upstream.
+// How long a read waits for freshness beyond its max_wait.
 constexpr Duration kFreshnessMargin = Duration::Millis(500);
-// A watcher with a bound is decided again once in that time, within these limits, so that it learns
-// of a replica that is cut off.
-constexpr Duration kSoonestCheck = Duration::Millis(500);
-constexpr Duration kLatestCheck = Duration::Millis(4'000);
+// Forwarded watchers fetch each value once each, so they wait longer for a confirmation.
+constexpr Duration kWatchAwaitsConfirmation = Duration::Millis(2'000);
+constexpr Duration kLongestWaitForPosition = Duration::Millis(1'000);
 // In bytes of the AnswerBudget.
 constexpr size_t kWorkPerWatch = 256;
 constexpr size_t kWorkPerVisit = 16;
@@ -46,6 +46,23 @@ RequestClass ClassOf(const protocol::RequestBody& request) {
 
 const protocol::Watch& WatchOf(const OpenRequest& open) {
   return std::get<ChangesRequest>(open.request.body).watch;
+}
+
+// Health checks and the judging of tokens read the key "".
+bool IsProbe(const protocol::RequestBody& request) {
+  if (const auto* const read = std::get_if<RywReadRequest>(&request))
+    return std::string_view(read->key) == kProbedKey;
+  const auto* const read = std::get_if<protocol::ReadRequest>(&request);
+  return read != nullptr && read->key == kProbedKey;
+}
+
+protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const protocol::ReadRequest& read) {
+  if (const kv::Item* const item = keyspace.data().ItemOf(read.key))
+    return protocol::ReadOk{std::string(item->text()),
+                            read.meta ? keyspace.MetaOf(*item) : std::nullopt};
+  protocol::Error error = server::KeyMissing(read.key);
+  if (read.meta) error.mod_index = 0;
+  return error;
 }
 
 protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const RywReadRequest& read,
@@ -65,99 +82,153 @@ protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const RywReadReques
 
 Reads::Reads(const Options* options, const server::StoreView* store,
              const server::ChangeHistory* changes, const server::ReplyPort& clients,
-             Freshness* freshness, Forwards* forwards)
+             const Upstreams* upstreams, Freshness* freshness, Forwards* forwards)
     : options_(*options),
       store_(*store),
       changes_(*changes),
       clients_(clients),
+      upstreams_(*upstreams),
       freshness_(*freshness),
       forwards_(*forwards) {}
 
 void Reads::Add(OpenRequest&& open) {
-  Read read{std::move(open), store_.now(), store_.applied()};
+  if (!DemandWithin("", open.request.body)) return forwards_.Add(std::move(open));
+  Read read{std::move(open), store_.now(), store_.applied(), freshness_.Arrival()};
+  if (!read.was_forwarded) {
+    total_ += IsProbe(read.request.body) ? 0 : 1;
+    if (read.PollWithoutPosition() != nullptr) NotePosition(&read);
+  }
   if (const std::optional<Wait> wait = Decide(&read)) Enter(next_number_++, std::move(read), *wait);
 }
 
+void Reads::NotePosition(Read* poll) const {
+  if (!freshness_.IsFreshAsOf(store_.now() - kFailoverTime)) return;
+  const std::optional<Index> need =
+      NeedIn(store_, poll->request, *DemandWithin("", poll->request.body));
+  if (!need || *need > store_.applied()) return;
+  poll->position_at_arrival = store_.session();
+  poll->position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
+}
+
 std::optional<Reads::Wait> Reads::Decide(Read* read) {
+  read->TakePositionIfOverdue(store_.now());
   const std::optional<Demand> demand = DemandWithin(options_.prefix, read->request.body);
-  if (!demand || !store_.has_versions()) return Forward(read);
-  const std::optional<Duration>& bound = demand->bounds->max_staleness;
-  const bool is_too_new = demand->is_batch && freshness_.level() < kLevelOfBatches;
-  // In an outage no leader would serve a read that prefers one.
-  const bool may_stay =
-      demand->prefer_follower || (bound && demand->bounds->stale_if_error && !freshness_.renews());
-  if (bound == Duration() || !may_stay || is_too_new) return Forward(read);
+  if (!demand) return Forward(read, ForwardReason::kOtherPrefix);
+  if (!store_.has_versions() ||
+      (demand->is_batch && freshness_.level() < server::kBatchLevel.value()))
+    return Forward(read, ForwardReason::kNoCopy);
   const std::optional<Index> need = NeedIn(store_, read->request, *demand);
-  if (!need) return Forward(read);
-  if (*need > store_.applied()) return DecideAhead(read, *demand, *need);
-  if (!bound) return Serve(read, *demand, *need, *demand->bounds);
+  if (!need) return Forward(read, ForwardReason::kOtherHistory);
 
-  freshness_.Expect(*bound);
-  const Time required = read->arrived - server::OnOwnClock(*bound);
-  if (freshness_.IsFreshAsOf(required)) return Serve(read, *demand, *need, *demand->bounds);
-  if (store_.now() >= freshness_.outage_at()) {
-    const auto stale = server::StaleBounds(*demand->bounds, freshness_.FreshAsOf(), store_.now());
-    if (stale) return Serve(read, *demand, *need, *stale);
+  const ReadBounds& bounds = *demand->bounds;
+  const Deadlines deadlines = DeadlinesOf(*read, *demand);
+  const ReadDecision decision = DecideRead(SituationOf(*read, *demand, *need, deadlines));
+  switch (decision.action) {
+    case ReadDecision::Action::kServe:
+      return Serve(read, *demand, *need, bounds);
+    case ReadDecision::Action::kServeStale:
+      return Serve(read, *demand, *need,
+                   *server::StaleBounds(bounds, freshness_.FreshAsOf(), store_.now()));
+    case ReadDecision::Action::kWaitForEntries:
+      return Await(Wait::For::kIndex, read, *demand, *need, deadlines);
+    case ReadDecision::Action::kWaitForFreshness:
+      return Await(Wait::For::kFreshness, read, *demand, *need, deadlines);
+    case ReadDecision::Action::kWaitForConfirmation:
+      return Await(Wait::For::kConfirmation, read, *demand, *need, deadlines);
+    case ReadDecision::Action::kRefuseBehind:
+      return Refuse(read, Reason::kBehind,
+                    Concat("has index ", store_.applied().value(), " and the read needs ",
+                           need->value(), "; if_behind forbids asking the upstream"),
+                    need);
+    case ReadDecision::Action::kRefuseStale:
+      return Refuse(
+          read, Reason::kStale,
+          Concat("cannot show that its copy is at most ", bounds.max_staleness->ToMillis(),
+                 " ms old (max_staleness_ms): no upstream has confirmed that in time"));
+    case ReadDecision::Action::kForward:
+      break;
   }
-  return DecideUnconfirmed(read, *demand, required);
+  return Forward(read, decision.reason);
 }
 
-Time Reads::ForwardAt(const Read& read, const Demand& demand) const {
-  const Duration useful{freshness_.round_trip().us * 4 + kWaitMargin.us};
-  return read.arrived + std::min(demand.max_wait.value_or(options_.follower_wait), useful);
-}
-
-std::optional<Reads::Wait> Reads::DecideAhead(Read* read, const Demand& demand, Index need) {
-  const std::optional<IfBehind>& if_behind = demand.bounds->if_behind;
-  // A copy that is fresh as of the read's arrival has all that a client can have seen, so the read
-  // is to get a verdict.
-  if (if_behind == IfBehind::kRedirect || freshness_.IsFreshAsOf(read->arrived))
-    return Forward(read);
-  Time until = ForwardAt(*read, demand);
-  if (if_behind == IfBehind::kWait) {
-    until =
-        demand.max_wait ? std::min(read->arrived + *demand.max_wait, read->expires) : read->expires;
-  }
-  if (if_behind == IfBehind::kFail || store_.now() >= until) {
-    if (!if_behind) return Forward(read);
-    return Refuse(read, Reason::kBehind,
-                  Concat("has index ", store_.applied().value(), " and the read needs ",
-                         need.value(), "; if_behind forbids asking the upstream"));
-  }
-  if (const Time ask_at = read->arrived + kAskAfter; store_.now() < ask_at) {
-    until = std::min(until, ask_at);
-  } else {
-    freshness_.WantFreshAsOf(read->arrived);
-  }
-  return Wait{Wait::For::kIndex, until, need, read->arrived};
-}
-
-// An upstream that renews nothing would only let the read wait, and could not answer it in an
-// outage if it is down.
-std::optional<Reads::Wait> Reads::DecideUnconfirmed(Read* read, const Demand& demand,
-                                                    Time required) {
+Reads::Deadlines Reads::DeadlinesOf(const Read& read, const Demand& demand) const {
   const ReadBounds& bounds = *demand.bounds;
-  Time until = read->arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
-               freshness_.round_trip() * 2;
-  // An outage counts from a question, which may have left after the read has arrived.
-  const Time longest = read->arrived + options_.outage_after * 2;
-  if (bounds.stale_if_error) until = std::max(until, std::min(freshness_.outage_at(), longest));
-  until = std::min(until, read->expires);
-  const bool may_forward = !bounds.if_behind || bounds.if_behind == IfBehind::kRedirect;
-  const Time forward_at =
-      bounds.if_behind ? read->arrived : std::min(ForwardAt(*read, demand), until);
-  if (may_forward && store_.now() >= forward_at && freshness_.renews()) return Forward(read);
-  const bool is_cut_off = store_.now() >= freshness_.outage_at();
-  const bool has_waited = demand.max_wait && store_.now() >= read->arrived + *demand.max_wait;
-  if (store_.now() >= until ||
-      (is_cut_off && (has_waited || bounds.if_behind == IfBehind::kFail))) {
-    return Refuse(read, Reason::kStale,
-                  Concat("cannot show that its copy is at most ", bounds.max_staleness->ToMillis(),
-                         " ms old (max_staleness_ms): no upstream has confirmed that in time"));
+  Duration wait = std::min(demand.max_wait.value_or(options_.follower_wait),
+                           Duration{freshness_.round_trip().us * 4 + kWaitMargin.us});
+  if (bounds.max_staleness == Duration()) {
+    wait = freshness_.renews() ? freshness_.late_after() : Duration();
+    if (demand.watch != nullptr && store_.now() < freshness_.unrenewed_since() + kFailoverTime)
+      wait = kWatchAwaitsConfirmation;
+    // The upstream needs time too.
+    wait =
+        std::min({wait, demand.max_wait.value_or(wait), Duration{options_.request_timeout.us / 2}});
   }
-  freshness_.WantFreshAsOf(required);
-  if (may_forward && store_.now() < forward_at) until = forward_at;
-  return Wait{Wait::For::kFreshness, until, Index(), required};
+  Time expired = read.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
+                 freshness_.round_trip() * 2;
+  if (!demand.max_wait && !bounds.if_behind)
+    expired =
+        std::max(expired, std::min(freshness_.unrenewed_since(), read.arrived) + kFailoverTime);
+  // An outage counts from a question, which may have left after the read has arrived.
+  if (bounds.stale_if_error)
+    expired = std::max(expired,
+                       std::min(freshness_.outage_at(), read.arrived + options_.outage_after * 2));
+  return {std::min(read.arrived + wait, read.expires),
+          demand.max_wait ? std::min(read.arrived + *demand.max_wait, read.expires) : read.expires,
+          std::min(expired, read.expires)};
+}
+
+ReadSituation Reads::SituationOf(const Read& read, const Demand& demand, Index need,
+                                 const Deadlines& deadlines) {
+  const Time now = store_.now();
+  const ReadBounds& bounds = *demand.bounds;
+  const std::optional<Duration>& bound = bounds.max_staleness;
+  ReadSituation situation{.prefer_follower = demand.prefer_follower,
+                          .if_behind = bounds.if_behind,
+                          .behind = need > store_.applied(),
+                          .has_all_before_arrival = freshness_.IsFreshAsOf(read.arrived),
+                          .can_forward = upstreams_.can_forward(),
+                          .in_outage = now >= freshness_.outage_at(),
+                          .wait_over = now >= deadlines.wait_over,
+                          .max_wait_over = now >= deadlines.max_wait_over,
+                          .wait_expired = now >= deadlines.wait_expired};
+  if (bound == Duration()) {
+    situation.confirmation = demand.prefer_follower ? freshness_.Confirm(read.to_confirm)
+                                                    : server::Confirmation::kUnavailable;
+  } else if (bound) {
+    situation.accepts_stale = bounds.stale_if_error.has_value();
+    if (demand.prefer_follower || situation.accepts_stale) freshness_.Expect(*bound);
+    situation.fresh = freshness_.IsFreshAsOf(read.arrived - server::OnOwnClock(*bound));
+    situation.stale_will_do =
+        !situation.fresh && server::StaleBounds(bounds, freshness_.FreshAsOf(), now);
+  }
+  return situation;
+}
+
+Reads::Wait Reads::Await(Wait::For what, Read* read, const Demand& demand, Index need,
+                         const Deadlines& deadlines) {
+  if (demand.explain) Explain(Decision::kWait, need, read);
+  Wait wait{what, Time::Never(), need, read->arrived};
+  const auto wake_at = [&](Time time) {
+    if (time > store_.now()) wait.until = std::min(wait.until, time);
+  };
+  wake_at(deadlines.wait_over);
+  wake_at(deadlines.max_wait_over);
+  if (what == Wait::For::kFreshness) {
+    wait.fresh_as_of = read->arrived - server::OnOwnClock(*demand.bounds->max_staleness);
+    freshness_.WantFreshAsOf(wait.fresh_as_of);
+    wake_at(deadlines.wait_expired);
+    wake_at(freshness_.outage_at());
+  } else if (what == Wait::For::kIndex) {
+    if (store_.now() >= read->arrived + kAskAfter) freshness_.WantFreshAsOf(read->arrived);
+    wake_at(read->arrived + kAskAfter);
+  }
+  return wait;
+}
+
+// A replica has no log, so its copy stands for that.
+void Reads::Explain(Decision decision, Index need, Read* read) const {
+  const Index applied = store_.applied();
+  read->explanation = {decision, applied, need, applied, applied >= need, freshness_.round_trip()};
 }
 
 std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index need,
@@ -174,17 +245,12 @@ std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index 
     counters_.served_stale += bounds.stale ? 1 : 0;
     counters_.AddWait(waited);
   }
-  std::optional<protocol::Explanation> explanation;
-  if (demand.explain) {
-    using Decision = protocol::Explanation::Decision;
-    explanation = {waited == Duration() ? Decision::kServe : Decision::kWait,
-                   store_.applied(),
-                   need,
-                   store_.applied(),
-                   /*entry_in_log=*/true,
-                   freshness_.round_trip()};
-  }
+  // If the read has waited, the reason for that is the explanation.
+  if (demand.explain && (!read->explanation || read->explanation->decision != Decision::kWait))
+    Explain(Decision::kServe, need, read);
   const auto body = [&] {
+    if (const auto* const plain = std::get_if<protocol::ReadRequest>(&request.body))
+      return ValueReply(store_.keyspace(), *plain);
     const auto* const scan = std::get_if<ScanRequest>(&request.body);
     if (scan == nullptr) {
       return ValueReply(store_.keyspace(), std::get<RywReadRequest>(request.body),
@@ -196,7 +262,7 @@ std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index 
     return server::ScanReply(scan->scan, std::move(found), std::move(served), bounds,
                              store_.keyspace().limits());
   };
-  port.ReplyWith(std::move(request.from), body, store_.session(), explanation);
+  port.ReplyWith(std::move(request.from), body, store_.session(), read->explanation);
   return std::nullopt;
 }
 
@@ -212,7 +278,7 @@ std::optional<Reads::Wait> Reads::ServeChanges(Read* read, Index need, protocol:
     watch.since = store_.keyspace().history().At(now);
   }
   const protocol::LogIndex after = std::max(watch.since ? watch.since->index : 0, read->quiet_to);
-  if (after < changes_.horizon()) return Forward(read);
+  if (after < changes_.horizon()) return Forward(read, ForwardReason::kCompacted);
   server::ReplyPort port = clients_.For(RequestClass::kChanges);
   size_t visited = 0;
   protocol::ChangePage page =
@@ -221,12 +287,15 @@ std::optional<Reads::Wait> Reads::ServeChanges(Read* read, Index need, protocol:
   if (Time until = WatchEnds(*read);
       page.changes.empty() && page.complete && store_.now() < until) {
     if (bound) {
-      until = std::min(until, store_.now() + std::clamp(*bound, kSoonestCheck, kLatestCheck));
+      // Each check of a linearizable watcher costs the leader a round of messages.
+      const Duration interval =
+          server::WatcherCheckInterval(*bound > Duration() ? *bound : kFailoverTime);
+      until = std::min(until, store_.now() + interval);
     }
     return Wait{Wait::For::kChange, until};
   }
-  // The bound of a complete reply counts back from when it is sent.
-  if (bound && !freshness_.IsFreshAsOf(store_.now() - server::OnOwnClock(*bound)))
+  // The bound of a complete reply counts back from when it is sent, unless it is zero.
+  if (bound > Duration() && !freshness_.IsFreshAsOf(store_.now() - server::OnOwnClock(*bound)))
     page.complete = false;
   port.Reply(std::move(read->request.from),
              protocol::ChangesOk{std::move(page), std::move(served), request.bounds},
@@ -238,18 +307,27 @@ Time Reads::WatchEnds(const Read& read) const {
   return draining_ ? store_.now() : read.expires - options_.request_timeout;
 }
 
-std::optional<Reads::Wait> Reads::Forward(Read* read) {
+std::optional<Reads::Wait> Reads::Forward(Read* read, ForwardReason reason) {
   if (auto* const changes = std::get_if<ChangesRequest>(&read->request.body)) {
     changes->max_wait = std::max(WatchEnds(*read) - store_.now(), Duration());
     // Whole milliseconds are sent. Less would end the wait early.
     changes->max_wait = Duration::Millis((changes->max_wait.us + 999) / 1000);
   }
+  if (DemandWithin("", read->request.body)->explain) {
+    const Decision decision = reason == ForwardReason::kLeaderPreferred ? Decision::kLeaderPreferred
+                                                                        : Decision::kRedirect;
+    Explain(upstreams_.route() != nullptr ? decision : Decision::kNoLeader, NeedOf(read->request),
+            read);
+  }
   counters_.redirected += IsCounted(*read) ? 1 : 0;
+  if (!std::exchange(read->was_forwarded, true) && !IsProbe(read->request.body))
+    ++forward_reasons_[static_cast<size_t>(reason)];
   forwards_.Add(std::move(*read));
   return std::nullopt;
 }
 
-std::optional<Reads::Wait> Reads::Refuse(Read* read, Reason reason, const std::string& why) {
+std::optional<Reads::Wait> Reads::Refuse(Read* read, Reason reason, const std::string& why,
+                                         std::optional<Index> need) {
   if (IsCounted(*read)) ++(reason == Reason::kStale ? counters_.stale : counters_.behind);
   clients_.Reply(
       std::move(read->request.from),
@@ -257,15 +335,18 @@ std::optional<Reads::Wait> Reads::Refuse(Read* read, Reason reason, const std::s
                       .text = Concat(options_.name, " ", why,
                                      "; nothing was done: try again, or ask another node"),
                       .reason = reason,
-                      .applied_index = store_.applied()});
+                      .leader = freshness_.leader(),
+                      .applied_index = store_.applied(),
+                      .need = need},
+      std::nullopt, read->explanation);
   return std::nullopt;
 }
 
-// Health checks and the judging of tokens read the key "".
 bool Reads::IsCounted(const Read& read) const {
-  const auto* const one = std::get_if<RywReadRequest>(&read.request.body);
-  return one != nullptr ? std::string_view(one->key) != R"("")"
-                        : std::holds_alternative<ScanRequest>(read.request.body);
+  const protocol::RequestBody& body = read.request.body;
+  return !read.was_forwarded && !IsProbe(body) &&
+         (std::holds_alternative<RywReadRequest>(body) ||
+          std::holds_alternative<ScanRequest>(body));
 }
 
 void Reads::Enter(uint64_t number, Read&& read, const Wait& wait) {
@@ -277,6 +358,9 @@ void Reads::Enter(uint64_t number, Read&& read, const Wait& wait) {
       [[fallthrough]];
     case Wait::For::kFreshness:
       by_freshness_.emplace(wait.fresh_as_of, number);
+      break;
+    case Wait::For::kConfirmation:
+      by_confirmation_.emplace(read.to_confirm, number);
       break;
     case Wait::For::kChange:
       by_key_.Add(WatchOf(read), number);
@@ -295,11 +379,13 @@ Reads::Read Reads::Remove(uint64_t number) {
   by_time_.erase({read.wait.until, number});
   by_index_.erase({read.wait.index, number});
   by_freshness_.erase({read.wait.fresh_as_of, number});
+  by_confirmation_.erase({read.to_confirm, number});
   postponed_[ClassOf(read.request.body)].erase(number);
   if (read.wait.what == Wait::For::kChange) {
     by_key_.Remove(WatchOf(read), number);
     read.quiet_to = watched_to_;
     read.arrived = store_.now();
+    if (store_.now() >= read.wait.until) read.to_confirm = freshness_.Arrival();
   }
   bytes_ -= server::HeldBytes(read.request);
   watches_ -= std::holds_alternative<ChangesRequest>(read.request.body) ? 1 : 0;
@@ -337,6 +423,13 @@ void Reads::DecideAll() {
   }
 }
 
+void Reads::RouteChanged() {
+  std::vector<uint64_t> numbers;
+  numbers.reserve(by_freshness_.size());
+  for (const auto& [time, number] : by_freshness_) numbers.push_back(number);
+  for (const uint64_t number : numbers) DecideAgain(number);
+}
+
 void Reads::Advance() {
   if (waiting_.empty()) return;
   for (const RequestClass kind : server::kRequestClasses) {
@@ -347,6 +440,10 @@ void Reads::Advance() {
     DecideAgain(by_index_.begin()->second);
   while (!by_freshness_.empty() && freshness_.IsFreshAsOf(by_freshness_.begin()->first))
     DecideAgain(by_freshness_.begin()->second);
+  while (!by_confirmation_.empty() &&
+         freshness_.Confirm(by_confirmation_.begin()->first) != server::Confirmation::kPending) {
+    DecideAgain(by_confirmation_.begin()->second);
+  }
   while (!by_time_.empty() && by_time_.begin()->first <= store_.now())
     DecideAgain(by_time_.begin()->second);
 }

@@ -15,6 +15,8 @@
 #include "node/replica/forwards.h"
 #include "node/replica/freshness.h"
 #include "node/replica/options.h"
+#include "node/replica/read_decision.h"
+#include "node/replica/upstreams.h"
 #include "node/server/reads/change_history.h"
 #include "node/server/reads/read_counters.h"
 #include "node/server/reads/watched_keys.h"
@@ -28,7 +30,7 @@ class Reads {
   // All must outlive this object.
   Reads(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const server::ReplyPort& clients,
-        Freshness* freshness, Forwards* forwards);
+        const Upstreams* upstreams, Freshness* freshness, Forwards* forwards);
 
   // Answers the request, lets it wait, or forwards it.
   void Add(OpenRequest&& open);
@@ -36,6 +38,8 @@ class Reads {
   void CopyAdvanced(const protocol::FeedOk& page);
   // Decides about all reads again.
   void DecideAll();
+  // The same for those that wait for the upstream.
+  void RouteChanged();
   // Decides about those for which something has changed.
   void Advance();
   // Lets no request wait for a change from now on.
@@ -50,11 +54,14 @@ class Reads {
   size_t watches() const { return watches_; }
   // `redirected` counts the reads that were forwarded, of the kinds that a copy can answer.
   const server::ReadCounters& counters() const { return counters_; }
+  // These also count `read` and `changes`.
+  uint64_t total() const { return total_; }
+  const ForwardCounts& forward_reasons() const { return forward_reasons_; }
 
  private:
   // What a read waits for. It is also decided again at `until`.
   struct Wait {
-    enum class For { kIndex, kFreshness, kChange, kBudget } what;
+    enum class For { kIndex, kFreshness, kConfirmation, kChange, kBudget } what;
     Time until;
     Index index;
     Time fresh_as_of;
@@ -62,23 +69,34 @@ class Reads {
   struct Read : OpenRequest {
     Time arrived;  // for a request for changes: when it last stopped waiting for one
     Index applied_at_first;
+    server::Moment to_confirm;  // if it is linearizable
     // Of a request for changes: nothing that it selects has changed from its `since` to here.
     protocol::LogIndex quiet_to = 0;
     Wait wait{};
+  };
+  // When the fields of ReadSituation with these names become true.
+  struct Deadlines {
+    Time wait_over;
+    Time max_wait_over;
+    Time wait_expired;
   };
   using Table = std::map<uint64_t, Read>;
 
   // These return nullopt if the read has been answered or forwarded.
   std::optional<Wait> Decide(Read* read);
-  std::optional<Wait> DecideAhead(Read* read, const Demand& demand, Index need);
-  std::optional<Wait> DecideUnconfirmed(Read* read, const Demand& demand, Time required);
   std::optional<Wait> Serve(Read* read, const Demand& demand, Index need,
                             const protocol::ReadBounds& bounds);
   std::optional<Wait> ServeChanges(Read* read, Index need, protocol::Served&& served);
-  std::optional<Wait> Forward(Read* read);
-  std::optional<Wait> Refuse(Read* read, protocol::Reason reason, const std::string& why);
-  // Until when a read waits for the copy before it is forwarded.
-  Time ForwardAt(const Read& read, const Demand& demand) const;
+  std::optional<Wait> Forward(Read* read, ForwardReason reason);
+  std::optional<Wait> Refuse(Read* read, protocol::Reason reason, const std::string& why,
+                             std::optional<Index> need = {});
+  Deadlines DeadlinesOf(const Read& read, const Demand& demand) const;
+  ReadSituation SituationOf(const Read& read, const Demand& demand, Index need,
+                            const Deadlines& deadlines);
+  Wait Await(Wait::For what, Read* read, const Demand& demand, Index need,
+             const Deadlines& deadlines);
+  void Explain(protocol::Explanation::Decision decision, Index need, Read* read) const;
+  void NotePosition(Read* poll) const;
   // Until when a request for changes waits for one.
   Time WatchEnds(const Read& read) const;
   bool IsCounted(const Read& read) const;
@@ -91,6 +109,7 @@ class Reads {
   const server::StoreView& store_;
   const server::ChangeHistory& changes_;
   server::ReplyPort clients_;
+  const Upstreams& upstreams_;
   Freshness& freshness_;
   Forwards& forwards_;
 
@@ -99,6 +118,7 @@ class Reads {
   std::set<std::pair<Time, uint64_t>> by_time_;
   std::set<std::pair<Index, uint64_t>> by_index_;
   std::set<std::pair<Time, uint64_t>> by_freshness_;
+  std::set<std::pair<server::Moment, uint64_t>> by_confirmation_;
   server::WatchedKeys by_key_;
   server::PerClass<std::set<uint64_t>> postponed_;
   // The position up to which all that wait for a change have been told of the changes.
@@ -107,6 +127,8 @@ class Reads {
   size_t watches_ = 0;
   bool draining_ = false;
   server::ReadCounters counters_;
+  uint64_t total_ = 0;
+  ForwardCounts forward_reasons_{};
 };
 
 }  // namespace tidemark::replica

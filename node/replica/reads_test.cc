@@ -79,7 +79,7 @@ TEST_F(ReplicaReads, ARequestThatIsPartlyOutsideThePrefixIsForwardedAsAWhole) {
   EXPECT_EQ(ServerOf(Ask("r2", ChangesOf("", token))), "n1");
 }
 
-TEST_F(ReplicaReads, LinearizableReadsAreForwarded) {
+TEST_F(ReplicaReads, LinearizableReadsAreForwardedWhileTheCopyLags) {
   HoldPages();
   Set("x", "1");
   EXPECT_EQ(Listed(Ask("r1", protocol::ReadRequest{Text("x")}).body), "1");

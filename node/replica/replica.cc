@@ -1,6 +1,7 @@
 #include "node/replica/replica.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -24,7 +25,8 @@ namespace {
 
 // An upstream of a lower level is not used, so no field that a client may send is lost on the way.
 constexpr uint32_t kKnownLevel = 3;
-constexpr Duration kMaxWaitForChanges = Duration::Millis(60'000);
+// A step that is so late shows that this process was paused.
+constexpr Duration kPausedAfter = Duration::Millis(200);
 
 server::StoreView EmptyStore(const kv::Keyspace* nothing, Time now) {
   server::StoreView store(nothing);
@@ -48,24 +50,23 @@ Replica::~Replica() = default;
 Output& Replica::Step(Time now, std::span<Input> inputs) {
   TM_ASSERT(now >= store_.now());
   store_.set_now(now);
-  auto& [connects, requests, closes, replies, events, discarded, deadline] = out_;
-  connects.clear();
-  requests.clear();
-  closes.clear();
-  replies.clear();
-  events.clear();
-  discarded.clear();
+  const bool was_paused = now - kPausedAfter > out_.deadline;
+  port_.BeginStep(now);
+  if (was_paused) {
+    upstreams_.ForgiveSilence();
+    subscription_.ForgiveSilence();
+  }
   budget_.BeginStep(now);
   // New requests must not use up the budget of those that have waited.
   reads_.Advance();
   budget_.Refill(server::RequestClass::kRead);
   for (Input& input : inputs) std::visit([this](auto& one) { Handle(one); }, input);
   Advance();
-  deadline = std::min({upstreams_.deadline(), subscription_.deadline(), freshness_.deadline(),
-                       forwards_.deadline(), reads_.deadline(), feeds_.deadline()});
-  TM_ASSERT(deadline > now);
+  out_.deadline = std::min({out_.deadline, subscription_.deadline(), freshness_.deadline(),
+                            forwards_.deadline(), reads_.deadline(), feeds_.deadline()});
+  TM_ASSERT(out_.deadline > now);
   // Each request is open or has been answered, and none has been answered twice.
-  answered_ += replies.size();
+  answered_ += out_.replies.size();
   TM_ASSERT(taken_ == answered_ + open_requests());
   return out_;
 }
@@ -73,34 +74,75 @@ Output& Replica::Step(Time now, std::span<Input> inputs) {
 void Replica::Advance() {
   subscription_.Advance();
   UpdateUpstream();
-  upstreams_.Advance();
+  upstreams_.Advance(freshness_.renews(), freshness_.late_after());
+  forwards_.Expire(store_.now(), upstreams_.problem());
   UpdateUpstream();
+  failback_.Advance(subscription_.receives() && !subscription_.loads() ? copy() : nullptr);
+  if (reporter_.IsDue()) Report();
   reads_.Advance();
+  // A read may have been forwarded at the very end of its time.
   forwards_.Expire(store_.now(), upstreams_.problem());
   if (upstreams_.misconfigured()) forwards_.RefuseWaiting(upstreams_.problem());
   feeds_.Advance();
   freshness_.Advance();
+  if (freshness_.awaits_answer()) port_.WakeAt(freshness_.late_at());
 }
 
 void Replica::UpdateUpstream() {
-  const bool has_changed = connection_ != upstreams_.connection();
-  connection_ = upstreams_.connection();
-  if (has_changed) subscription_.UpstreamChanged();
-  std::vector<OpenRequest> again;
-  if (has_changed) again = forwards_.Use(connection_);
+  if (upstreams_.TakeFeederChange()) {
+    subscription_.UpstreamChanged();
+    reporter_.UpstreamChanged();
+  }
+  for (const ConnectionLost& lost : upstreams_.TakeLost()) forwards_.Handle(lost);
   if (const std::optional<std::string> why = upstreams_.TakeReasonToDrop())
     subscription_.Drop(*why);
-  for (OpenRequest& open : again) reads_.Add(std::move(open));
+  if (upstreams_.TakeRouteChange()) {
+    forwards_.RouteChanged();
+    reads_.RouteChanged();
+  }
+  for (OpenRequest& open : forwards_.TakeReturned()) reads_.Add(std::move(open));
+}
+
+void Replica::Report() {
+  const Statistics all = statistics(store_.now());
+  Upstream* const feeder = subscription_.receives() ? upstreams_.feeder() : nullptr;
+  const Member above = feeder != nullptr ? feeder->status()->node : Member();
+  protocol::ReplicaReport own{
+      .name = self_.id,
+      .incarnation = self_.incarnation,
+      .upstream = above.id,
+      .upstream_incarnation = above.incarnation,
+      .prefix = options_.prefix,
+      .uptime_ms = static_cast<uint64_t>((store_.now() - started_).ToMillis()),
+      .applied_index = store_.applied().value(),
+      .lag = all.lag,
+      .loading = all.loading};
+  if (all.age) own.age_ms = all.age->ToMillis();
+  reporter_.Record(
+      std::move(own), reads_.total(),
+      std::accumulate(all.forward_reasons.begin(), all.forward_reasons.end(), uint64_t{0}));
+  if (feeder != nullptr) reporter_.Send(feeder, subscription_.limits().line);
 }
 
 void Replica::Handle(UpstreamReply& reply) {
-  if (!upstreams_.Handle(reply) && !subscription_.Handle(reply)) forwards_.Handle(std::move(reply));
+  const bool is_own = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
+                      failback_.Handle(reply) || reporter_.Handle(reply);
+  if (!is_own) forwards_.Handle(std::move(reply));
   UpdateUpstream();
 }
 
 void Replica::Handle(ConnectionLost& lost) {
-  forwards_.Handle(lost);
-  if (!upstreams_.Handle(lost)) subscription_.Handle(lost);
+  upstreams_.Handle(lost);
+  UpdateUpstream();
+}
+
+void Replica::Handle(BytesArrived& bytes) {
+  upstreams_.Handle(bytes);
+  subscription_.Handle(bytes);
+}
+
+void Replica::Handle(Resolved& resolved) {
+  upstreams_.Handle(resolved);
   UpdateUpstream();
 }
 
@@ -171,7 +213,11 @@ void Replica::Pass(ClientRequest& request) {
                           server::OfThisTry(std::move(error), write != nullptr && write->once));
   }
   Time expires = store_.now() + options_.request_timeout;
-  if (changes != nullptr) expires = expires + std::min(changes->max_wait, kMaxWaitForChanges);
+  if (changes != nullptr)
+    expires = expires + std::min(changes->max_wait, server::kMaxWaitForChanges);
+  if (request.time_left > Duration() &&
+      std::holds_alternative<protocol::WriteRequest>(request.body))
+    expires = std::min(expires, store_.now() + request.time_left);
   reads_.Add({std::move(request), expires});
 }
 
@@ -228,6 +274,13 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
       bound == Duration() ? !in_outage : freshness_.IsFreshAsOf(now - server::OnOwnClock(bound));
   // Between the end of the bound and the outage, a read with stale_if_error waits and is answered.
   if (is_fresh || server::StaleBounds(bounds, freshness_.FreshAsOf(), now)) return std::nullopt;
+  // Otherwise a load balancer would lose all replicas of an upstream that hangs, although they
+  // serve.
+  const Time unrenewed_since = freshness_.unrenewed_since();
+  if (upstreams_.can_forward() && !freshness_.renews() && now < unrenewed_since + kFailoverTime &&
+      freshness_.IsFreshAsOf(unrenewed_since - bound)) {
+    return std::nullopt;
+  }
   return Concat(options_.name, " cannot show that its copy is fresh", because);
 }
 
@@ -238,12 +291,14 @@ Statistics Replica::statistics(Time now) const {
                  .loads = subscription_.loads_completed(),
                  .upstream_changes = upstreams_.attempts(),
                  .loading = subscription_.loads(),
-                 .upstream = subscription_.receives() ? upstreams_.name() : "",
+                 .upstream = subscription_.receives() ? upstreams_.entry() : "",
                  .subscribers = feeds_.subscribers(),
-                 .open_requests = reads_.size() + forwards_.size()};
+                 .open_requests = reads_.size() + forwards_.size(),
+                 .forward_reasons = reads_.forward_reasons()};
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) all.age = now - *fresh_as_of;
-  all.lag =
-      freshness_.upstream_index() - std::min(freshness_.upstream_index(), store_.applied().value());
+  const protocol::LogIndex ahead =
+      std::max(freshness_.upstream_index(), reporter_.upstream_index());
+  all.lag = ahead - std::min(ahead, store_.applied().value());
   return all;
 }
 

@@ -13,12 +13,14 @@
 
 #include "common/base/random.h"
 #include "node/replica/copy.h"
+#include "node/replica/failback.h"
 #include "node/replica/forward_reason.h"
 #include "node/replica/forwards.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
 #include "node/replica/reads.h"
+#include "node/replica/reporter.h"
 #include "node/replica/subscription.h"
 #include "node/replica/upstreams.h"
 #include "node/server/answer_budget.h"
@@ -74,15 +76,18 @@ class Replica final : private Subscription::Listener {
   void Handle(protocol::ClientRequest& request);
   void Handle(UpstreamReply& reply);
   void Handle(ConnectionLost& lost);
+  void Handle(BytesArrived& bytes);
+  void Handle(Resolved& resolved);
   void Handle(Draining& draining);
   void Handle(Stopping& stopping);
   void Pass(protocol::ClientRequest& request);
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);
   void RefuseAdministration(protocol::ClientRef&& from);
   protocol::StatusOk Status(bool meta) const;
-  // Tells the parts if there is another upstream.
+  // Tells the parts what has become of the upstreams.
   void UpdateUpstream();
   void Advance();
+  void Report();
 
   // Subscription::Listener
   void CopyAdvanced(const protocol::FeedOk& page) override { reads_.CopyAdvanced(page); }
@@ -101,14 +106,15 @@ class Replica final : private Subscription::Listener {
   server::ReplyPort clients_{&budget_, server::RequestClass::kRead, &out_.replies};
 
   Upstreams upstreams_{&options_, &store_, self_, &random_, &port_};
-  Freshness freshness_{&options_, &store_, self_.incarnation, &port_};
+  Freshness freshness_{&options_, &store_, self_.incarnation};
   Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
-  Forwards forwards_{&options_, &store_, clients_, &port_};
-  Reads reads_{&options_, &store_, &changes_, clients_, &freshness_, &forwards_};
+  Forwards forwards_{&options_, &store_, clients_, &upstreams_};
+  Reads reads_{&options_, &store_, &changes_, clients_, &upstreams_, &freshness_, &forwards_};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
+  Failback failback_{&options_, &upstreams_, &freshness_, &random_, &port_};
+  Reporter reporter_{&feeds_.reports(), &port_};
 
-  ConnectionId connection_ = 0;  // the one of `upstreams_` that the other parts know
-  uint64_t taken_ = 0;           // requests of clients
+  uint64_t taken_ = 0;  // requests of clients
   uint64_t answered_ = 0;
 };
 

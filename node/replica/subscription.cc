@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "common/base/concat.h"
+#include "node/server/sizes.h"
 #include "protocol/reply_names.h"
 
 namespace tidemark::replica {
@@ -17,10 +18,9 @@ namespace {
 constexpr Duration kProbeTimeout = Duration::Millis(3'000);
 // An upstream that cannot renew its freshness is left, but only after it has had time to say so.
 constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
-// Beside those that are under way for a round trip.
-constexpr uint64_t kSpareCredits = 16;
-// Any access token may read this key.
-constexpr char kProbedKey[] = R"("")";
+// One that lags but reaches a leader serves by forwarding. To leave it for a node would put one
+// more feed on the link that may be the cause.
+constexpr Duration kLagTimeout = Duration::Millis(10'000);
 
 bool IsVerdict(const protocol::Error& error) {
   return error.reason == Reason::kTokenOtherCluster || error.reason == Reason::kTokenLostHistory ||
@@ -42,12 +42,19 @@ Subscription::Subscription(const Options* options, server::StoreView* store,
       nothing_(store->keyspace()) {}
 
 void Subscription::UpstreamChanged() {
-  port_.Close(&feed_);
-  freshness_.Use(0);
+  feed_ = 0;
   probe_ = 0;
-  credits_ = received_ = acknowledged_ = 0;
+  credits_ = {};
+  too_old_ = false;
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
-  if (upstreams_.connection() != 0) Probe();
+  const Upstream* const feeder = upstreams_.feeder();
+  // The trial of Failback has shown that it has the position.
+  if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
+    compacted_at_.reset();
+    return Subscribe(Target()->position());
+  }
+  freshness_.Use(nullptr);
+  if (feeder != nullptr) Probe();
 }
 
 // The position goes to any upstream, however far behind that seems. A replica forwards it, and a
@@ -65,7 +72,7 @@ void Subscription::Probe() {
   } else {
     return Subscribe(std::nullopt);
   }
-  probe_ = port_.Send(upstreams_.connection(), std::move(probe));
+  probe_ = upstreams_.feeder()->Send(Lane::kControl, std::move(probe));
 }
 
 void Subscription::Probed(const protocol::Reply& reply) {
@@ -84,32 +91,35 @@ void Subscription::Probed(const protocol::Reply& reply) {
 
 void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
   // Another upstream may still have the changes.
-  const bool reloads =
-      compacted_at_ && upstreams_.attempts() - *compacted_at_ >= options_.upstreams.size();
+  const bool reloads = compacted_at_ && upstreams_.attempts() - *compacted_at_ >= upstreams_.size();
   if (Target() == nullptr || reloads)
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
   const Copy& target = *Target();
-  feed_ = port_.Open(upstreams_.chosen());
-  port_.Send(feed_, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
-                                         .prefix = options_.prefix,
-                                         .since = at_least,
-                                         .resumes = target.position().has_value(),
-                                         .loads = !target.loaded(),
-                                         .after = target.loaded() ? "" : target.loaded_to()}});
-  credits_ = 1;
+  Upstream* const feeder = upstreams_.feeder();
+  feeder->Send(Lane::kFeed,
+               {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
+                                    .prefix = options_.prefix,
+                                    .since = at_least,
+                                    .resumes = target.position().has_value(),
+                                    .loads = !target.loaded(),
+                                    .after = target.loaded() ? "" : target.loaded_to()}});
+  feed_ = feeder->connection(Lane::kFeed);
   progress_at_ = store_.now();
-  freshness_.Use(feed_);
+  freshness_.Use(feeder);
+  SendCredits();
 }
 
 bool Subscription::Handle(UpstreamReply& input) {
   protocol::Reply& reply = input.reply;
-  if (input.connection == upstreams_.connection() && probe_ != 0 && reply.to.request == probe_) {
+  if (probe_ != 0 && reply.to.request == probe_) {
     Probed(reply);
     return true;
   }
   if (input.connection != feed_) return false;
   auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
+    credits_.Received(store_.now(), server::AnswerBytes(reply.body),
+                      freshness_.shortest_round_trip());
     Take(*page);
   } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
     Take(*error);
@@ -121,14 +131,8 @@ bool Subscription::Handle(UpstreamReply& input) {
   return true;
 }
 
-bool Subscription::Handle(const ConnectionLost& lost) {
-  if (lost.connection != feed_ && lost.connection != upstreams_.connection()) return false;
-  if (lost.access_denied) {
-    upstreams_.Denied(lost.why);
-  } else {
-    upstreams_.Leave(Event::Kind::kUpstreamLost, Concat("was lost: ", lost.why));
-  }
-  return true;
+void Subscription::Handle(const BytesArrived& bytes) {
+  if (bytes.connection == feed_) progress_at_ = store_.now();
 }
 
 void Subscription::Take(const protocol::FeedOk& page) {
@@ -137,11 +141,13 @@ void Subscription::Take(const protocol::FeedOk& page) {
     return upstreams_.Leave(Event::Kind::kUpstreamLost, Concat("has sent a page that is refused: ",
                                                                std::string(status.message())));
   }
-  if (++received_ == 1) port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
+  upstreams_.Admitted();
+  if (credits_.received() == 1)
+    port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
   // An upstream that is no further than the copy does not show that anybody has the changes.
   if (page.position.index > page.after || loads()) compacted_at_.reset();
   // On a slow link, the answers about freshness wait for the pages before them.
-  if (!page.complete) progress_at_ = store_.now();
+  if (!page.complete || !too_old_) progress_at_ = store_.now();
   if (loads()) return loading_->loaded() ? FinishLoad() : void();
   Publish();
   listener_.CopyAdvanced(page);
@@ -162,7 +168,7 @@ void Subscription::FinishLoad() {
 void Subscription::Publish() {
   store_.set_keyspace(copy_ != nullptr ? copy_.get() : &nothing_);
   store_.set_applied(Index(copy_ != nullptr ? copy_->position()->index : 0));
-  if (copy_ != nullptr) freshness_.Confirm(*copy_);
+  if (copy_ != nullptr) freshness_.TakeCovered(*copy_);
 }
 
 void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
@@ -171,7 +177,9 @@ void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
   if (position && answer.position.index <= position->index && !Target()->Covers(answer.position)) {
     return upstreams_.Leave(Event::Kind::kUpstreamLost, "has another history");
   }
-  switch (freshness_.Answered(request, std::move(answer))) {
+  const Freshness::Finding finding = freshness_.Answered(request, std::move(answer));
+  too_old_ = finding == Freshness::Finding::kTooOld;
+  switch (finding) {
     case Freshness::Finding::kRenewed:
       if (receives()) upstreams_.Succeeded();
       break;
@@ -189,8 +197,13 @@ void Subscription::Take(const protocol::Error& error) {
   if (compacted && !compacted_at_) compacted_at_ = upstreams_.attempts();
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
                               error.code == protocol::ErrorCode::kMalformed;
+  if (compacted) upstreams_.Admitted();
+  // The upstream ends the subscription of a replica that was paused.
+  const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
+  Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
+  if (compacted) then = Upstreams::Then::kNextAfterPause;
   upstreams_.Leave(needs_operator ? Event::Kind::kMisconfigured : Event::Kind::kUpstreamLost,
-                   Concat("does not feed this replica: ", error.text), /*spread=*/compacted);
+                   Concat("does not feed this replica: ", error.text), then);
 }
 
 void Subscription::Drop(const std::string& why) {
@@ -217,19 +230,12 @@ void Subscription::Advance() {
   if (feed_ != 0) SendCredits();
 }
 
-// With a credit for each page that can be pushed in a round trip, no change waits for one.
 void Subscription::SendCredits() {
-  const auto under_way =
-      static_cast<uint64_t>(freshness_.round_trip().us / protocol::kFeedInterval.us);
-  const uint64_t window = std::min(under_way + kSpareCredits, protocol::kMaxFeedCredits);
-  // Only a credit acknowledges pages. So one is also sent while the window shrinks: otherwise the
-  // upstream could wait for ever, however many credits it has left.
-  const bool acknowledges = std::exchange(acknowledged_, received_) < received_;
-  const uint64_t due = std::max(received_ + window, credits_ + (acknowledges ? 1 : 0));
-  for (; credits_ < due; ++credits_) {
-    port_.Send(feed_, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
-                                           .prefix = options_.prefix,
-                                           .received = received_}});
+  for (uint64_t due = credits_.TakeDue(freshness_.round_trip()); due > 0; --due) {
+    upstreams_.feeder()->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
+                                                                .prefix = options_.prefix,
+                                                                .received = credits_.received(),
+                                                                .window = credits_.window()}});
   }
 }
 
@@ -240,12 +246,16 @@ Time Subscription::GiveUpAt() const {
   // An upstream that is fresh and sends no first page waits for a position that was lost.
   const Time since =
       receives() ? std::max(freshness_.unrenewed_since(), progress_at_) : progress_at_;
-  return since + timeout + freshness_.round_trip() * 4;
+  const Time usual =
+      since + timeout + std::max(freshness_.round_trip(), upstreams_.feeder()->round_trip()) * 4;
+  const bool lags = receives() && upstreams_.FeederReachesLeader();
+  return lags ? std::max(usual, since + kLagTimeout) : usual;
 }
 
 Time Subscription::deadline() const {
   const bool has_work = copy_ != nullptr && copy_->untidy();
-  return has_work ? store_.now() + Duration::Millis(1) : GiveUpAt();
+  const Time soon = store_.now() + Duration::Millis(1);
+  return has_work ? soon : std::max(GiveUpAt(), soon);
 }
 
 }  // namespace tidemark::replica

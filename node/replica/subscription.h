@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/replica/copy.h"
+#include "node/replica/credits.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
@@ -33,11 +34,13 @@ class Subscription {
   Subscription(const Options* options, server::StoreView* store, server::ChangeHistory* changes,
                Upstreams* upstreams, Freshness* freshness, OutputPort* port, Listener* listener);
 
-  // Upstreams::connection() is another one.
+  // Upstreams::feeder() is another one.
   void UpstreamChanged();
-  // These return false if the input is not for this object.
+  // Returns false if the input is not for this object.
   bool Handle(UpstreamReply& input);
-  bool Handle(const ConnectionLost& lost);
+  void Handle(const BytesArrived& bytes);
+  // This process was paused, so the silence until now does not count.
+  void ForgiveSilence() { progress_at_ = store_.now(); }
   void Advance();
   void Drop(const std::string& why);
 
@@ -45,7 +48,9 @@ class Subscription {
   const Copy* copy() const { return copy_.get(); }
   bool loads() const { return loading_ != nullptr; }
   // Whether pages come from the present upstream.
-  bool receives() const { return received_ > 0; }
+  bool receives() const { return credits_.received() > 0; }
+  // Those of the cluster. REQUIRES: receives().
+  const Limits& limits() const { return Target()->limits(); }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
 
@@ -83,9 +88,8 @@ class Subscription {
   // Of the present upstream.
   int64_t probe_ = 0;  // the request, while it is open
   ConnectionId feed_ = 0;
-  uint64_t credits_ = 0;  // that were sent
-  uint64_t received_ = 0;
-  uint64_t acknowledged_ = 0;  // what the last credit has said of `received_`
+  Credits credits_;
+  bool too_old_ = false;  // its last answer about freshness was
   Time progress_at_;
 };
 

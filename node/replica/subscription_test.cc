@@ -1,4 +1,5 @@
 // How a copy is loaded, follows its feed, and is replaced.
+#include <set>
 #include <string>
 
 #include "node/replica/testing/replica_fixture.h"
@@ -11,8 +12,6 @@ using protocol::FeedOk;
 using protocol::Reason;
 using protocol::Reply;
 using protocol::Session;
-
-std::string LongText(size_t bytes) { return Text(std::string(bytes, 'v')); }
 
 class ReplicaFeed : public ReplicaFixture {
  protected:
@@ -131,6 +130,43 @@ TEST_F(ReplicaFeed, PagesGoOnWhileTheRoundTripFalls) {
   Session last;
   for (int i = 0; i < 15; ++i) last = Set("x", LongText(100'000));
   EXPECT_TRUE(AwaitCovered("r1", last, 100));
+}
+
+TEST_F(ReplicaFeed, APageMayTakeAsLongAsItsBytesKeepArriving) {
+  StartReady({.name = "r1", .upstreams = {"n1", "n2"}});
+  fleet_.bytes_per_ms = 40;
+  EXPECT_TRUE(AwaitCovered("r1", Set("x", LongText(800'000)), 21'000));
+  EXPECT_TRUE(AwaitCovered("r1", Set("x", "1"), 100));
+  EXPECT_EQ(StatisticsOf("r1").upstream_changes, 0u) << fleet_.log("r1");
+}
+
+TEST_F(ReplicaFeed, TheWindowGrowsOnALongLink) {
+  fleet_.delay_ms = 150;
+  StartReady({.name = "r1", .upstreams = {"n1"}});
+  Session last;
+  for (int i = 0; i < 150; ++i, fleet_.Advance(10)) last = Set("x", LongText(150'000));
+  EXPECT_TRUE(AwaitCovered("r1", last, 200));
+  EXPECT_EQ(StatisticsOf("r1").loads, 1u);
+}
+
+TEST_F(ReplicaFeed, ALoadEndsWhileWritesTakeMostOfTheLink) {
+  for (int i = 0; i < 30; ++i) Set(Concat("k", i), LongText(100'000));
+  fleet_.delay_ms = 150;
+  fleet_.bytes_per_ms = 6'000;
+  fleet_.Start({.name = "r1", .upstreams = {"n1"}});
+  for (int i = 0; i < 300 && CopyOf("r1") == nullptr; ++i, fleet_.Advance(20))
+    Send("n1", WriteOf("x", LongText(90'000)));
+  EXPECT_NE(CopyOf("r1"), nullptr);
+}
+
+TEST_F(ReplicaFeed, CreditsAreSentInBatches) {
+  StartReady({.name = "r1", .upstreams = {"n1"}});
+  std::set<Time> sent_at;
+  fleet_.on_request = [&](const Ends&, const protocol::ClientRequest&) {
+    sent_at.insert(fleet_.now());
+  };
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(AwaitCovered("r1", Set("x", "1"), 3));
+  EXPECT_LT(sent_at.size(), 20u);
 }
 
 TEST_F(ReplicaFeed, NothingIsServedFromAPartOfTheKeys) {

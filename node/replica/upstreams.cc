@@ -30,86 +30,50 @@ std::string ClusterText(ClusterId cluster) {
 
 Upstreams::Upstreams(const Options* options, const server::StoreView* store, Member self,
                      Random* random, OutputPort* port)
-    : options_(*options),
-      store_(*store),
-      self_(std::move(self)),
-      random_(*random),
-      port_(*port),
-      all_(options->upstreams.size()) {
-  TM_ASSERT(!all_.empty());
+    : options_(*options), store_(*store), self_(std::move(self)), random_(*random), port_(*port) {
+  TM_ASSERT(!options_.upstreams.empty());
+  for (size_t entry = 0; entry < options_.upstreams.size(); ++entry)
+    all_.emplace_back(entry, "", port);
 }
 
-void Upstreams::Advance() {
-  if (connection_ != 0) return;
-  if (!asking_) {
-    if (store_.now() >= deadline_) Begin();
-  } else if (answered_on_ != 0) {
-    Choose();
-  } else if (store_.now() >= deadline_) {
+void Upstreams::Advance(bool renews, Duration late_after) {
+  renews_ = renews;
+  for (Candidate& candidate : all_) Watch(&candidate);
+  all_.remove_if([this](const Candidate& one) { return one.gone && IsUnused(one); });
+  if (phase_ == Phase::kPausing && port_.IsDue(phase_ends_)) Begin();
+  if (phase_ == Phase::kAsking && !at_->awaits_status()) Choose();
+  if (phase_ == Phase::kAsking && port_.IsDue(phase_ends_))
     Leave(Event::Kind::kUpstreamLost, "does not answer");
-  }
+  UpdateRoute();
+  CheckLeaders(late_after);
 }
 
 void Upstreams::Begin() {
-  asking_ = true;
-  deadline_ = store_.now() + kStatusTimeout;
-  for (size_t i = 0; i < all_.size(); ++i) {
-    Upstream& upstream = all_[i];
-    upstream.status.reset();
+  if (std::ranges::all_of(all_, &Candidate::tried)) {
+    for (Candidate& candidate : all_) candidate.tried = false;
+  }
+  at_ = &*std::ranges::find(all_, false, &Candidate::tried);
+  phase_ = Phase::kAsking;
+  phase_ends_ = store_.now() + kStatusTimeout * patience();
+  for (Candidate& candidate : all_) {
     // A conflict does not end because one of the two clusters is down.
-    if (!in_conflict_ || !upstream.is_node) upstream.cluster = ClusterId();
-    upstream.asked_on = port_.Open(i);
-    port_.Send(upstream.asked_on, {.body = protocol::StatusRequest{.meta = true}});
+    if (!in_conflict_ || !candidate.is_node) candidate.cluster = ClusterId();
+    candidate.AskStatus();
+    candidate.needed_until = phase_ends_ + kSurveyTimeout;
   }
 }
 
-std::optional<size_t> Upstreams::AskedOn(ConnectionId connection) const {
-  if (!asking_) return std::nullopt;
-  const auto found = std::ranges::find(all_, connection, &Upstream::asked_on);
-  if (found == all_.end()) return std::nullopt;
-  return static_cast<size_t>(found - all_.begin());
-}
-
-bool Upstreams::Handle(const UpstreamReply& input) {
-  const std::optional<size_t> from = AskedOn(input.connection);
-  if (!from) return false;
-  const auto* const status = std::get_if<StatusOk>(&input.reply.body);
-  if (status == nullptr) {
-    const auto* const error = std::get_if<protocol::Error>(&input.reply.body);
-    return Handle(ConnectionLost{input.connection, error ? error->text : "it has sent no status",
-                                 error && error->reason == protocol::Reason::kAccessDenied});
-  }
-  Upstream& upstream = all_[*from];
-  upstream.status = *status;
-  upstream.is_node = status->role != protocol::Role::kReplica;
+void Upstreams::TakeStatus(Candidate* from) {
+  const StatusOk& status = *from->status();
+  from->is_node = status.role != protocol::Role::kReplica;
   // What is left of a cluster that was restored or forced has no leader, and does not count.
-  if (!status->leader.empty()) upstream.cluster = status->cluster;
-  if (upstream.cluster != status->cluster) upstream.cluster = ClusterId();
-  if (*from != at_) {
-    port_.Close(&upstream.asked_on);
-    return true;
-  }
-  answered_on_ = std::exchange(upstream.asked_on, 0);
-  deadline_ = store_.now() + kSurveyTimeout;
-  return true;
-}
-
-bool Upstreams::Handle(const ConnectionLost& lost) {
-  const std::optional<size_t> from =
-      lost.connection == answered_on_ ? at_ : AskedOn(lost.connection);
-  if (!from) return false;
-  port_.Close(&all_[*from].asked_on);
-  if (*from != at_) return true;
-  if (lost.access_denied) {
-    Denied(lost.why);
-  } else {
-    Leave(Event::Kind::kUpstreamLost, Concat("cannot be used: ", lost.why));
-  }
-  return true;
+  if (!status.leader.empty()) from->cluster = status.cluster;
+  if (from->cluster != status.cluster) from->cluster = ClusterId();
+  if (from == at_) phase_ends_ = store_.now() + kSurveyTimeout;
 }
 
 void Upstreams::Choose() {
-  const StatusOk& status = *all_[at_].status;
+  const StatusOk& status = *at_->status();
   if (const std::string why = Unsuitable(status); !why.empty()) {
     return Leave(Event::Kind::kMisconfigured, why);
   }
@@ -118,19 +82,29 @@ void Upstreams::Choose() {
   if (own != 0 && !continues && status.leader.empty()) {
     return Leave(Event::Kind::kUpstreamLost, "has no data of this cluster, and knows no leader");
   }
-  const bool awaits =
-      std::ranges::any_of(all_, [](const Upstream& one) { return one.asked_on != 0; });
-  if (awaits && !continues && store_.now() < deadline_) return;
+  const bool awaits = std::ranges::any_of(all_, &Candidate::awaits_status);
+  if (awaits && !continues && store_.now() < phase_ends_) return;
   const std::string conflict = Conflict();
   in_conflict_ = !conflict.empty();
   if (in_conflict_) {
     // After a restore, two replicas would otherwise show each other the old cluster for ever.
-    reason_to_drop_ = "its upstreams are of two clusters";
+    DropCopy("its upstreams are of two clusters");
     return Leave(Event::Kind::kMisconfigured, Concat("is not used, because ", conflict));
   }
-  connection_ = std::exchange(answered_on_, 0);
-  EndAsking();
-  deadline_ = Time::Never();
+  if (status.cluster) cluster_ = status.cluster;
+  phase_ = Phase::kChosen;
+  feeder_changed_ = true;
+}
+
+void Upstreams::MoveTo(Candidate* better) {
+  at_ = better;
+  for (Candidate& candidate : all_) {
+    if (&candidate != at_) candidate.Close(Lane::kFeed);
+  }
+  ++attempts_;
+  has_worked_ = false;
+  feeder_changed_ = true;
+  UpdateRoute();
 }
 
 std::string Upstreams::Unsuitable(const StatusOk& status) const {
@@ -142,30 +116,38 @@ std::string Upstreams::Unsuitable(const StatusOk& status) const {
 }
 
 std::string Upstreams::Conflict() const {
-  std::optional<size_t> first;
-  for (size_t i = 0; i < all_.size(); ++i) {
-    if (!all_[i].cluster) continue;
-    if (!first) first = i;
-    if (all_[i].cluster == all_[*first].cluster) continue;
-    return Concat(options_.upstreams[*first], " belongs to cluster ",
-                  ClusterText(all_[*first].cluster), " and ", options_.upstreams[i], " to cluster ",
-                  ClusterText(all_[i].cluster), ": name upstreams of one cluster in --from");
+  const Candidate* first = nullptr;
+  for (const Candidate& one : all_) {
+    if (!one.cluster) continue;
+    if (first == nullptr) first = &one;
+    if (one.cluster == first->cluster) continue;
+    return Concat(NameOf(*first), " belongs to cluster ", ClusterText(first->cluster), " and ",
+                  NameOf(one), " to cluster ", ClusterText(one.cluster),
+                  ": name upstreams of one cluster in --from");
   }
   return "";
 }
 
-void Upstreams::EndAsking() {
-  asking_ = false;
-  port_.Close(&answered_on_);
-  for (Upstream& upstream : all_) port_.Close(&upstream.asked_on);
+std::string Upstreams::NameOf(const Candidate& candidate) const {
+  const std::string& name = options_.upstreams[candidate.entry()];
+  const bool has_several = std::ranges::count(all_, candidate.entry(), &Candidate::entry) > 1;
+  return has_several ? Concat(name, " (", candidate.address(), ")") : name;
 }
 
+void Upstreams::DropCopy(std::string why) {
+  reason_to_drop_ = std::move(why);
+  cluster_ = ClusterId();
+}
+
+// A new connection shows the access token that the replica has by now.
 void Upstreams::Denied(const std::string& why) {
-  reason_to_drop_ = "its access token was refused";
-  Leave(Event::Kind::kMisconfigured, Concat("refuses the access token of this replica: ", why));
+  if (!denied_at_) denied_at_ = attempts_;
+  CloseAll(at_, why);
+  Leave(has_worked_ ? Event::Kind::kUpstreamLost : Event::Kind::kMisconfigured,
+        Concat("refuses the access token of this replica: ", why), Then::kRetry);
 }
 
-void Upstreams::Leave(Event::Kind kind, const std::string& why, bool spread) {
+void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   std::string text = Concat("the upstream ", name(), " ", why);
   // What the operator has to mend is not hidden by an upstream that is merely down.
   const bool needs_operator = kind == Event::Kind::kMisconfigured;
@@ -174,16 +156,23 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, bool spread) {
       needs_operator || (misconfigured_ && failures_ - failures_at_misconfigured_ < all_.size());
   if (needs_operator || !misconfigured_) problem_ = text;
   port_.Report(kind, std::move(text));
-  EndAsking();
-  connection_ = 0;
-  at_ = (at_ + 1) % all_.size();
+  if (denied_at_ && attempts_ - *denied_at_ >= all_.size())
+    DropCopy("its access token was refused");
+  for (Candidate& candidate : all_) candidate.Close(Lane::kFeed);
+  at_->tried = then != Then::kRetry || !has_worked_;
+  at_ = nullptr;
+  phase_ = Phase::kPausing;
+  has_worked_ = renews_ = false;
+  feeder_changed_ = true;
+  UpdateRoute();
   ++attempts_;
   ++failures_;
   Duration longest = kShortestPause;
   if (failures_ % all_.size() == 0)
     longest = longest * (1 << std::min(failures_ / all_.size(), kMaxDoublings));
-  if (spread) longest = std::max(longest, kSpreadPause);
-  deadline_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
+  if (then == Then::kNextAfterPause) longest = std::max(longest, kSpreadPause);
+  phase_ends_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
+  port_.WakeAt(phase_ends_);
 }
 
 int64_t Upstreams::patience() const {
@@ -191,6 +180,8 @@ int64_t Upstreams::patience() const {
 }
 
 void Upstreams::Succeeded() {
+  for (Candidate& candidate : all_) candidate.tried = false;
+  has_worked_ = true;
   failures_ = 0;
   misconfigured_ = false;
   problem_.clear();

@@ -1,10 +1,12 @@
-// Chooses the upstream of a read replica. It tries them in turn, and takes one whose `status` shows
-// that it is a node or replica of the same cluster as the others, and knows feeds.
+// The upstreams of a read replica, in the order of preference. One of them feeds the replica: they
+// are tried in turn, until the `status` of one shows that it knows feeds and is of the same cluster
+// as the others. Requests are forwarded there too, unless only another one reaches a leader.
 #ifndef TIDEMARK_NODE_REPLICA_UPSTREAMS_H_
 #define TIDEMARK_NODE_REPLICA_UPSTREAMS_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,37 +15,91 @@
 #include "common/base/random.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
+#include "node/replica/upstream.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
+// What Failback knows of an upstream that is better than the present one.
+struct Probation {
+  int64_t question = 0;  // these requests, while they are open
+  int64_t trial = 0;
+  Time next_question;
+  Time renewed_until;  // without a further answer, the probation begins again then
+  Time ends;
+  uint32_t doublings = 0;  // of its length
+  std::optional<Time> tried_at;
+};
+
+struct Candidate : Upstream {
+  using Upstream::Upstream;
+
+  uint64_t rank = 0;   // among the addresses of its name
+  bool gone = false;   // its name no longer has this address
+  bool tried = false;  // in vain, in this round
+  // Its cluster, if that was alive when it last answered.
+  ClusterId cluster;
+  bool is_node = false;
+  Time needed_until;  // its connections stay open
+  Time redial_at;
+  Probation probation;
+};
+
 class Upstreams {
  public:
+  // What follows when an upstream is left.
+  enum class Then {
+    kNext,
+    kNextAfterPause,  // many replicas may leave at once
+    kRetry,           // if it has worked until now, it gets a second chance
+  };
+
   // All must outlive this object.
   Upstreams(const Options* options, const server::StoreView* store, Member self, Random* random,
             OutputPort* port);
 
-  // These return false if the connection is none on which a `status` is awaited.
+  // Returns false if the reply is for another part of the replica.
   bool Handle(const UpstreamReply& input);
-  bool Handle(const ConnectionLost& lost);
-  void Advance();
+  void Handle(const BytesArrived& bytes);
+  void Handle(const ConnectionLost& lost);
+  void Handle(const Resolved& resolved);
+  void ForgiveSilence();
+  // `renews`: the feed renews the freshness in time, which is within `late_after`.
+  void Advance(bool renews, Duration late_after);
 
-  // The connection for requests to the chosen upstream; zero while there is none. Whoever sends
-  // requests on it closes it.
-  ConnectionId connection() const { return connection_; }
-  size_t chosen() const { return at_; }
-  const std::string& name() const { return options_.upstreams[at_]; }
+  // The upstream for the feed; null while there is none.
+  Upstream* feeder() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
+  // Its entry of Options::upstreams. REQUIRES: there is a feeder.
+  const std::string& entry() const { return options_.upstreams[at_->entry()]; }
+  // The same with its address, if the name has several.
+  std::string name() const { return NameOf(*at_); }
+  // The upstream for forwarded requests; null while there is none.
+  Upstream* route() const { return route_; }
+  // Whether that is known to reach a leader.
+  bool can_forward() const { return can_forward_; }
+  bool FeederReachesLeader() const { return at_->ReachesLeaderOf(cluster_); }
 
-  // Goes on to the next upstream. `why` continues a sentence that begins with the name of this one.
-  // `spread`: many replicas may do so at once.
-  void Leave(Event::Kind kind, const std::string& why, bool spread = false);
-  // The chosen upstream does all that it should.
+  // Ends the feed. `why` continues a sentence that begins with the name of the upstream.
+  void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
+  // The feeder does all that it should.
   void Succeeded();
-  // Returns once why the copy must be dropped, if it must.
-  std::optional<std::string> TakeReasonToDrop() { return std::exchange(reason_to_drop_, {}); }
-  // The upstream has refused the access token.
+  // It has refused the access token, or has accepted it for the feed.
   void Denied(const std::string& why);
+  void Admitted() { denied_at_.reset(); }
 
+  // For Failback. The best one is first.
+  std::list<Candidate>& all() { return all_; }
+  // Connects to it from time to time. Returns whether it has shown a suitable status.
+  bool Reach(Candidate* candidate, Duration between_dials);
+  void MoveTo(Candidate* better);
+
+  // These return once what has happened since the last call.
+  bool TakeFeederChange() { return std::exchange(feeder_changed_, false); }
+  bool TakeRouteChange() { return std::exchange(route_changed_, false); }
+  std::vector<ConnectionLost> TakeLost() { return std::exchange(lost_, {}); }
+  std::optional<std::string> TakeReasonToDrop() { return std::exchange(reason_to_drop_, {}); }
+
+  size_t size() const { return all_.size(); }
   // A factor for timeouts. It grows while all upstreams fail, because they may only be slow.
   int64_t patience() const;
   // How often an upstream was left.
@@ -52,25 +108,29 @@ class Upstreams {
   const std::string& problem() const { return problem_; }
   // Whether all were tried in vain, and one of them is of no use until the operator acts.
   bool misconfigured() const { return misconfigured_ && failures_ >= all_.size(); }
-  Time deadline() const { return deadline_; }
 
  private:
-  struct Upstream {
-    ConnectionId asked_on = 0;                 // while its status is awaited
-    std::optional<protocol::StatusOk> status;  // of this attempt
-    // Its cluster, if that was alive when it last answered.
-    ClusterId cluster;
-    bool is_node = false;
-  };
+  enum class Phase { kPausing, kAsking, kChosen };
 
+  // upstreams.cc: the choice of the feeder
   void Begin();
+  void TakeStatus(Candidate* from);
   void Choose();
   // Returns why the upstream with this status is of no use, or an empty text.
   std::string Unsuitable(const protocol::StatusOk& status) const;
   // Returns a sentence about two upstreams of different clusters, or an empty text.
   std::string Conflict() const;
-  std::optional<size_t> AskedOn(ConnectionId connection) const;
-  void EndAsking();
+  void DropCopy(std::string why);
+  std::string NameOf(const Candidate& candidate) const;
+
+  // upstreams_routing.cc: addresses, connections and the route
+  std::pair<Candidate*, Lane> Find(ConnectionId connection);
+  void Watch(Candidate* candidate);
+  void Close(Candidate* candidate, Lane lane, const std::string& why);
+  void CloseAll(Candidate* candidate, const std::string& why);
+  void CheckLeaders(Duration allowance);
+  void UpdateRoute();
+  bool IsUnused(const Candidate& candidate) const;
 
   const Options& options_;
   const server::StoreView& store_;
@@ -78,18 +138,27 @@ class Upstreams {
   Random& random_;
   OutputPort& port_;
 
-  std::vector<Upstream> all_;
-  size_t at_ = 0;
-  bool asking_ = false;
-  ConnectionId answered_on_ = 0;  // of the upstream at `at_`, while the others are awaited
-  ConnectionId connection_ = 0;
-  Time deadline_;  // of the pause between two attempts, or of the asking
+  std::list<Candidate> all_;
+  Phase phase_ = Phase::kPausing;
+  Candidate* at_ = nullptr;  // whose turn it is; null in a pause
+  Time phase_ends_;
+  ClusterId cluster_;  // of the last feeder; no request goes to another one
+  bool renews_ = false;
+  Candidate* route_ = nullptr;
+  bool can_forward_ = false;
+
   uint64_t attempts_ = 0;
-  uint64_t failures_ = 0;  // since the last success
+  uint64_t failures_ = 0;              // since the last success
+  bool has_worked_ = false;            // the present feeder
+  std::optional<uint64_t> denied_at_;  // `attempts_` when the access token was first refused
   bool in_conflict_ = false;
   bool misconfigured_ = false;  // one of the upstreams was, in the last round
   uint64_t failures_at_misconfigured_ = 0;
   std::string problem_;
+
+  bool feeder_changed_ = false;
+  bool route_changed_ = false;
+  std::vector<ConnectionLost> lost_;
   std::optional<std::string> reason_to_drop_;
 };
 

@@ -63,6 +63,10 @@ struct ReplicaPlan {
   int beside = 0;              // the node whose side of a partition it shares
   int64_t starts_us = 0;
   size_t change_history_bytes = 0;
+  // Its connections have these also after the faults.
+  int64_t delay_us = 0;          // in addition, each way
+  int64_t bytes_per_second = 0;  // zero: there is no limit
+  uint64_t large_from = 0;       // with a limit, the first change from this index on counts as 1 MB
 };
 
 // What becomes slow, and stays so.

@@ -11,6 +11,7 @@
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/net/clock.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -138,6 +139,26 @@ Problem Quoted(const char* flag, const std::string& text, std::string* quoted) {
   return json::ParseJson(*quoted).ok() ? "" : Concat(flag, " is not valid UTF-8");
 }
 
+// Any text can begin a key, so these are no errors.
+std::string WarningAboutPrefix(const std::string& prefix) {
+  const auto has = [&](const char* any) { return prefix.find_first_of(any) != std::string::npos; };
+  const char* cause = nullptr;
+  if (has("*")) {
+    cause = "has a *, but a prefix needs no wildcard";
+  } else if (has(",;") || prefix.starts_with('[') ||
+             Trimmed(prefix).find("/ ") != std::string::npos) {
+    cause = "looks like a list, but a replica has one prefix";
+  } else if (prefix.starts_with('"') || prefix.starts_with('\'')) {
+    cause = "has quotes, which count as a part of it";
+  } else if (Trimmed(prefix) != prefix) {
+    cause = "begins or ends with white space, which counts as a part of it";
+  } else {
+    return "";
+  }
+  return Concat("--prefix ", OneLine(prefix, 100), " ", cause,
+                ". This replica keeps only the keys that begin with exactly this text");
+}
+
 std::string DefaultReplicaName(const ClientFlags& flags) {
   char host[65] = {};
   gethostname(host, sizeof host - 1);
@@ -182,6 +203,8 @@ int RunReplica(std::vector<std::string> arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
   logging::Log log(STDERR_FILENO, flags.log);
+  if (std::string warning = WarningAboutPrefix(flags.prefix); !warning.empty())
+    log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   FitConnectionsToOpenFiles(options.io_threads, options.http_listen.has_value(), &options.clients,
                             &log);
   return ReplicaDriver(options, &signals, &log).Run();

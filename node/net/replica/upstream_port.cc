@@ -8,6 +8,7 @@
 
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "common/net/clock.h"
 #include "common/net/connection.h"
 #include "common/text/line_splitter.h"
 #include "common/text/one_line.h"
@@ -28,6 +29,10 @@ constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
 constexpr json::ParseLimits kReplyLimits{json::ParseLimits().max_depth + 8};
 // The replica numbers its own requests from 1.
 constexpr int64_t kAuthId = 0;
+constexpr Duration kBetweenLookUps = Duration::Millis(5'000);
+constexpr Duration kBetweenTokenReads = Duration::Millis(1'000);
+// The core need not wake up for each packet of a long reply.
+constexpr Duration kBetweenSignsOfLife = Duration::Millis(50);
 
 std::string AuthLine(const std::string& token) {
   std::string line = Concat(R"({"type": "auth", "msg_id": )", kAuthId, R"(, "token": )");
@@ -85,7 +90,6 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   void OnEndOfInput() override { Close("it has closed the connection"); }
   void OnLostEarly(const std::string& reason) override { Close(reason); }
   void OnClosed(const std::string& reason) override {
-    if (!has_replied_ && !reason.empty()) ++port_->failures_[connect_.upstream];
     port_->Lose({connect_.connection, reason, denied_});
   }
 
@@ -96,6 +100,10 @@ class UpstreamPort::UpstreamConnection final : public Connection {
       const std::optional<LineSplitter::Line> line = lines_.Next(&bytes);
       if (!line) break;
       problem = Take(*line, &replies);
+    }
+    if (lines_.within_line() && Now() >= next_sign_of_life_) {
+      next_sign_of_life_ = Now() + kBetweenSignsOfLife;
+      replies.emplace_back(replica::BytesArrived{connect_.connection});
     }
     if (!replies.empty()) port_->deliver_(std::move(replies));
     if (!problem.empty()) Close(problem);
@@ -127,6 +135,8 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     if (error == nullptr) return request == kAuthId ? "" : stranger();
     // An upstream that asks for no access token serves this replica all the same.
     if (request == kAuthId && error->text.ends_with("without --tokens")) return "";
+    // If a new access token is refused, the connection keeps the rights of the former one.
+    if (request == kAuthId && has_replied_) return "";
     denied_ = error->reason == protocol::Reason::kAccessDenied;
     return error->text.empty() ? stranger() : error->text;
   }
@@ -134,6 +144,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   UpstreamPort* const port_;
   const replica::Connect connect_;
   LineSplitter lines_{kMaxReplyBytes};
+  Time next_sign_of_life_;
   bool has_replied_ = false;
   bool denied_ = false;
 };
@@ -143,8 +154,12 @@ UpstreamPort::UpstreamPort(UpstreamOptions options, std::unique_ptr<Tls> tls, Io
     : options_(std::move(options)),
       tls_(std::move(tls)),
       thread_(thread),
-      deliver_(std::move(deliver)),
-      failures_(options_.addresses.size()) {}
+      deliver_(std::move(deliver)) {
+  thread_->loop()->Post([this] {
+    RefreshNames();
+    if (!options_.token_file.empty()) RefreshToken();
+  });
+}
 
 UpstreamPort::~UpstreamPort() = default;
 
@@ -161,10 +176,9 @@ void UpstreamPort::Run(const replica::Output& out) {
     const auto found = links_.find(id);
     if (found == links_.end()) continue;  // the core is told that it was lost
     Link& link = found->second;
-    ConcatTo(link.connection ? link.connection->unsent() : &link.unsent,
-             WithoutSpaces(protocol::RequestLine("", request)), "\n");
-    if (link.connection && std::ranges::count(used, link.connection) == 0)
-      used.push_back(link.connection);
+    if (link.connection == nullptr) continue;
+    ConcatTo(link.connection->unsent(), WithoutSpaces(protocol::RequestLine("", request)), "\n");
+    if (std::ranges::count(used, link.connection) == 0) used.push_back(link.connection);
   }
   for (const auto& connection : used) {
     if (connection->open()) connection->Send();
@@ -180,23 +194,57 @@ void UpstreamPort::Open(const replica::Connect& connect) {
   if (!options_.token_file.empty()) {
     const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
     if (!token.ok()) return Lose({connect.connection, std::string(token.status().message())});
-    link.unsent = AuthLine(*token);
+    link.token = *token;
   }
-  thread_->loop()->Resolve(options_.addresses[connect.upstream],
-                           [this, connect](const auto& found) { Connect(connect, found); });
+  // After a failure the name may have another address, as that of a restarted container has.
+  if (!connect.address.empty()) Resolve(connect.upstream, 0);
+  absl::StatusOr<Address> address = options_.addresses[connect.upstream];
+  if (!connect.address.empty()) address = ParseAddress(connect.address, address->port);
+  if (!address.ok()) return Lose({connect.connection, std::string(address.status().message())});
+  const absl::StatusOr<std::vector<Endpoint>> number = LookUp(*address, /*only_number=*/true);
+  // Once the core knows the addresses of a name, it connects to these instead.
+  number.ok() ? Connect(connect, number->front()) : Resolve(connect.upstream, connect.connection);
 }
 
-void UpstreamPort::Connect(const replica::Connect& connect,
-                           const absl::StatusOr<std::vector<Endpoint>>& found) {
-  const auto link = links_.find(connect.connection);
-  if (link == links_.end()) return;
-  if (!found.ok()) return Lose({connect.connection, std::string(found.status().message())});
-  size_t& failures = failures_[connect.upstream];
-  const Endpoint& endpoint = (*found)[failures % found->size()];
-  const auto fail = [&](std::string why) {
-    ++failures;
-    Lose({connect.connection, std::move(why)});
-  };
+// If a look-up fails, the core keeps the addresses that it has.
+void UpstreamPort::Resolve(size_t upstream, replica::ConnectionId waiting) {
+  thread_->loop()->Resolve(options_.addresses[upstream],
+                           [this, upstream, waiting](const auto& found) {
+                             if (!found.ok())
+                               return Lose({waiting, std::string(found.status().message())});
+                             replica::Resolved resolved{upstream};
+                             for (const Endpoint& endpoint : *found)
+                               resolved.addresses.push_back(endpoint.ToString());
+                             DeliverOne(std::move(resolved));
+                           });
+}
+
+void UpstreamPort::RefreshNames() {
+  for (size_t upstream = 0; upstream < options_.addresses.size(); ++upstream) {
+    if (!LookUp(options_.addresses[upstream], /*only_number=*/true).ok()) Resolve(upstream, 0);
+  }
+  thread_->loop()->RunAfter(kBetweenLookUps, [this] { RefreshNames(); });
+}
+
+// Open connections show a new access token too. So the old one falls out of use, and to revoke it
+// breaks no request.
+void UpstreamPort::RefreshToken() {
+  thread_->loop()->RunAfter(kBetweenTokenReads, [this] { RefreshToken(); });
+  const absl::StatusOr<std::string> token = ReadAccessToken(options_.token_file);
+  if (!token.ok()) return;
+  std::vector<std::shared_ptr<UpstreamConnection>> outdated;
+  for (auto& [id, link] : links_) {
+    if (link.connection && std::exchange(link.token, *token) != *token)
+      outdated.push_back(link.connection);
+  }
+  for (const auto& connection : outdated) {
+    connection->unsent()->append(AuthLine(*token));
+    connection->Send();
+  }
+}
+
+void UpstreamPort::Connect(const replica::Connect& connect, const Endpoint& endpoint) {
+  const auto fail = [&](std::string why) { Lose({connect.connection, std::move(why)}); };
   if (tls_ == nullptr && !endpoint.IsLoopback() && !options_.insecure_network) {
     return fail(
         "it is on another machine, and everything would be sent there unencrypted: use --ca, or "
@@ -209,8 +257,9 @@ void UpstreamPort::Connect(const replica::Connect& connect,
       this, connect, *fd,
       tls_ ? tls_->Connect(*fd, options_.addresses[connect.upstream].host) : NewPlainTransport(*fd),
       endpoint.ToString());
-  connection->unsent()->append(std::exchange(link->second.unsent, {}));
-  link->second.connection = connection;
+  Link& link = links_.at(connect.connection);
+  if (!link.token.empty()) connection->unsent()->append(AuthLine(link.token));
+  link.connection = connection;
   connection->Start();
 }
 
@@ -219,8 +268,12 @@ void UpstreamPort::Lose(replica::ConnectionLost lost) {
   if (!link) return;  // the core has closed it
   // The connection may be the caller.
   thread_->loop()->Post([connection = std::move(link.mapped().connection)] {});
+  DeliverOne(std::move(lost));
+}
+
+void UpstreamPort::DeliverOne(replica::Input input) {
   std::vector<replica::Input> inputs;
-  inputs.emplace_back(std::move(lost));
+  inputs.push_back(std::move(input));
   deliver_(std::move(inputs));
 }
 

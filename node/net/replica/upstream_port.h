@@ -20,7 +20,7 @@ namespace tidemark::net {
 
 struct UpstreamOptions {
   std::vector<Address> addresses;
-  std::string token_file;  // is read for each connection, so that it can be replaced; may be empty
+  std::string token_file;  // is read again and again, so that it can be replaced; may be empty
   TlsFiles tls;            // TLS is used if there is a CA
   bool insecure_network = false;
 };
@@ -30,7 +30,7 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 
 class UpstreamPort {
  public:
-  // Gets the replies and the lost connections, in `thread`.
+  // Gets the inputs for the core, in `thread`.
   using Deliver = std::function<void(std::vector<replica::Input>)>;
 
   // `tls` may be null. `thread` must be stopped before this object is destroyed.
@@ -44,14 +44,20 @@ class UpstreamPort {
  private:
   class UpstreamConnection;
   struct Link {
-    std::string unsent;                              // while the name is looked up
-    std::shared_ptr<UpstreamConnection> connection;  // null until then
+    std::string token;                               // the access token that it has last shown
+    std::shared_ptr<UpstreamConnection> connection;  // null if a name is looked up in its place
   };
 
   // The rest is for the I/O thread.
   void Run(const replica::Output& out);
   void Open(const replica::Connect& connect);
-  void Connect(const replica::Connect& connect, const absl::StatusOr<std::vector<Endpoint>>& found);
+  void Connect(const replica::Connect& connect, const Endpoint& endpoint);
+  // A failure ends the connection `waiting`, unless that is zero.
+  void Resolve(size_t upstream, replica::ConnectionId waiting);
+  // These repeat themselves.
+  void RefreshNames();
+  void RefreshToken();
+  void DeliverOne(replica::Input input);
   void Lose(replica::ConnectionLost lost);
 
   const UpstreamOptions options_;
@@ -59,7 +65,6 @@ class UpstreamPort {
   IoThread* const thread_;
   const Deliver deliver_;
   std::map<replica::ConnectionId, Link> links_;
-  std::vector<size_t> failures_;  // by upstream; they choose among the addresses of its name
 };
 
 }  // namespace tidemark::net

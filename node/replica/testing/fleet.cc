@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "node/server/sizes.h"
 #include "node/wire/gateway.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
@@ -93,6 +94,9 @@ void Fleet::Tick() {
   now_ = now_ + Duration::Millis(1);
   for (Cluster& cluster : clusters_) cluster.Advance(1);
   for (auto& [number, link] : links_) {
+    if (frozen.contains(link.ends.upstream)) continue;
+    if (now_ < link.busy_until)
+      replicas_.at(link.ends.replica).inbox.emplace_back(BytesArrived{link.connection});
     for (; !link.requests.empty() && link.requests[0].first <= now_; link.requests.pop_front()) {
       ClientRequest& request = link.requests[0].second;
       request.from.client = Concat("c", number + 1);
@@ -108,6 +112,7 @@ void Fleet::Tick() {
     }
   }
   for (const auto& [name, running] : replicas_) {
+    if (frozen.contains(name)) continue;
     if (!running.inbox.empty() || running.deadline <= now_) Step(name);
   }
 }
@@ -147,7 +152,11 @@ void Fleet::Take(Reply reply) {
   if (link == links_.end()) return;
   reply.to.request = sender.mapped().request;
   if (on_reply && !on_reply(link->second.ends, &reply)) return;
-  link->second.replies.emplace_back(now_ + Duration::Millis(delay_ms), ThroughJson(reply));
+  Time& sent = link->second.busy_until = std::max(link->second.busy_until, now_);
+  if (bytes_per_ms != 0)
+    sent = sent +
+           Duration{static_cast<int64_t>(server::AnswerBytes(reply.body)) * 1'000 / bytes_per_ms};
+  link->second.replies.emplace_back(sent + Duration::Millis(delay_ms), ThroughJson(reply));
 }
 
 void Fleet::Step(const NodeId& name) {
@@ -171,7 +180,8 @@ void Fleet::Step(const NodeId& name) {
 
 void Fleet::Open(const NodeId& name, const Connect& connect) {
   Running& running = replicas_.at(name);
-  const NodeId& upstream = running.upstreams[connect.upstream];
+  const NodeId& upstream =
+      connect.address.empty() ? running.upstreams[connect.upstream] : connect.address;
   const bool denies = denying.contains(upstream);
   if (IsUp(upstream) && !denies) {
     links_[next_link_++] = {{name, upstream}, connect.connection};

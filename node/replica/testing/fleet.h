@@ -55,6 +55,9 @@ class Fleet {
   const std::string& log(const NodeId& name) const { return replicas_.at(name).log; }
 
   int64_t delay_ms = 1;      // of each message between a replica and its upstream
+  int64_t bytes_per_ms = 0;  // of the replies on each connection; zero if there is no limit
+  // These take no request and send no reply, but their connections stay open.
+  std::set<NodeId> frozen;
   std::set<NodeId> denying;  // upstreams that refuse the access token of new connections
   // Called for each request that a replica sends.
   std::function<void(const Ends&, const protocol::ClientRequest&)> on_request;
@@ -76,6 +79,7 @@ class Fleet {
     ConnectionId connection = 0;
     std::deque<std::pair<Time, protocol::ClientRequest>> requests;
     std::deque<std::pair<Time, protocol::Reply>> replies;
+    Time busy_until;
   };
   // Who has sent a request, and under which number.
   struct Sender {

@@ -29,6 +29,15 @@ inline protocol::WriteRequest WriteOf(const std::string& key, const std::string&
   return {protocol::Write{Text(key), value}};
 }
 
+inline std::string LongText(size_t bytes) { return Text(std::string(bytes, 'v')); }
+
+// Whether it is a replica's question about freshness on its feed.
+inline bool IsQuestion(const protocol::ClientRequest& request) {
+  const auto* const feed = std::get_if<protocol::FeedRequest>(&request.body);
+  return feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kFreshness &&
+         feed->reports.empty();
+}
+
 template <typename Body>
 bool Is(const protocol::Reply& reply) {
   return std::holds_alternative<Body>(reply.body);
@@ -76,6 +85,9 @@ class ReplicaFixture : public ::testing::Test {
   }
   bool AwaitCovered(const NodeId& name, const protocol::Session& token, int64_t ms = 30'000) {
     return fleet_.AdvanceUntil([&] { return CopyOf(name) && CopyOf(name)->Covers(token); }, ms);
+  }
+  bool AwaitUpstream(const NodeId& name, const NodeId& upstream, int64_t ms = 30'000) {
+    return fleet_.AdvanceUntil([&] { return StatisticsOf(name).upstream == upstream; }, ms);
   }
   const Copy* CopyOf(const NodeId& name) const { return fleet_.replica(name).copy(); }
   Statistics StatisticsOf(const NodeId& name) const {

@@ -1,5 +1,7 @@
-// What is required of read replicas after the faults: they have the cluster's state, and serve it.
+// What is required of read replicas: long polls miss nothing, and after the faults they have the
+// cluster's state, and serve it.
 #include <algorithm>
+#include <utility>
 
 #include "common/base/concat.h"
 #include "verification/simulation/replicas/replicas.h"
@@ -77,6 +79,43 @@ std::string Replicas::FaultOfCopy(const Host& host) const {
   const size_t extra = copy.data().size() - keys.size();
   const bool may_be_odd = world_.plan.Has(InjectionKind::kOddState);
   return extra <= (may_be_odd ? 1 : 0) ? "" : Concat("has ", extra, " keys too many");
+}
+
+// The clients' polls cannot show a missed change, because they do not know where "now" was. At a
+// fresh replica it is within a second of the poll's arrival, by a clock that may be slow.
+void Replicas::BeginPoll(Host* host) {
+  constexpr int64_t kBeginsWithinUs = 1'200'000;
+  const std::optional<Duration> age = host->core->statistics(host->clock.Read(now_us())).age;
+  if (host->poll || now_us() < host->paused_until_us || !age || *age > Duration::Millis(1'000))
+    return;
+  host->poll = Poll{now_us() + kBeginsWithinUs};
+  PlanEvent(host->poll->begun_by_us, Happening::kPollHasBegun,
+            static_cast<uint32_t>(host->endpoint));
+  const protocol::ChangesRequest poll{.max_wait = Duration::Millis(6'000), .bounds = {Duration()}};
+  replica::Input input = protocol::ClientRequest{{kPoller}, poll};
+  Step(host, {&input, 1}, {});
+  PlanWake(host, now_us());
+}
+
+void Replicas::PollHasBegun(Host* host) const {
+  if (host->poll && host->poll->begun_by_us == now_us())
+    host->poll->begun_by = world_.reference.last_index();
+}
+
+void Replicas::JudgePoll(Host* host, const protocol::Reply& reply) const {
+  const std::optional<uint64_t> begun_by = std::exchange(host->poll, {})->begun_by;
+  const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body);
+  if (ok == nullptr || !begun_by || former_) return;
+  const protocol::ChangePage& page = ok->page;
+  const uint64_t quiet_to =
+      page.changes.empty() ? page.since.index : page.changes.front().index - 1;
+  for (uint64_t index = *begun_by + 1; index <= std::min(quiet_to, world_.reference.last_index());
+       ++index) {
+    if (world_.reference.at(index).changes.empty()) continue;
+    return world_.safety_checker->Fail(
+        "changes",
+        Concat("a long poll at ", host->name, " has missed the change at index ", index));
+  }
 }
 
 bool Replicas::ServesAtOnce(Host* host) const {

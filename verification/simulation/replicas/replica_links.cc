@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
+#include "node/server/sizes.h"
 #include "node/wire/gateway.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
@@ -21,6 +22,8 @@ constexpr int64_t kRetransmitUs = 50 * kMs;
 constexpr int64_t kConnectionTimeoutUs = 10 * kSecondUs;
 // One fault of a connection hits all its messages, so there are fewer than of single messages.
 constexpr int kRarerThanOfMessages = 20;
+constexpr int64_t kLargeValueBytes = 1'000'000;
+constexpr int64_t kBetweenPacketsUs = 100 * kMs;
 
 }  // namespace
 
@@ -43,6 +46,32 @@ void Replicas::Close(Host* host, replica::ConnectionId connection) {
 void Replicas::Break(uint32_t number) {
   if (std::exchange(links_.at(number).open, false))
     Put(number, Happening::kDown, {.what = Ended{}});
+}
+
+void Replicas::Hang(const Host& host, Random* random) {
+  const bool all = ChancePercent(random, 50);
+  Note(Concat(all ? "all" : "some", " connections of ", host.name, " hang for good"));
+  for (const auto& [connection, number] : host.links) {
+    const auto link = links_.find(number);
+    if (link != links_.end() && (all || ChancePercent(random, 40))) link->second.hangs = true;
+  }
+}
+
+// Values that are really large would make the runs slow.
+int64_t Replicas::BytesOf(const Message& message, Host* host) {
+  if (const auto* const request = std::get_if<protocol::ClientRequest>(&message.what))
+    return static_cast<int64_t>(server::HeldBytes(*request));
+  const auto* const reply = std::get_if<protocol::Reply>(&message.what);
+  if (reply == nullptr) return 0;
+  const auto is_large = [host](const protocol::FeedChange& change) {
+    if (host->large_index == 0 && change.index >= host->plan->large_from)
+      host->large_index = change.index;
+    return change.index == host->large_index;
+  };
+  const auto* const page = std::get_if<protocol::FeedOk>(&reply->body);
+  const bool has_large = page != nullptr && std::ranges::any_of(page->changes, is_large);
+  return static_cast<int64_t>(server::AnswerBytes(reply->body)) +
+         (has_large ? kLargeValueBytes : 0);
 }
 
 void Replicas::Stopped(int endpoint) {
@@ -80,8 +109,17 @@ void Replicas::Put(uint32_t number, Happening direction, Message&& message) {
   if (world_.plan.feeds_as_json) CheckCodec(message);
   Link& link = links_.at(number);
   Lane& lane = direction == Happening::kUp ? link.up : link.down;
+  if (link.hangs) return;
+  Host* const host = &HostAt(link.from);
+  message.begins_us = message.arrives_us += host->plan->delay_us;
+  if (const int64_t rate = host->plan->bytes_per_second; rate != 0) {
+    message.begins_us = std::max(message.begins_us, lane.busy_until_us);
+    lane.busy_until_us = message.arrives_us =
+        message.begins_us + BytesOf(message, host) * kSecondUs / rate;
+  }
+  const int64_t first_us = std::min(message.arrives_us, message.begins_us + kBetweenPacketsUs);
   lane.messages.push_back(std::move(message));
-  if (lane.messages.size() == 1) PlanDelivery(number, direction, lane.messages[0].arrives_us);
+  if (lane.messages.size() == 1) PlanDelivery(number, direction, first_us);
 }
 
 void Replicas::PlanDelivery(uint32_t number, Happening direction, int64_t at_us) {
@@ -115,7 +153,11 @@ void Replicas::Deliver(uint32_t number, Happening direction) {
     Break(number);
   }
   if (!lane.messages.empty()) {
-    PlanDelivery(number, direction, lane.messages.front().arrives_us);
+    const Message& next = lane.messages.front();
+    if (!is_up && !is_held && next.begins_us < now_us())
+      Give(&HostAt(link.from), replica::BytesArrived{link.connection});
+    PlanDelivery(number, direction,
+                 std::min(next.arrives_us, std::max(next.begins_us, now_us()) + kBetweenPacketsUs));
   } else if (!link.open && link.up.messages.empty() && link.down.messages.empty()) {
     links_.erase(found);
   }

@@ -58,6 +58,12 @@ void DrawReplicas(const Settings& settings, Plan* plan) {
         replica.upstreams.push_back(upstream);
     }
   }
+  if (settings.faults == kNoFaults || ChancePercent(&random, 60)) return;
+  ReplicaPlan& distant = plan->replicas[static_cast<size_t>(random.Between(0, count - 1))];
+  distant.delay_us = random.Between(0, 150'000);
+  if (ChancePercent(&random, 30)) return;
+  distant.bytes_per_second = random.Between(100'000, random.Between(100'000, 300'000));
+  distant.large_from = static_cast<uint64_t>(random.Between(1, 100));
 }
 
 }  // namespace tidemark::simulation

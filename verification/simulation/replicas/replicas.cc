@@ -62,6 +62,8 @@ void Replicas::Pass(const Event& event) {
       return Start(&HostAt(static_cast<int>(number)));
     case Happening::kWake:
       return Wake(&HostAt(static_cast<int>(number)));
+    case Happening::kPollHasBegun:
+      return PollHasBegun(&HostAt(static_cast<int>(number)));
     case Happening::kUp:
     case Happening::kDown:
       return Deliver(number, happening);
@@ -86,6 +88,7 @@ void Replicas::Stop(Host* host) {
   host->core.reset();
   ++host->boot_id;
   host->inbox.clear();
+  host->poll.reset();
   host->wake_planned_us = -1;
   host->paused_until_us = 0;
   while (!host->links.empty()) Close(host, host->links.begin()->first);
@@ -164,7 +167,9 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
       origin.is_lost = is_lost;
       ++counters_.local;
     }
-    if (IsFromReplica(reply.to)) {
+    if (reply.to.client == kPoller) {
+      JudgePoll(host, reply);
+    } else if (IsFromReplica(reply.to)) {
       Replied(std::move(reply), origin);
     } else {
       counters_.lost += origin.is_lost ? 1 : 0;
@@ -199,6 +204,10 @@ void Replicas::Inject(InjectionKind kind, Random* random) {
   } else if (kind == InjectionKind::kPartition) {
     note(" is cut off");
     host->cut_off_until_us = until_us;
+    BeginPoll(host);
+  } else if (kind == InjectionKind::kClog && ChancePercent(random, 50)) {
+    Hang(*host, random);
+    BeginPoll(host);
   } else if (kind == InjectionKind::kClog) {
     note(" receives nothing on its connections");
     for (const auto& [connection, number] : host->links) {

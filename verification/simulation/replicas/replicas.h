@@ -1,5 +1,5 @@
 // Read replicas. Each runs the real replica::Replica with a clock of its own, and reaches its
-// upstreams over connections that keep their order, but may stall and break.
+// upstreams over connections that keep their order, but may be slow, stall, hang and break.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_REPLICAS_REPLICAS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_REPLICAS_REPLICAS_H_
 
@@ -97,6 +97,11 @@ class Replicas {
     replica::Input input;
     Origin origin;
   };
+  // A long poll without a position, which is sent when a fault begins.
+  struct Poll {
+    int64_t begun_by_us = 0;
+    std::optional<uint64_t> begun_by;  // the last index at that time
+  };
   struct Host {
     int endpoint = 0;
     const ReplicaPlan* plan = nullptr;
@@ -110,6 +115,8 @@ class Replicas {
     int64_t wake_planned_us = -1;
     int64_t paused_until_us = 0;
     int64_t cut_off_until_us = 0;
+    uint64_t large_index = 0;  // see ReplicaPlan::large_from
+    std::optional<Poll> poll;
   };
 
   struct Ended {};
@@ -117,12 +124,14 @@ class Replicas {
     int64_t arrives_us = 0;
     std::variant<protocol::ClientRequest, protocol::Reply, Ended> what;
     Origin origin;
+    int64_t begins_us = 0;  // when its first byte arrives
   };
   // One direction of a connection.
   struct Lane {
     std::deque<Message> messages;
     int64_t planned_us = -1;  // the next delivery
     int64_t stalled_until_us = 0;
+    int64_t busy_until_us = 0;
   };
   struct Link {
     int from = 0;  // the replica
@@ -131,10 +140,12 @@ class Replicas {
     uint32_t boot_id = 0;  // of the upstream
     bool open = true;      // requests that are under way arrive even if it is not
     Lane up, down;
+    bool hangs = false;  // it carries nothing any more, and nobody is told
   };
   // An event's `what` is a number times kHappenings, plus one of these.
-  enum class Happening : uint32_t { kStart, kWake, kUp, kDown };
-  static constexpr uint32_t kHappenings = 4;
+  enum class Happening : uint32_t { kStart, kWake, kUp, kDown, kPollHasBegun };
+  static constexpr uint32_t kHappenings = 5;
+  static constexpr char kPoller[] = "long poll";
 
   int64_t now_us() const { return world_.time->now_us; }
   Host& HostAt(int endpoint) { return hosts_[static_cast<size_t>(endpoint - kMaxNodes)]; }
@@ -159,6 +170,8 @@ class Replicas {
   void Send(Host* host, replica::UpstreamRequest&& request);
   void Put(uint32_t number, Happening direction, Message&& message);
   void PlanDelivery(uint32_t number, Happening direction, int64_t at_us);
+  void Hang(const Host& host, Random* random);
+  static int64_t BytesOf(const Message& message, Host* host);
   void Break(uint32_t number);
   void Deliver(uint32_t number, Happening direction);
   void Arrive(uint32_t number, Message&& message);
@@ -168,6 +181,9 @@ class Replicas {
   // replica_checks.cc
   std::vector<int> Connected(const std::array<bool, kMaxNodes>& healthy) const;
   std::string FaultOfCopy(const Host& host) const;
+  void BeginPoll(Host* host);
+  void PollHasBegun(Host* host) const;
+  void JudgePoll(Host* host, const protocol::Reply& reply) const;
   bool ServesAtOnce(Host* host) const;
 
   const World world_;

@@ -1,0 +1,50 @@
+#include "node/replica/credits.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/feed.h"
+
+namespace tidemark::replica {
+namespace {
+
+// Beside those that are under way for a round trip.
+constexpr uint64_t kSpareCredits = 16;
+// To wake up for a packet costs an upstream far more than the credits in it.
+constexpr uint64_t kCreditsPerBatch = 32;
+// While the window is what limits a feed, it grows by this factor in each round trip.
+constexpr uint64_t kWindowGain = 4;
+
+}  // namespace
+
+void Credits::Received(Time now, size_t bytes, Duration round_trip) {
+  if (now >= period_ends_) {
+    period_ends_ = now + round_trip;
+    bytes_before_ = std::exchange(bytes_now_, 0);
+  }
+  bytes_now_ += bytes;
+  unacknowledged_bytes_ += bytes;
+  ++received_;
+}
+
+// With a credit for each page that can be pushed in a round trip, no change waits for one.
+uint64_t Credits::TakeDue(Duration round_trip) {
+  const auto under_way = static_cast<uint64_t>(round_trip.us / protocol::kFeedInterval.us);
+  const uint64_t wanted =
+      received_ + std::min(under_way + kSpareCredits + kCreditsPerBatch, protocol::kMaxFeedCredits);
+  // Only a credit acknowledges pages. So one is also sent while there are enough: otherwise the
+  // upstream could wait for ever, however many it has left.
+  const bool acknowledges = unacknowledged_bytes_ >= protocol::kMinFeedWindow / 2;
+  if (sent_ + kCreditsPerBatch > wanted && !acknowledges) return 0;
+  const uint64_t due = std::max(wanted, sent_ + 1) - sent_;
+  sent_ += due;
+  unacknowledged_bytes_ = 0;
+  return due;
+}
+
+uint64_t Credits::window() const {
+  const uint64_t window = kWindowGain * std::max(bytes_now_, bytes_before_);
+  return window > protocol::kFeedWindow ? std::min(window, protocol::kMaxFeedWindow) : 0;
+}
+
+}  // namespace tidemark::replica

@@ -1,0 +1,32 @@
+// A client's request that a read replica has not answered yet.
+#ifndef TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
+#define TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "protocol/requests.h"
+
+namespace tidemark::replica {
+
+struct OpenRequest {
+  protocol::ClientRequest request;
+  Time expires;  // it gets an error then
+  bool was_forwarded = false;
+  uint32_t repeats = 0;  // how often it has come back without an answer
+  std::optional<protocol::Explanation> explanation;
+
+  // Of a long poll without a position: that of the copy at its arrival, if the copy was fresh and
+  // covered the session. The poll begins there if it has got no other position by `position_due`.
+  std::optional<protocol::Session> position_at_arrival;
+  Time position_due;
+
+  // Returns the request if it is a long poll for the changes from now on, and otherwise null.
+  protocol::ChangesRequest* PollWithoutPosition();
+  // Returns whether it has taken `position_at_arrival`.
+  bool TakePositionIfOverdue(Time now);
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_

@@ -1,0 +1,54 @@
+// The decision table for reads at a read replica. Like server::DecideRyw, it depends on its
+// argument only, so tests can try every case.
+#ifndef TIDEMARK_NODE_REPLICA_READ_DECISION_H_
+#define TIDEMARK_NODE_REPLICA_READ_DECISION_H_
+
+#include <optional>
+
+#include "node/replica/forward_reason.h"
+#include "node/server/reads/staleness.h"
+#include "protocol/requests.h"
+
+namespace tidemark::replica {
+
+struct ReadSituation {
+  // Of the read:
+  bool prefer_follower = true;
+  std::optional<protocol::IfBehind> if_behind;
+  bool accepts_stale = false;  // it has a bound above zero, and stale_if_error
+  // Of the copy:
+  bool behind = false;         // it lacks an index that the client has seen
+  bool fresh = true;           // it is as fresh as the read's bound demands
+  bool stale_will_do = false;  // its age is within stale_if_error
+  bool has_all_before_arrival = false;
+  std::optional<server::Confirmation> confirmation;  // if the read is linearizable
+  // Of the upstreams:
+  bool can_forward = true;  // one is known to reach a leader
+  bool in_outage = false;   // the freshness has not been renewed for long
+  // Of the time that the read has waited:
+  bool wait_over = false;      // forwarding is expected to be faster by now
+  bool max_wait_over = false;  // its own `max_wait` has passed, or its whole time
+  bool wait_expired = false;   // it has waited as long as it may for freshness
+};
+
+struct ReadDecision {
+  enum class Action {
+    kServe,
+    kServeStale,
+    kWaitForEntries,
+    kWaitForFreshness,
+    kWaitForConfirmation,
+    kForward,
+    kRefuseBehind,
+    kRefuseStale,
+  };
+  Action action = Action::kServe;
+  ForwardReason reason = ForwardReason::kBehind;  // of kForward
+};
+
+// REQUIRES: there is a copy, it has the read's keys, and the read's session may lie in its history.
+ReadDecision DecideRead(const ReadSituation& situation);
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_READ_DECISION_H_

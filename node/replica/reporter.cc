@@ -1,0 +1,73 @@
+#include "node/replica/reporter.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace tidemark::replica {
+
+using protocol::ReplicaReport;
+
+namespace {
+
+constexpr Duration kBetweenReports = Duration::Millis(1'000);
+// The question that carries the reports is not to make the upstream renew its freshness.
+constexpr Duration kAnyFreshness = Duration::Millis(3'600'000);
+
+// At most, as JSON. An escaped character takes up to six bytes.
+size_t BytesOf(const ReplicaReport& report) {
+  return 512 + 6 * (report.name.size() + report.upstream.size()) + report.prefix.size();
+}
+
+}  // namespace
+
+bool Reporter::IsDue() { return port_.IsDue(next_); }
+
+void Reporter::Record(ReplicaReport own, uint64_t reads, uint64_t forwarded) {
+  const uint64_t ms = std::max<uint64_t>(own.uptime_ms - own_.uptime_ms, 1);
+  const auto rate = [ms](uint64_t count) { return (count * 1'000 + ms / 2) / ms; };
+  own.reads_per_second = rate(reads - std::exchange(reads_, reads));
+  own.forwarded_per_second =
+      std::min(rate(forwarded - std::exchange(forwarded_, forwarded)), own.reads_per_second);
+  own_ = std::move(own);
+  reports_.Add(port_.now(), {own_});
+  next_ = port_.now() + kBetweenReports;
+  port_.WakeAt(next_);
+}
+
+// The reports travel with a question, because release 0.4 ignores a field, but refuses a new kind.
+void Reporter::Send(Upstream* upstream, uint64_t max_line_bytes) {
+  size_t bytes = 2 * BytesOf(own_);  // the rest of the request takes less than a report
+  if (request_ != 0 || bytes > max_line_bytes) return;
+  protocol::FeedRequest request{.kind = protocol::FeedRequest::Kind::kFreshness,
+                                .prefix = own_.prefix,
+                                .max_age = kAnyFreshness,
+                                .reports = {own_}};
+  std::vector<ReplicaReport> below = reports_.List(port_.now());
+  std::erase_if(below,
+                [this](const ReplicaReport& one) { return one.incarnation == own_.incarnation; });
+  for (ReplicaReport& report : below) {
+    bytes += BytesOf(report);
+    if (bytes <= max_line_bytes && request.reports.size() < protocol::kMaxSentReports) {
+      request.reports.push_back(std::move(report));
+    } else {
+      server::CountAsUnlisted(report, &request.reports.front());
+    }
+  }
+  request_ = upstream->Send(Lane::kControl, {.body = std::move(request)});
+}
+
+bool Reporter::Handle(const UpstreamReply& input) {
+  if (input.reply.to.request != request_) return false;
+  request_ = 0;
+  if (const auto* const ok = std::get_if<protocol::FreshnessOk>(&input.reply.body))
+    upstream_index_ = ok->position.index;
+  return true;
+}
+
+void Reporter::UpstreamChanged() {
+  request_ = 0;
+  upstream_index_ = 0;
+}
+
+}  // namespace tidemark::replica

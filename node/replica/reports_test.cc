@@ -1,0 +1,80 @@
+// The reports by which a node knows the replicas below it.
+#include <string>
+#include <vector>
+
+#include "node/replica/testing/replica_fixture.h"
+#include "protocol/replica_reports.h"
+
+namespace tidemark::replica::testing {
+namespace {
+
+using protocol::FeedRequest;
+using protocol::ReplicaReport;
+using protocol::Reply;
+
+class ReplicaReports : public ReplicaFixture {
+ protected:
+  ReplicaReports() {
+    StartReady({.name = "r1", .upstreams = {"n2"}});
+    StartReady({.name = "r2", .upstreams = {"r1", "n3"}, .prefix = Text("x")});
+    fleet_.Advance(2'500);
+  }
+  std::vector<ReplicaReport> ListAt(const NodeId& name) {
+    const Reply reply = AskNow(name, FeedRequest{.kind = FeedRequest::Kind::kReplicas});
+    return std::get<protocol::FreshnessOk>(reply.body).replicas;
+  }
+  std::string Tree() {
+    std::vector<ReplicaReport> all = ListAt("n2");
+    for (const ReplicaReport& report : ListAt("n3")) all.push_back(report);
+    std::string text;
+    for (const ReplicaReport& report : protocol::NewestReports(all))
+      ConcatTo(&text, report.upstream, ">", report.name, report.silent ? "? " : " ");
+    return text;
+  }
+};
+
+TEST_F(ReplicaReports, ANodeShowsTheReadsOfTheSecondTier) {
+  for (int i = 0; i < 30; ++i, fleet_.Advance(100)) {
+    for (const char* key : {"x", "x", "y"}) Send("r2", ReadOf(key));
+  }
+  ASSERT_EQ(Tree(), "n2>r1 r1>r2 ");
+  const ReplicaReport report = ListAt("n2")[1];
+  EXPECT_EQ(report.prefix, Text("x"));
+  EXPECT_EQ(report.reads_per_second, 30u);
+  EXPECT_EQ(report.forwarded_per_second, 10u);
+  EXPECT_LT(report.age_ms.value(), 1'000u);
+  EXPECT_EQ(StatisticsOf("r2").forward_reasons[static_cast<size_t>(ForwardReason::kOtherPrefix)],
+            30u);
+}
+
+TEST_F(ReplicaReports, OneThatMovesOrRestartsAppearsOnceAndASilentOneIsMarked) {
+  fleet_.Kill("r1");
+  fleet_.Advance(5'000);
+  EXPECT_EQ(Tree(), "n2>r1? n3>r2 ");
+  StartReady({.name = "r1", .upstreams = {"n3"}});
+  fleet_.Advance(1'500);
+  EXPECT_EQ(Tree(), "n3>r1 n3>r2 ");
+  EXPECT_TRUE(cluster_.node("n2").replicas(fleet_.now() + Duration::Millis(125'000)).empty());
+}
+
+TEST_F(ReplicaReports, BeyondTheSizeLimitOnlyTotalsArePassedOn) {
+  for (uint64_t i = 1; i <= 300; ++i) {
+    const ReplicaReport report{
+        .name = Concat("s", i), .incarnation = Incarnation(i), .reads_per_second = 2};
+    Send("r1", FeedRequest{.kind = FeedRequest::Kind::kFreshness, .reports = {report}});
+  }
+  fleet_.Advance(1'500);
+  const std::vector<ReplicaReport> all = ListAt("n2");
+  EXPECT_EQ(all.size(), protocol::kMaxSentReports);
+  EXPECT_EQ(all.size() + all[0].unlisted, 302u);
+  EXPECT_EQ(all[0].unlisted_reads_per_second, 2 * all[0].unlisted);
+}
+
+TEST_F(ReplicaReports, TheRightToAPrefixDoesNotListThem) {
+  const Reply reply =
+      AskNow("n2", FeedRequest{.kind = FeedRequest::Kind::kReplicas, .prefix = Text("x")});
+  EXPECT_TRUE(Has(Listed(reply.body), "prefix: "));
+}
+
+}  // namespace
+}  // namespace tidemark::replica::testing

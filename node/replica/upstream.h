@@ -1,0 +1,112 @@
+// One node or replica that can feed a read replica or take its forwarded requests: the connections
+// to it, whether these are alive, and whether it reaches a leader.
+#ifndef TIDEMARK_NODE_REPLICA_UPSTREAM_H_
+#define TIDEMARK_NODE_REPLICA_UPSTREAM_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "node/raft/timeouts.h"
+#include "node/replica/io.h"
+
+namespace tidemark::replica {
+
+// Each has a connection of its own, so that nothing small waits for something large.
+enum class Lane {
+  kControl,  // the replica's own requests, and small writes
+  kFeed,
+  kReads,
+  kLargeWrites,  // also those whose replies may be large
+};
+inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads,
+                                      Lane::kLargeWrites};
+
+// Any access token may read this key.
+inline constexpr char kProbedKey[] = R"("")";
+
+class Upstream {
+ public:
+  // `entry` is its place in Options::upstreams. `port` must outlive this object.
+  Upstream(size_t entry, std::string address, OutputPort* port);
+
+  size_t entry() const { return entry_; }
+  const std::string& address() const { return address_; }
+
+  // Opens the lane's connection if there is none. Returns the number that the reply will have.
+  int64_t Send(Lane lane, protocol::ClientRequest request);
+  // Zero if there is none.
+  ConnectionId connection(Lane lane) const { return At(lane).id; }
+  std::optional<Lane> LaneOf(ConnectionId connection) const;
+  bool HasAnswered(Lane lane) const { return At(lane).heard_at.has_value(); }
+  void Close(Lane lane);
+
+  // Bytes have arrived.
+  void Heard(Lane lane);
+  // Returns false unless it is the reply to a ping, to AskStatus or to CheckLeader.
+  bool Take(Lane lane, const protocol::Reply& reply);
+  // This process was paused, so the silence until now does not count.
+  void ForgiveSilence();
+  // Pings the connection if it is quiet. Returns whether it has been silent for too long.
+  bool IsDead(Lane lane, int64_t patience);
+  // Whether an answer is overdue and no connection brings anything. That takes less time.
+  bool Hangs();
+  Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
+
+  // Does nothing while a status is awaited.
+  void AskStatus();
+  bool awaits_status() const { return status_request_ != 0; }
+  bool IsStatus(const protocol::Reply& reply) const { return reply.to.request == status_request_; }
+  // nullopt before the first answer on the connection.
+  const std::optional<protocol::StatusOk>& status() const { return status_; }
+
+  // Sends a linearizable read, unless one is open or was answered just now. A replica forwards that
+  // even while it lags or loads, and no cycle can answer it. It gets at least `allowance`.
+  void CheckLeader(Duration allowance);
+  bool ReachesLeaderOf(ClusterId cluster) const;
+  // Whether the last check has failed or is overdue.
+  bool suspect() const { return port_.now() >= suspect_at_; }
+  void ForgetChecks();
+
+  // The forwarded requests that are open here. They keep the connections open.
+  size_t forwarded = 0;
+
+ private:
+  struct Connection {
+    ConnectionId id = 0;
+    std::optional<Time> heard_at;
+    std::optional<Time> waits_since;  // for any byte
+    int64_t ping = 0;                 // the request, while it is open
+    Time pinged_at;
+    size_t largest_request = 0;
+  };
+
+  Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
+  const Connection& At(Lane lane) const { return connections_[static_cast<size_t>(lane)]; }
+  void Ping(Lane lane, protocol::RequestBody request);
+  void TakeCheck(const protocol::Reply& reply);
+
+  const size_t entry_;
+  const std::string address_;
+  OutputPort& port_;
+  std::array<Connection, kLanes.size()> connections_;
+  Time heard_at_;  // on any of them
+  raft::Timeouts timeouts_;
+
+  int64_t status_request_ = 0;
+  std::optional<protocol::StatusOk> status_;
+
+  int64_t check_ = 0;  // the request, while it is open
+  Time checked_at_;
+  Time next_check_;
+  Duration allowance_;
+  Time suspect_at_ = Time::Never();
+  ClusterId reached_;  // the cluster whose leader has confirmed the last check
+  Time reached_until_;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_UPSTREAM_H_

@@ -1,0 +1,163 @@
+// How Upstreams keeps its addresses and connections, and chooses where requests are forwarded.
+#include <algorithm>
+#include <tuple>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "common/base/hash.h"
+#include "node/replica/upstreams.h"
+
+namespace tidemark::replica {
+namespace {
+
+constexpr Duration kKeepsConnectionsFor = Duration::Millis(3'000);
+constexpr Duration kBetweenUrgentDials = Duration::Millis(500);
+
+// Rendezvous hashing: siblings spread evenly, and a new address moves only its own share of them.
+uint64_t RankOf(const std::string& address, Incarnation self) {
+  uint64_t hash = self.value();
+  for (const char c : address) hash = HashStep(hash, static_cast<unsigned char>(c));
+  return HashFinish(hash);
+}
+
+}  // namespace
+
+void Upstreams::Handle(const Resolved& resolved) {
+  std::vector<std::string> added = resolved.addresses;
+  for (Candidate& known : all_) {
+    if (known.entry() != resolved.upstream) continue;
+    known.gone = std::erase(added, known.address()) == 0;
+    if (!known.address().empty()) continue;
+    // It has only stood for the name. The addresses are asked in its place.
+    CloseAll(&known, "its name was resolved");
+    if (phase_ == Phase::kAsking || &known == at_) {
+      at_ = nullptr;
+      phase_ = Phase::kPausing;
+      phase_ends_ = store_.now();
+      feeder_changed_ = true;
+    }
+  }
+  for (const std::string& address : added)
+    all_.emplace_back(resolved.upstream, address, &port_).rank = RankOf(address, self_.incarnation);
+  all_.sort([](const Candidate& a, const Candidate& b) {
+    return std::tuple(a.entry(), a.gone, a.rank) < std::tuple(b.entry(), b.gone, b.rank);
+  });
+  UpdateRoute();
+}
+
+std::pair<Candidate*, Lane> Upstreams::Find(ConnectionId connection) {
+  for (Candidate& candidate : all_) {
+    if (const std::optional<Lane> lane = candidate.LaneOf(connection)) return {&candidate, *lane};
+  }
+  return {};
+}
+
+bool Upstreams::Handle(const UpstreamReply& input) {
+  const auto [from, lane] = Find(input.connection);
+  if (from == nullptr) return true;
+  const bool is_status = from->IsStatus(input.reply);
+  const bool is_taken = from->Take(lane, input.reply);
+  if (!is_status) return is_taken;
+  if (from->awaits_status()) {
+    const auto* const error = std::get_if<protocol::Error>(&input.reply.body);
+    Handle(ConnectionLost{input.connection, error ? error->text : "it has sent no status",
+                          error && error->reason == protocol::Reason::kAccessDenied});
+  } else {
+    TakeStatus(from);
+  }
+  return true;
+}
+
+void Upstreams::Handle(const BytesArrived& bytes) {
+  if (const auto [from, lane] = Find(bytes.connection); from != nullptr) from->Heard(lane);
+}
+
+// The other connections stay open, because an upstream that shuts down still answers their writes.
+void Upstreams::Handle(const ConnectionLost& lost) {
+  const auto [from, lane] = Find(lost.connection);
+  if (from == nullptr) return;
+  const Then then = from->HasAnswered(lane) ? Then::kRetry : Then::kNext;
+  Close(from, lane, lost.why);
+  from->ForgetChecks();
+  if (from != at_ || (phase_ == Phase::kAsking && lane != Lane::kControl)) return UpdateRoute();
+  if (lost.access_denied) return Denied(lost.why);
+  Leave(Event::Kind::kUpstreamLost,
+        Concat(phase_ == Phase::kChosen ? "was lost: " : "cannot be used: ", lost.why), then);
+}
+
+void Upstreams::ForgiveSilence() {
+  for (Candidate& candidate : all_) candidate.ForgiveSilence();
+}
+
+// To give up a connection leaves the outcome of its writes open. So that is done early only if
+// another upstream can take their retries.
+void Upstreams::Watch(Candidate* candidate) {
+  if (IsUnused(*candidate) && (candidate->gone || port_.IsDue(candidate->needed_until))) {
+    for (const Lane lane : kLanes) candidate->Close(lane);
+    return;
+  }
+  for (const Lane lane : kLanes) {
+    if (candidate->IsDead(lane, patience()))
+      Handle(ConnectionLost{candidate->connection(lane), "it does not answer"});
+  }
+  if (IsUnused(*candidate) || !can_forward_ || route_ == candidate || !candidate->Hangs()) return;
+  CloseAll(candidate, "it does not answer");
+  if (candidate == at_) Leave(Event::Kind::kUpstreamLost, "does not answer");
+}
+
+bool Upstreams::IsUnused(const Candidate& candidate) const {
+  return &candidate != at_ && &candidate != route_ && candidate.forwarded == 0 &&
+         candidate.connection(Lane::kFeed) == 0;
+}
+
+void Upstreams::Close(Candidate* candidate, Lane lane, const std::string& why) {
+  if (candidate->connection(lane) != 0) lost_.push_back({candidate->connection(lane), why});
+  candidate->Close(lane);
+}
+
+void Upstreams::CloseAll(Candidate* candidate, const std::string& why) {
+  for (const Lane lane : kLanes) Close(candidate, lane, why);
+}
+
+bool Upstreams::Reach(Candidate* candidate, Duration between_dials) {
+  candidate->needed_until = std::max(candidate->needed_until, store_.now() + kKeepsConnectionsFor);
+  if (candidate->status()) return Unsuitable(*candidate->status()).empty();
+  if (!candidate->awaits_status() && port_.IsDue(candidate->redial_at)) {
+    candidate->redial_at = store_.now() + between_dials;
+    candidate->AskStatus();
+  }
+  return false;
+}
+
+// The others are asked only if the present one fails. Otherwise all sidecars of a region would call
+// the voters whenever the region lags.
+void Upstreams::CheckLeaders(Duration allowance) {
+  if (renews_ || !cluster_) return;
+  const bool searches = route_ == nullptr || route_->suspect();
+  for (Candidate& candidate : all_) {
+    const bool is_needed = searches || &candidate == route_ || &candidate == at_;
+    if (is_needed && Reach(&candidate, kBetweenUrgentDials)) candidate.CheckLeader(allowance);
+  }
+}
+
+// A new feeder gets the requests only when it has renewed the freshness, because it may reach the
+// leader through this very replica.
+void Upstreams::UpdateRoute() {
+  const auto reaches = [this](const Candidate& one) { return one.ReachesLeaderOf(cluster_); };
+  Candidate* route = phase_ == Phase::kChosen ? at_ : nullptr;
+  bool can_forward = true;
+  if (route != nullptr && renews_) {
+    route->ForgetChecks();
+  } else if (route_ != nullptr && reaches(*route_)) {
+    route = route_;
+  } else if (const auto best = std::ranges::find_if(all_, reaches); best != all_.end()) {
+    route = &*best;
+  } else {
+    can_forward = false;
+  }
+  route_changed_ = route_changed_ || route != route_ || can_forward != can_forward_;
+  route_ = route;
+  can_forward_ = can_forward;
+}
+
+}  // namespace tidemark::replica
