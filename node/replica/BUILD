@@ -53,6 +53,7 @@ bundled_library(
         "//node/kv",
         "//node/raft",
         "//node/server",
+        "//node/server:interface",
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",

@@ -53,7 +53,8 @@ void Failback::Observe(Candidate* better, const Copy& copy) {
         better->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
                                                        .prefix = options_.prefix,
                                                        .since = copy.position(),
-                                                       .resumes = true}});
+                                                       .resumes = true,
+                                                       .deltas = true}});
   } else if (probation.question == 0 && port_.IsDue(probation.next_question)) {
     probation.next_question = now + kBetweenQuestions;
     probation.question =

@@ -65,6 +65,7 @@ TEST_F(ReplicaFailover, AnUpstreamThatLagsStillForwardsAndIsKept) {
 
 TEST_F(ReplicaFailover, OneSilentConnectionIsReplaced) {
   StartReady({.name = "r1", .upstreams = {"n2", "n3"}, .prefix = Text("a")});
+  Ask("r1", protocol::ReadRequest{Text("x")});
   int64_t first = 0;
   fleet_.holds = [&](const Ends&, const Reply& reply) {
     if (first == 0 && Is<protocol::ReadOk>(reply)) first = reply.to.request;

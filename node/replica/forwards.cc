@@ -163,16 +163,16 @@ int64_t Forwards::Send(Forward* forward) {
 
 void Forwards::Enter(int64_t number, Forward&& forward) {
   bytes_ += server::HeldBytes(forward.request);
-  watches_ += IsWatch(forward.request) ? 1 : 0;
+  if (IsWatch(forward.request)) watches_.emplace(forward.request.from.client, number);
   by_time_.emplace(forward.wake_at, number);
   open_.emplace(number, std::move(forward));
 }
 
 Forwards::Forward Forwards::Remove(Table::iterator at) {
   by_time_.erase({at->second.wake_at, at->first});
+  watches_.erase({at->second.request.from.client, at->first});
   Forward forward = std::move(open_.extract(at).mapped());
   bytes_ -= server::HeldBytes(forward.request);
-  watches_ -= IsWatch(forward.request) ? 1 : 0;
   if (forward.connection == 0) return forward;
   --forward.upstream->forwarded;
   if (IsWrite(forward.request)) {
@@ -209,11 +209,14 @@ void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
 
 std::vector<OpenRequest> Forwards::TakeWatches() {
   std::vector<OpenRequest> watches;
-  for (auto at = open_.begin(); at != open_.end();) {
-    const auto here = at++;
-    if (IsWatch(here->second.request)) watches.push_back(Remove(here));
-  }
+  while (!watches_.empty()) watches.push_back(Remove(open_.find(watches_.begin()->second)));
   return watches;
+}
+
+void Forwards::EndWatchesOf(const std::string& client) {
+  auto at = watches_.lower_bound({client, INT64_MIN});
+  while (at != watches_.end() && at->first == client)
+    Fail(Remove(open_.find(at++->second)), "the client has left while it waited");
 }
 
 // The reply never changes the copy or its history, because a proof by token may be forged.

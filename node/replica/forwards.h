@@ -33,6 +33,8 @@ class Forwards {
   std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
   // Returns the requests for changes, whose replies are ignored from now on.
   std::vector<OpenRequest> TakeWatches();
+  // Refuses those of this client.
+  void EndWatchesOf(const std::string& client);
   void Handle(UpstreamReply&& input);
   void Handle(const ConnectionLost& lost);
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
@@ -43,7 +45,7 @@ class Forwards {
   Time deadline() const { return by_time_.empty() ? Time::Never() : by_time_.begin()->first; }
   size_t size() const { return open_.size(); }
   size_t bytes() const { return bytes_; }
-  size_t watches() const { return watches_; }
+  size_t watches() const { return watches_.size(); }
   // How many were sent.
   uint64_t reads() const { return reads_; }
   uint64_t writes() const { return writes_; }
@@ -79,7 +81,7 @@ class Forwards {
   std::vector<OpenRequest> returned_;
   int64_t next_unsent_ = INT64_MIN;
   size_t bytes_ = 0;
-  size_t watches_ = 0;
+  std::set<std::pair<std::string, int64_t>> watches_;  // by client
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;
 };

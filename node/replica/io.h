@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/base/time.h"
+#include "node/server/io.h"
 #include "protocol/requests.h"
 
 namespace tidemark::replica {
@@ -51,7 +52,7 @@ struct Draining {};
 struct Stopping {};
 
 using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, BytesArrived,
-                           Resolved, Draining, Stopping>;
+                           Resolved, Draining, Stopping, server::ClientLeft>;
 
 struct Connect {
   ConnectionId connection = 0;

@@ -370,7 +370,8 @@ void Reads::Enter(uint64_t number, Read&& read, const Wait& wait) {
       postponed_[ClassOf(read.request.body)].insert(number);
   }
   bytes_ += server::HeldBytes(read.request);
-  watches_ += std::holds_alternative<ChangesRequest>(read.request.body) ? 1 : 0;
+  if (std::holds_alternative<ChangesRequest>(read.request.body))
+    watches_.emplace(read.request.from.client, number);
   waiting_.emplace(number, std::move(read));
 }
 
@@ -388,7 +389,7 @@ Reads::Read Reads::Remove(uint64_t number) {
     if (store_.now() >= read.wait.until) read.to_confirm = freshness_.Arrival();
   }
   bytes_ -= server::HeldBytes(read.request);
-  watches_ -= std::holds_alternative<ChangesRequest>(read.request.body) ? 1 : 0;
+  watches_.erase({read.request.from.client, number});
   return read;
 }
 
@@ -401,7 +402,7 @@ void Reads::CopyAdvanced(const protocol::FeedOk& page) {
   std::vector<std::pair<uint64_t, Read>> woken;
   std::vector<uint64_t> numbers;
   for (const protocol::FeedChange& change : page.changes) {
-    if (watches_ == 0) break;
+    if (watches_.empty()) break;
     numbers.clear();
     by_key_.Find(change.key, &numbers);
     for (const uint64_t number : numbers) woken.emplace_back(number, Remove(number));
@@ -446,6 +447,15 @@ void Reads::Advance() {
   }
   while (!by_time_.empty() && by_time_.begin()->first <= store_.now())
     DecideAgain(by_time_.begin()->second);
+}
+
+void Reads::EndWatchesOf(const std::string& client) {
+  for (auto at = watches_.lower_bound({client, 0}); at != watches_.end() && at->first == client;) {
+    Read read = Remove(at++->second);
+    read.expires = std::min(read.expires, store_.now() + options_.request_timeout);
+    if (Decide(&read))
+      Refuse(&read, Reason::kCancelled, "has ended the wait of a client that has left");
+  }
 }
 
 void Reads::Drain() {

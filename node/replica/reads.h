@@ -42,6 +42,8 @@ class Reads {
   void RouteChanged();
   // Decides about those for which something has changed.
   void Advance();
+  // Ends the waits for changes of this client.
+  void EndWatchesOf(const std::string& client);
   // Lets no request wait for a change from now on.
   void Drain();
   // Answers those that wait with an error.
@@ -51,7 +53,7 @@ class Reads {
   Time deadline() const;
   size_t size() const { return waiting_.size(); }
   size_t bytes() const { return bytes_; }
-  size_t watches() const { return watches_; }
+  size_t watches() const { return watches_.size(); }
   // `redirected` counts the reads that were forwarded, of the kinds that a copy can answer.
   const server::ReadCounters& counters() const { return counters_; }
   // These also count `read` and `changes`.
@@ -124,7 +126,7 @@ class Reads {
   // The position up to which all that wait for a change have been told of the changes.
   protocol::LogIndex watched_to_ = 0;
   size_t bytes_ = 0;
-  size_t watches_ = 0;
+  std::set<std::pair<std::string, uint64_t>> watches_;  // by client
   bool draining_ = false;
   server::ReadCounters counters_;
   uint64_t total_ = 0;

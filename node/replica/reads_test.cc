@@ -180,6 +180,19 @@ TEST_F(ReplicaReads, NoWatcherHoldsUpAShutdown) {
   EXPECT_EQ(ServerOf(Await(forwarded, 10)), "n2");
 }
 
+TEST_F(ReplicaReads, TheWatchersOfAClientThatHasLeftGiveUpTheirPlaces) {
+  StartReady({.name = "r2", .upstreams = {"n2"}, .prefix = Text("a"), .max_waiting_changes = 2});
+  const int64_t local = Send("r2", ChangesOf("a", std::nullopt, 60'000));
+  Send("r2", ChangesOf("b", std::nullopt, 60'000));
+  fleet_.Give("r2", server::ClientLeft{"c1", /*may_read=*/true});
+  EXPECT_EQ(StatisticsOf("r2").open_requests, 2u);
+  EXPECT_EQ(fleet_.Answer(Send("r2", ChangesOf("a", std::nullopt, 60'000))), nullptr);
+  EXPECT_TRUE(Is<protocol::ChangesOk>(Await(local, 0)));
+  EXPECT_EQ(StatisticsOf("r2").open_requests, 1u);
+  fleet_.Give("r2", server::ClientLeft{"c1"});
+  EXPECT_EQ(StatisticsOf("r2").open_requests, 0u);
+}
+
 TEST_F(ReplicaReads, OpenRequestsAreLimited) {
   StartReady({.name = "r2", .upstreams = {"n2"}, .max_open_requests = 2, .max_waiting_changes = 1});
   const int64_t watcher = Send("r2", ChangesOf("x", std::nullopt, 5'000));

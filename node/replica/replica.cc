@@ -195,14 +195,34 @@ void Replica::Handle(ClientRequest& request) {
       request.body);
 }
 
-void Replica::Pass(ClientRequest& request) {
-  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+void Replica::Handle(server::ClientLeft& left) {
+  if (left.may_read) {
+    half_closed_.insert(std::move(left.client));
+  } else {
+    half_closed_.erase(left.client);
+    EndWatchesOf(left.client);
+  }
+}
+
+void Replica::EndWatchesOf(const std::string& client) {
+  reads_.EndWatchesOf(client);
+  forwards_.EndWatchesOf(client);
+}
+
+bool Replica::HasRoomFor(const ClientRequest& request) const {
   const size_t watches = reads_.watches() + forwards_.watches();
   const size_t held = reads_.bytes() + forwards_.bytes();
-  const bool has_too_many =
-      changes != nullptr ? watches >= options_.max_waiting_changes
-                         : reads_.size() + forwards_.size() - watches >= options_.max_open_requests;
-  if (has_too_many || (held > 0 && held + server::HeldBytes(request) > options_.max_open_bytes)) {
+  if (held > 0 && held + server::HeldBytes(request) > options_.max_open_bytes) return false;
+  return std::holds_alternative<protocol::ChangesRequest>(request.body)
+             ? watches < options_.max_waiting_changes
+             : reads_.size() + forwards_.size() - watches < options_.max_open_requests;
+}
+
+void Replica::Pass(ClientRequest& request) {
+  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
+  while (!half_closed_.empty() && !HasRoomFor(request))
+    EndWatchesOf(half_closed_.extract(half_closed_.begin()).value());
+  if (!HasRoomFor(request)) {
     const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
     Error error{
         .code = ErrorCode::kUnavailable,

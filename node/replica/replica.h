@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -80,6 +81,9 @@ class Replica final : private Subscription::Listener {
   void Handle(Resolved& resolved);
   void Handle(Draining& draining);
   void Handle(Stopping& stopping);
+  void Handle(server::ClientLeft& left);
+  void EndWatchesOf(const std::string& client);
+  bool HasRoomFor(const protocol::ClientRequest& request) const;
   void Pass(protocol::ClientRequest& request);
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);
   void RefuseAdministration(protocol::ClientRef&& from);
@@ -114,6 +118,8 @@ class Replica final : private Subscription::Listener {
   Failback failback_{&options_, &upstreams_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};
 
+  // These clients send no more. Their waits for changes go on until the room is needed.
+  std::set<std::string> half_closed_;
   uint64_t taken_ = 0;  // requests of clients
   uint64_t answered_ = 0;
 };

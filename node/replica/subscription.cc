@@ -96,13 +96,13 @@ void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
   const Copy& target = *Target();
   Upstream* const feeder = upstreams_.feeder();
-  feeder->Send(Lane::kFeed,
-               {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
-                                    .prefix = options_.prefix,
-                                    .since = at_least,
-                                    .resumes = target.position().has_value(),
-                                    .loads = !target.loaded(),
-                                    .after = target.loaded() ? "" : target.loaded_to()}});
+  feeder->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
+                                                 .prefix = options_.prefix,
+                                                 .since = at_least,
+                                                 .resumes = target.position().has_value(),
+                                                 .loads = !target.loaded(),
+                                                 .after = target.loaded() ? "" : target.loaded_to(),
+                                                 .deltas = true}});
   feed_ = feeder->connection(Lane::kFeed);
   progress_at_ = store_.now();
   freshness_.Use(feeder);
@@ -137,6 +137,7 @@ void Subscription::Handle(const BytesArrived& bytes) {
 
 void Subscription::Take(const protocol::FeedOk& page) {
   const absl::Status status = Target()->Apply(page, loads() ? nullptr : &changes_);
+  if (absl::IsDataLoss(status)) Drop(std::string(status.message()));
   if (!status.ok()) {
     return upstreams_.Leave(Event::Kind::kUpstreamLost, Concat("has sent a page that is refused: ",
                                                                std::string(status.message())));

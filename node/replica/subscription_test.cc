@@ -159,6 +159,21 @@ TEST_F(ReplicaFeed, ALoadEndsWhileWritesTakeMostOfTheLink) {
   EXPECT_NE(CopyOf("r1"), nullptr);
 }
 
+TEST_F(ReplicaFeed, ADeltaThatDoesNotFitCostsAReload) {
+  Set("list", "[1]");
+  StartReady({.name = "r1", .upstreams = {"n1"}});
+  fleet_.on_reply = [](const Ends&, Reply* reply) {
+    auto* const page = std::get_if<FeedOk>(&reply->body);
+    if (page != nullptr && !page->changes.empty() && page->changes[0].base != 0)
+      --page->changes[0].base;
+    return true;
+  };
+  const protocol::Txn txn{{{protocol::TxnOp::Kind::kAppend, Text("list"), "2"}}};
+  ASSERT_TRUE(AwaitCovered("r1", *Ask("n1", protocol::WriteRequest{txn}).session));
+  EXPECT_EQ(Listed(AskNow("r1", ReadOf("list")).body), "[1,2]");
+  EXPECT_EQ(StatisticsOf("r1").loads, 2u);
+}
+
 TEST_F(ReplicaFeed, CreditsAreSentInBatches) {
   StartReady({.name = "r1", .upstreams = {"n1"}});
   std::set<Time> sent_at;

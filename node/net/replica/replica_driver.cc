@@ -71,7 +71,11 @@ void ReplicaDriver::Step() {
   std::vector<server::Input> requests;
   TakeRequests(&requests);
   for (server::Input& request : requests) {
-    inputs_.emplace_back(std::get<protocol::ClientRequest>(std::move(request)));
+    if (auto* const left = std::get_if<server::ClientLeft>(&request)) {
+      inputs_.emplace_back(std::move(*left));
+    } else {
+      inputs_.emplace_back(std::get<protocol::ClientRequest>(std::move(request)));
+    }
   }
   if (phase() == Phase::kFinishing) inputs_.emplace_back(replica::Draining{});
   if (phase() == Phase::kGivingUp) inputs_.emplace_back(replica::Stopping{});

@@ -53,7 +53,7 @@ class Serving(FleetTest):
             self.assertEqual(replica.ask(type="ryw_read", key="x", session=session | change).get("reason"), reason)
         self.assertEqual(replica.read("x", session), (1, "r1"))
 
-    def test_it_forwards_writes_and_linearizable_reads(self):
+    def test_it_forwards_writes_and_serves_linearizable_reads(self):
         (node,) = self.cluster()
         replica = self.replica([node])
         written = replica.web.put("x", 1)
@@ -64,8 +64,9 @@ class Serving(FleetTest):
         once = {"client": opened["client"], "key": opened["key"], "seq": 1}
         for at in replica, replica, node:
             self.assertEqual(at.ask(type="txn", txn=[["add", "x", 5]], once=once)["type"], "txn_ok")
-        read = replica.web.get("/v1/keys/x")
-        self.assertEqual((read.json, read.headers["Tidemark-Served-By"]), (7, "n1"))
+        self.assertEqual(replica.web.get("/v1/keys/x").json, 7)
+        # It is forwarded whenever the confirmation is late.
+        wait_for(lambda: replica.web.get("/v1/keys/x").headers["Tidemark-Served-By"] == "r1")
         deleted = replica.web.ask("DELETE", "/v1/keys/x")
         self.assertEqual(replica.web.get("/v1/keys/x", deleted.session).status, 404)
 
