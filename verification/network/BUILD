@@ -121,7 +121,7 @@ PROGRAMS = [
 sh_binary(
     name = "replicas_run",
     srcs = ["replicas_run.py"],
-    data = PROGRAMS,
+    data = PROGRAMS + ["replicas_day.py"],
 )
 
 # The share of reads that copies serve depends on the machine's load, so only a long run judges it.
@@ -134,7 +134,19 @@ sh_test(
         "--kill-interval=0.5",
         "--least-share=0.01",
     ],
-    data = PROGRAMS,
+    data = PROGRAMS + ["replicas_day.py"],
+)
+
+sh_test(
+    name = "replicas_day_test",
+    size = "large",
+    srcs = ["replicas_run.py"],
+    args = ["--day"],
+    data = PROGRAMS + ["replicas_day.py"],
+    tags = [
+        "exclusive",
+        "full",
+    ],
 )
 
 cc_library(

@@ -6,9 +6,14 @@
 Each client picks a node or replica at random for each request. The restore loses writes, so there are two histories:
 that of the first cluster, and that of the restored one, which begins with what the backup covers. The exit status is 1
 if either has a violation, or if the replicas have served less than --least-share of their reads from their copies.
+
+With --day it plays a day of operation instead (replicas_day.py). Every process is restarted, one in each tier is
+frozen, and the access token and the certificates are replaced. No read may fail at a running replica, no other replica
+may reload, and in the end each must follow its first choice.
 """
 import argparse
 import concurrent.futures
+import contextlib
 import dataclasses
 import itertools
 import json
@@ -21,12 +26,14 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from typing import Any
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).absolute().parents[2] / "cluster"))
 import loopback
 from loopback import wait_for
+from replicas_day import UPSTREAMS, Regions
 
 Json = dict[str, Any]
 
@@ -126,7 +133,7 @@ class Client:
 
     numbers = itertools.count()  # of sessions and of values
 
-    def __init__(self, fleet: Fleet, rng: random.Random) -> None:
+    def __init__(self, fleet: Fleet | Regions, rng: random.Random) -> None:
         self.fleet, self.rng = fleet, rng
         self.begin()
 
@@ -224,13 +231,34 @@ def violations_across(calls: list[Call], backup: Json) -> list[str]:
     return found
 
 
+def check(name: str, history: list[Json], fleet: Fleet | Regions) -> list[str]:
+    file = fleet.folder / f"{name}.history"
+    file.write_text("".join(json.dumps(operation) + "\n" for operation in history))
+    failed = subprocess.run([fleet.options.harness, "check", file.name], cwd=fleet.folder, check=False).returncode
+    return [f"{file.name} has not passed"] if failed else []
+
+
+def judge_day(calls: list[Call], fleet: Regions) -> bool:
+    def is_due(one: Json) -> bool:
+        return (one["node"] in UPSTREAMS and one["f"] not in ("write", "delete")
+                and fleet.was_running(one["node"], one["invoked"] / 1e6, one["returned"] / 1e6))
+
+    problems = fleet.problems() + check("day", [call.operation for call in calls], fleet)
+    reads = [call for call in calls if is_due(call.operation)]
+    # A restarted process has no changes from before its start, and says so.
+    failed = [call for call in reads if call.operation["outcome"] != "ok" and call.reply.get("reason") != "compacted"]
+    problems += [f"a read has failed: {call}" for call in failed]
+    longest = max(call.operation["returned"] - call.operation["invoked"] for call in reads)
+    print(f"{len(calls):,} requests. Of {len(reads):,} reads at running replicas, {len(failed)} failed, and the longest "
+          f"took {longest // 1000:,} ms.")
+    print("\n".join(problems[:20]) or "no violation")
+    return not problems
+
+
 def judge(calls: list[Call], backup: Json, fleet: Fleet) -> bool:
     problems = violations_across(calls, backup)
     for name, history in histories(calls, backup).items():
-        file = fleet.folder / f"{name}.history"
-        file.write_text("".join(json.dumps(operation) + "\n" for operation in history))
-        if subprocess.run([fleet.options.harness, "check", file.name], cwd=fleet.folder, check=False).returncode:
-            problems.append(f"{file.name} has not passed")
+        problems += check(name, history, fleet)
     reads = [call for call in calls if call.operation["node"] in REPLICAS and call.operation["f"] not in ("write", "delete")]
     own = sum(call.reply.get("served_by") == call.operation["node"] for call in reads)
     share = own / max(1, len(reads))
@@ -253,6 +281,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
     add("--seconds", type=float, default=300, help="of the whole run (300)")
+    add("--day", action="store_true", help="play a day of operation")
     add("--kill-interval", type=float, default=2, help="the mean time from one kill to the next, in seconds (2)")
     add("--clients", type=int, default=8, help="(8)")
     add("--rate", type=float, default=200, help="requests a second of all clients, at most (200)")
@@ -267,27 +296,39 @@ def arguments() -> argparse.Namespace:
     return options
 
 
+@contextlib.contextmanager
+def load(fleet: Fleet | Regions, rng: random.Random) -> Iterator[list[Call]]:
+    options, stopped = fleet.options, threading.Event()
+    calls: list[Call] = []
+    with concurrent.futures.ThreadPoolExecutor(options.clients) as pool:
+        clients = [pool.submit(Client(fleet, random.Random(rng.random())).run, calls, options.clients / options.rate, stopped)
+                   for _ in range(options.clients)]
+        try:
+            yield calls
+        finally:
+            stopped.set()
+    for client in clients:
+        client.result()
+
+
 def main() -> int:
     options = arguments()
     print(f"seed {options.seed}", flush=True)
-    rng, stopped = random.Random(options.seed), threading.Event()
-    calls: list[Call] = []
+    rng = random.Random(options.seed)
     with loopback.Stack() as stack:
         if options.keep:
             stack.callback(shutil.copytree, stack.dir, options.keep, dirs_exist_ok=True,
-                           ignore=shutil.ignore_patterns("first", "restored"))
+                           ignore=shutil.ignore_patterns("first", "restored", "data"))
+        if options.day:
+            regions = Regions(stack, options)
+            with load(regions, rng) as calls:
+                regions.operate()
+            return 0 if judge_day(calls, regions) else 1
         fleet, began = Fleet(stack, options), time.monotonic()
-        with concurrent.futures.ThreadPoolExecutor(options.clients) as pool:
-            clients = [pool.submit(Client(fleet, random.Random(rng.random())).run, calls, options.clients / options.rate, stopped)
-                       for _ in range(options.clients)]
-            try:
-                fleet.kill_in_turn(rng, began + options.seconds / 2)
-                backup = fleet.restore(calls)
-                fleet.kill_in_turn(rng, began + options.seconds)
-            finally:
-                stopped.set()
-        for client in clients:
-            client.result()
+        with load(fleet, rng) as calls:
+            fleet.kill_in_turn(rng, began + options.seconds / 2)
+            backup = fleet.restore(calls)
+            fleet.kill_in_turn(rng, began + options.seconds)
         fleet.check_processes(list(fleet.processes))
         passed = judge(calls, backup, fleet)
     return 0 if passed else 1

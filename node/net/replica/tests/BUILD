@@ -19,6 +19,7 @@ load("@rules_shell//shell:sh_test.bzl", "sh_test")
 ) for name in [
     "access_test",
     "failures_test",
+    "parity_test",
     "program_test",
     "serving_test",
 ]]

@@ -107,6 +107,29 @@ class Access(ReplicaTest):
         wait_for(replica.is_ready)
         self.assertEqual(replica.read("a/x", session), (1, "r1"))
 
+    def test_open_connections_take_a_new_token_and_the_copy_outlives_the_old_one(self):
+        self.new_token("tokens", "new", "write")
+        flag = self.token_flag("read")
+        old = (self.dir / "replica.token").read_text().strip()
+        node = self.guarded_node()
+        replica = self.replica([node], flag)
+        self.assertEqual(replica.ask(type="write", key="x", value=1).get("reason"), "access_denied")
+        (self.dir / "new.token").replace(self.dir / "replica.token")
+        wait_for(lambda: replica.ask(type="write", key="x", value=1)["type"] == "write_ok")
+        subprocess.run([NODE, "token", self.dir / "tokens", "replica", "read"], check=True, capture_output=True)
+        wait_for(lambda: node.ask(type="auth", token=old)["type"] == "error")
+        self.assertEqual(replica.read("x", node.write("x", 2)), (2, "r1"))
+        self.assertEqual(replica.metrics()["replica_loads_total"], 1)
+
+    def test_only_a_token_for_all_keys_lists_the_replicas(self):
+        flag = self.token_flag("read:a/")
+        node = self.guarded_node()
+        self.replica([node], flag, "--prefix=a/")
+        (report,) = wait_for(lambda: node.ask(type="feed", kind="replicas").get("replicas"))
+        self.assertEqual((report["name"], report["upstream"], report["prefix"]), ("r1", "n1", "a/"))
+        node.token = (self.dir / "replica.token").read_text().strip()
+        self.assertEqual(node.ask(type="feed", kind="replicas").get("reason"), "access_denied")
+
 
 class WrongUpstreams(ReplicaTest):
     def test_a_missing_access_token(self):

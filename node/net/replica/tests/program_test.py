@@ -68,6 +68,16 @@ class Options(FleetTest):
                 self.assertEqual(done.returncode, 2, done.stderr)
                 self.assertIn(message, done.stderr)
 
+    def test_a_prefix_that_looks_like_a_mistake_gets_a_warning(self):
+        (node,) = self.cluster()
+        for prefix, cause in [("flags/*", "no wildcard"), ("a/,b/", "a list"), ("a/ b/", "a list"), ('"flags/"', "has quotes"),
+                              ("'flags/'", "has quotes"), ("flags/ ", "white space")]:
+            replica = self.replica([node], f"--prefix={prefix}", ready=False)
+            wait_for(lambda replica=replica, cause=cause: cause in replica.log(), cause)
+        plain = self.replica([node], "--prefix=my flags/")
+        wait_for(lambda: "has loaded" in plain.log())
+        self.assertNotIn("--prefix", plain.log())
+
 
 class Signals(FleetTest):
     def test_sigterm_answers_the_watchers_and_sends_the_subscribers_elsewhere(self):
