@@ -13,16 +13,20 @@ class Credits {
  public:
   // A page has arrived. `round_trip` is that of the link while it is idle.
   void Received(Time now, size_t bytes, Duration round_trip);
-  // Returns how many credits are to be sent now, and counts them as sent.
-  uint64_t TakeDue(Duration round_trip);
+  // Returns how many credits are to be sent now, and counts them as sent. `urgent`: somebody may be
+  // waiting for the next change.
+  uint64_t TakeDue(Duration round_trip, bool urgent);
 
   uint64_t received() const { return received_; }
   // For FeedRequest::window.
   uint64_t window() const;
+  // For FeedRequest::max_age: how long the upstream may collect changes for a page.
+  Duration delay() const;
 
  private:
   uint64_t sent_ = 1;  // the subscription is the first credit
   uint64_t received_ = 0;
+  bool urgent_ = false;  // as the last credit has said
   size_t unacknowledged_bytes_ = 0;
   // What has arrived in this round trip and in the one before.
   Time period_ends_;

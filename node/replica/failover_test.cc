@@ -47,6 +47,16 @@ TEST_F(ReplicaFailover, AWriteToAHungUpstreamCanBeRetriedWithinASecond) {
   EXPECT_TRUE(Is<protocol::WriteOk>(Await(Send("r1", WriteOf("x", "1")), 100)));
 }
 
+TEST_F(ReplicaFailover, OnALongLinkTheRetryIsStillInTimeForALock) {
+  fleet_.delay_ms = 150;
+  StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
+  fleet_.Advance(5'000);
+  fleet_.frozen = {"n2"};
+  EXPECT_EQ(AsError(Await(Send("r1", WriteOf("x", "1")), 1'000).body).code,
+            protocol::ErrorCode::kIndefinite);
+  EXPECT_TRUE(Is<protocol::WriteOk>(Await(Send("r1", WriteOf("x", "1")), 400)));
+}
+
 TEST_F(ReplicaFailover, ItStaysReady) {
   StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
   fleet_.Advance(5'000);

@@ -144,7 +144,7 @@ int64_t Forwards::Send(Forward* forward) {
     std::get<protocol::ChangesRequest>(onward.body).max_wait = Duration();
   Lane lane = Lane::kReads;
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
-    // The writes of one client keep their order.
+    // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
     if (writes.count++ == 0) writes.lane = IsLarge(*write) ? Lane::kLargeWrites : Lane::kControl;
     lane = writes.lane;

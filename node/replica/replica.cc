@@ -72,6 +72,7 @@ Output& Replica::Step(Time now, std::span<Input> inputs) {
 }
 
 void Replica::Advance() {
+  if (reads_.size() > 0 || forwards_.size() > 0) subscription_.Hurry();
   subscription_.Advance();
   UpdateUpstream();
   upstreams_.Advance(freshness_.renews(), freshness_.late_after());
@@ -244,6 +245,8 @@ void Replica::Pass(ClientRequest& request) {
 void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
   if (feed.kind == protocol::FeedRequest::Kind::kReplicas || options_.prefix.empty() ||
       protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
+    if (feed.kind == protocol::FeedRequest::Kind::kCredit && feed.max_age == Duration())
+      subscription_.Hurry();
     return feeds_.Add(std::move(from), std::move(feed));
   }
   clients_.Reply(

@@ -232,10 +232,12 @@ void Subscription::Advance() {
 }
 
 void Subscription::SendCredits() {
-  for (uint64_t due = credits_.TakeDue(freshness_.round_trip()); due > 0; --due) {
+  const bool urgent = store_.now() < urgent_until_;
+  for (uint64_t due = credits_.TakeDue(freshness_.round_trip(), urgent); due > 0; --due) {
     upstreams_.feeder()->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
                                                                 .prefix = options_.prefix,
                                                                 .received = credits_.received(),
+                                                                .max_age = credits_.delay(),
                                                                 .window = credits_.window()}});
   }
 }

@@ -42,6 +42,8 @@ class Subscription {
   // This process was paused, so the silence until now does not count.
   void ForgiveSilence() { progress_at_ = store_.now(); }
   void Advance();
+  // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
+  void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
 
   // The copy that may be served, or null.
@@ -84,6 +86,7 @@ class Subscription {
   // Upstreams::attempts() when an upstream first lacked the changes since the position.
   std::optional<uint64_t> compacted_at_;
   uint64_t loads_completed_ = 0;
+  Time urgent_until_;
 
   // Of the present upstream.
   int64_t probe_ = 0;  // the request, while it is open

@@ -174,13 +174,32 @@ TEST_F(ReplicaFeed, ADeltaThatDoesNotFitCostsAReload) {
   EXPECT_EQ(StatisticsOf("r1").loads, 2u);
 }
 
+TEST_F(ReplicaFeed, ChangesAreCollectedUnlessSomebodyBelowWaitsForThem) {
+  StartReady({.name = "r1", .upstreams = {"n1"}});
+  StartReady({.name = "r2", .upstreams = {"r1"}});
+  int pages = 0;
+  fleet_.on_reply = [&](const Ends& ends, Reply* reply) {
+    pages += ends.replica == "r1" && Is<FeedOk>(*reply) ? 1 : 0;
+    return true;
+  };
+  const auto pages_after = [&](int64_t ms) {
+    for (; ms > 0; ms -= 10, fleet_.Advance(10)) Set("x", "1");
+    pages = 0;
+    for (int i = 0; i < 100; ++i, fleet_.Advance(1)) Send("n1", WriteOf("x", "1"));
+    return pages;
+  };
+  EXPECT_LE(pages_after(12'000), 22);
+  Set("x", "1", "r2");
+  EXPECT_GE(pages_after(10), 95);
+}
+
 TEST_F(ReplicaFeed, CreditsAreSentInBatches) {
   StartReady({.name = "r1", .upstreams = {"n1"}});
   std::set<Time> sent_at;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest&) {
     sent_at.insert(fleet_.now());
   };
-  for (int i = 0; i < 200; ++i) ASSERT_TRUE(AwaitCovered("r1", Set("x", "1"), 3));
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(AwaitCovered("r1", Set("x", "1"), 10));
   EXPECT_LT(sent_at.size(), 20u);
 }
 

@@ -15,6 +15,8 @@ constexpr raft::TimeoutRange kSilence{Duration::Millis(400), Duration::Millis(80
 constexpr int64_t kSilencesOfOneConnection = 4;
 // No reply can come while a request is still on its way. This is about 500 kbit/s.
 constexpr Duration kTimePerByte{16};
+// Beside a round trip. Half of it passes before the ping is sent.
+constexpr Duration kQuietAfter = Duration::Millis(200);
 constexpr Duration kIdlePingAfter = Duration::Millis(2'000);
 constexpr Duration kBetweenChecks = Duration::Millis(250);
 constexpr Duration kLongestAllowance = Duration::Millis(2'000);
@@ -106,9 +108,16 @@ bool Upstream::IsDead(Lane lane, int64_t patience) {
     if (!port_.IsDue(ping_at)) return false;
     Ping(lane, protocol::EchoRequest{"0"});
   }
+  port_.WakeAt(QuietAt());
   return port_.IsDue(*connection.waits_since +
                      timeouts_.ForSilence(port_.now()).max * (kSilencesOfOneConnection * patience) +
                      kTimePerByte * static_cast<int64_t>(connection.largest_request));
+}
+
+Time Upstream::QuietAt() const {
+  const Connection& control = At(Lane::kControl);
+  if (control.ping == 0) return Time::Never();
+  return std::max(*control.waits_since, heard_at_) + kQuietAfter + round_trip();
 }
 
 bool Upstream::Hangs() {
@@ -122,8 +131,9 @@ void Upstream::CheckLeader(Duration allowance) {
     check_ = Send(Lane::kControl, {{.in_session = true}, protocol::ReadRequest{kProbedKey}});
     checked_at_ = port_.now();
     allowance_ = allowance;
-    suspect_at_ = std::min(suspect_at_, std::max(checked_at_ + allowance, reached_until_));
   }
+  if (check_ != 0)
+    suspect_at_ = std::min(suspect_at_, std::max(checked_at_ + allowance_, reached_until_));
   port_.WakeAt(suspect_at_);
 }
 
@@ -138,7 +148,7 @@ void Upstream::TakeCheck(const protocol::Reply& reply) {
 }
 
 bool Upstream::ReachesLeaderOf(ClusterId cluster) const {
-  return cluster && reached_ == cluster && port_.now() < reached_until_;
+  return cluster && reached_ == cluster && port_.now() < reached_until_ && !IsQuiet();
 }
 
 void Upstream::ForgetChecks() {

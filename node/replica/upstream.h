@@ -51,7 +51,9 @@ class Upstream {
   void ForgiveSilence();
   // Pings the connection if it is quiet. Returns whether it has been silent for too long.
   bool IsDead(Lane lane, int64_t patience);
-  // Whether an answer is overdue and no connection brings anything. That takes less time.
+  // Whether a ping is late and no connection brings anything, and whether that has lasted so long
+  // that the upstream may be given up.
+  bool IsQuiet() const { return port_.now() >= QuietAt(); }
   bool Hangs();
   Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
 
@@ -66,8 +68,10 @@ class Upstream {
   // even while it lags or loads, and no cycle can answer it. It gets at least `allowance`.
   void CheckLeader(Duration allowance);
   bool ReachesLeaderOf(ClusterId cluster) const;
-  // Whether the last check has failed or is overdue.
-  bool suspect() const { return port_.now() >= suspect_at_; }
+  // Whether the last check has failed or is overdue, or it is quiet.
+  bool suspect() const { return port_.now() >= suspect_at_ || IsQuiet(); }
+  // It has shown in another way that it reaches a leader.
+  void ClearSuspicion() { suspect_at_ = Time::Never(); }
   void ForgetChecks();
 
   // The forwarded requests that are open here. They keep the connections open.
@@ -86,6 +90,7 @@ class Upstream {
   Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
   const Connection& At(Lane lane) const { return connections_[static_cast<size_t>(lane)]; }
   void Ping(Lane lane, protocol::RequestBody request);
+  Time QuietAt() const;
   void TakeCheck(const protocol::Reply& reply);
 
   const size_t entry_;

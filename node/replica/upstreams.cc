@@ -37,7 +37,7 @@ Upstreams::Upstreams(const Options* options, const server::StoreView* store, Mem
 }
 
 void Upstreams::Advance(bool renews, Duration late_after) {
-  renews_ = renews;
+  renews_ = renews && feeder() != nullptr && !at_->IsQuiet();
   for (Candidate& candidate : all_) Watch(&candidate);
   all_.remove_if([this](const Candidate& one) { return one.gone && IsUnused(one); });
   if (phase_ == Phase::kPausing && port_.IsDue(phase_ends_)) Begin();
@@ -66,6 +66,7 @@ void Upstreams::Begin() {
 void Upstreams::TakeStatus(Candidate* from) {
   const StatusOk& status = *from->status();
   from->is_node = status.role != protocol::Role::kReplica;
+  from->suitable = Unsuitable(status).empty();
   // What is left of a cluster that was restored or forced has no leader, and does not count.
   if (!status.leader.empty()) from->cluster = status.cluster;
   if (from->cluster != status.cluster) from->cluster = ClusterId();

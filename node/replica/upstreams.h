@@ -40,7 +40,8 @@ struct Candidate : Upstream {
   // Its cluster, if that was alive when it last answered.
   ClusterId cluster;
   bool is_node = false;
-  Time needed_until;  // its connections stay open
+  bool suitable = false;  // by its last status
+  Time needed_until;      // its connections stay open
   Time redial_at;
   Probation probation;
 };

@@ -121,7 +121,7 @@ void Upstreams::CloseAll(Candidate* candidate, const std::string& why) {
 
 bool Upstreams::Reach(Candidate* candidate, Duration between_dials) {
   candidate->needed_until = std::max(candidate->needed_until, store_.now() + kKeepsConnectionsFor);
-  if (candidate->status()) return Unsuitable(*candidate->status()).empty();
+  if (candidate->status()) return candidate->suitable;
   if (!candidate->awaits_status() && port_.IsDue(candidate->redial_at)) {
     candidate->redial_at = store_.now() + between_dials;
     candidate->AskStatus();
@@ -136,18 +136,23 @@ void Upstreams::CheckLeaders(Duration allowance) {
   const bool searches = route_ == nullptr || route_->suspect();
   for (Candidate& candidate : all_) {
     const bool is_needed = searches || &candidate == route_ || &candidate == at_;
-    if (is_needed && Reach(&candidate, kBetweenUrgentDials)) candidate.CheckLeader(allowance);
+    if (!is_needed) continue;
+    // To send the check right after the request for the status saves a round trip.
+    const bool is_open = Reach(&candidate, kBetweenUrgentDials) || candidate.awaits_status();
+    if (is_open && candidate.suitable) candidate.CheckLeader(allowance);
   }
 }
 
 // A new feeder gets the requests only when it has renewed the freshness, because it may reach the
 // leader through this very replica.
 void Upstreams::UpdateRoute() {
-  const auto reaches = [this](const Candidate& one) { return one.ReachesLeaderOf(cluster_); };
+  const auto reaches = [this](const Candidate& one) {
+    return one.status() && one.suitable && one.ReachesLeaderOf(cluster_);
+  };
   Candidate* route = phase_ == Phase::kChosen ? at_ : nullptr;
   bool can_forward = true;
   if (route != nullptr && renews_) {
-    route->ForgetChecks();
+    route->ClearSuspicion();
   } else if (route_ != nullptr && reaches(*route_)) {
     route = route_;
   } else if (const auto best = std::ranges::find_if(all_, reaches); best != all_.end()) {

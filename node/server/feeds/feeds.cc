@@ -31,6 +31,12 @@ constexpr size_t kMaxSecondsForPages = 60;
 constexpr Duration kAskAgainAfter = Duration::Millis(50);
 constexpr size_t kWorkPerChange = 16;
 
+// Subscribers that allow a `delay` get their pages in the same step, which saves further wake-ups.
+Time NextPushAfter(Time now, Duration delay) {
+  const Time soonest = now + protocol::kFeedInterval;
+  return delay > Duration() ? std::max(soonest, Time{(now.us / delay.us + 1) * delay.us}) : soonest;
+}
+
 }  // namespace
 
 Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const ReplyPort& clients,
@@ -99,6 +105,8 @@ void Feeds::AddCredit(ClientRef&& from, const FeedRequest& request) {
   subscriber.credits.push_back(std::move(from));
   ++credits_;
   subscriber.wants.window = request.window;
+  if (std::exchange(subscriber.wants.max_age, request.max_age) > request.max_age)
+    subscriber.next_push = store_.now();
   const uint64_t in_flight = subscriber.sent - std::min(request.received, subscriber.sent);
   while (subscriber.unacknowledged.size() > in_flight) {
     subscriber.unacknowledged_bytes -= subscriber.unacknowledged.front();
@@ -232,7 +240,8 @@ std::optional<Error> Feeds::SendPage(Subscriber* subscriber) {
   AddHeader(subscriber, &page);
   wants.since = page.position;
   wants.resumes = true;
-  subscriber->next_push = store_.now() + (page.complete ? protocol::kFeedInterval : Duration{1});
+  subscriber->next_push =
+      page.complete ? NextPushAfter(store_.now(), wants.max_age) : store_.now() + Duration{1};
   if (!page.complete) WakeAt(subscriber->next_push);
 
   protocol::ReplyBody body = std::move(page);

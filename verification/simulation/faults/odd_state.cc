@@ -28,6 +28,7 @@ template struct Opened<&kv::StateMachine::data_>;
 
 bool ServesTheState(const protocol::ReplyBody& body) {
   const auto* error = std::get_if<protocol::Error>(&body);
+  if (std::holds_alternative<protocol::EchoOk>(body)) return false;
   if (error == nullptr) return !std::holds_alternative<protocol::StatusOk>(body);
   return error->served.has_value() || error->code == protocol::ErrorCode::kKeyMissing;
 }

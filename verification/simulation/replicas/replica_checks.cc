@@ -36,7 +36,7 @@ std::string Replicas::WhatLags(const std::array<bool, kMaxNodes>& healthy) const
     }
     // In a slow cluster, a round can take longer than the usual bound.
     if (!world_.plan.slow && !IsReady(endpoint)) return Concat(host.name, " is not fresh");
-    if (host.core->statistics(host.clock.Read(now_us())).open_requests > 0) {
+    if (!host.unanswered.empty()) {
       return Concat(host.name, " leaves a request waiting");
     }
   }

@@ -30,6 +30,12 @@ replica::Options OptionsOfReplica(const std::string& name, const ReplicaPlan& ow
   return options;
 }
 
+bool IsUpkeep(const protocol::RequestBody& request) {
+  const auto* const read = std::get_if<protocol::ReadRequest>(&request);
+  return read != nullptr ? read->key == replica::kProbedKey
+                         : std::holds_alternative<protocol::FeedRequest>(request);
+}
+
 }  // namespace
 
 const protocol::Served* ServerOf(const protocol::ReplyBody& body) {
@@ -89,6 +95,7 @@ void Replicas::Stop(Host* host) {
   ++host->boot_id;
   host->inbox.clear();
   host->poll.reset();
+  host->unanswered.clear();
   host->wake_planned_us = -1;
   host->paused_until_us = 0;
   while (!host->links.empty()) Close(host, host->links.begin()->first);
@@ -147,6 +154,10 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
       inputs.empty() ? nullptr : std::get_if<replica::UpstreamReply>(&inputs.back());
   std::optional<protocol::ReplyBody> forwarded;
   if (last != nullptr && ServerOf(last->reply.body) != nullptr) forwarded = last->reply.body;
+  for (const replica::Input& input : inputs) {
+    const auto* const request = std::get_if<protocol::ClientRequest>(&input);
+    if (request != nullptr && !IsUpkeep(request->body)) host->unanswered.insert(request->from);
+  }
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);
   const bool is_lost = was_lost || HasLostCopy(*host);
@@ -160,6 +171,7 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
     Note(Concat(host->name, " logs: ", event.text));
   }
   for (protocol::Reply& reply : out.replies) {
+    host->unanswered.erase(reply.to);
     Origin origin{now_us()};
     if (forwarded == reply.body) {
       origin = of_forwarded;

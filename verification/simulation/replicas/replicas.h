@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <variant>
@@ -117,6 +118,8 @@ class Replicas {
     int64_t cut_off_until_us = 0;
     uint64_t large_index = 0;  // see ReplicaPlan::large_from
     std::optional<Poll> poll;
+    // Without the requests of feeds and the checks of upstreams, which need never end.
+    std::set<protocol::ClientRef> unanswered;
   };
 
   struct Ended {};
