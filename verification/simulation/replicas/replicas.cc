@@ -30,6 +30,12 @@ replica::Options OptionsOfReplica(const std::string& name, const ReplicaPlan& ow
   return options;
 }
 
+bool IsUpkeep(const protocol::RequestBody& request) {
+  const auto* const read = std::get_if<protocol::ReadRequest>(&request);
+  return read != nullptr ? read->key == replica::kProbedKey
+                         : std::holds_alternative<protocol::FeedRequest>(request);
+}
+
 }  // namespace
 
 const protocol::Served* ServerOf(const protocol::ReplyBody& body) {
@@ -62,6 +68,8 @@ void Replicas::Pass(const Event& event) {
       return Start(&HostAt(static_cast<int>(number)));
     case Happening::kWake:
       return Wake(&HostAt(static_cast<int>(number)));
+    case Happening::kPollHasBegun:
+      return PollHasBegun(&HostAt(static_cast<int>(number)));
     case Happening::kUp:
     case Happening::kDown:
       return Deliver(number, happening);
@@ -86,6 +94,8 @@ void Replicas::Stop(Host* host) {
   host->core.reset();
   ++host->boot_id;
   host->inbox.clear();
+  host->poll.reset();
+  host->unanswered.clear();
   host->wake_planned_us = -1;
   host->paused_until_us = 0;
   while (!host->links.empty()) Close(host, host->links.begin()->first);
@@ -144,6 +154,10 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
       inputs.empty() ? nullptr : std::get_if<replica::UpstreamReply>(&inputs.back());
   std::optional<protocol::ReplyBody> forwarded;
   if (last != nullptr && ServerOf(last->reply.body) != nullptr) forwarded = last->reply.body;
+  for (const replica::Input& input : inputs) {
+    const auto* const request = std::get_if<protocol::ClientRequest>(&input);
+    if (request != nullptr && !IsUpkeep(request->body)) host->unanswered.insert(request->from);
+  }
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);
   const bool is_lost = was_lost || HasLostCopy(*host);
@@ -157,6 +171,7 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
     Note(Concat(host->name, " logs: ", event.text));
   }
   for (protocol::Reply& reply : out.replies) {
+    host->unanswered.erase(reply.to);
     Origin origin{now_us()};
     if (forwarded == reply.body) {
       origin = of_forwarded;
@@ -164,7 +179,9 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
       origin.is_lost = is_lost;
       ++counters_.local;
     }
-    if (IsFromReplica(reply.to)) {
+    if (reply.to.client == kPoller) {
+      JudgePoll(host, reply);
+    } else if (IsFromReplica(reply.to)) {
       Replied(std::move(reply), origin);
     } else {
       counters_.lost += origin.is_lost ? 1 : 0;
@@ -199,6 +216,10 @@ void Replicas::Inject(InjectionKind kind, Random* random) {
   } else if (kind == InjectionKind::kPartition) {
     note(" is cut off");
     host->cut_off_until_us = until_us;
+    BeginPoll(host);
+  } else if (kind == InjectionKind::kClog && ChancePercent(random, 50)) {
+    Hang(*host, random);
+    BeginPoll(host);
   } else if (kind == InjectionKind::kClog) {
     note(" receives nothing on its connections");
     for (const auto& [connection, number] : host->links) {
