@@ -12,6 +12,15 @@ exports_files(
     visibility = ["//node/net/http:__pkg__"],
 )
 
+filegroup(
+    name = "server_files",
+    srcs = glob(
+        ["server/**"],
+        exclude = ["**/__pycache__/**"],
+    ),
+    visibility = ["//testdata/released:__pkg__"],
+)
+
 FILES = glob(
     ["**"],
     exclude = ["**/__pycache__/**"],

@@ -50,7 +50,9 @@ sh_test(
     data = SHARED + glob([
         "1d17fce3/*.tar.xz",
         "3293cd5b/*.tar.xz",
+        "ab4b5c65/*.tar.xz",
     ]) + [
+        "offered.py",
         "stored_test.py",
         ":example",
         "//client_cli",
@@ -71,10 +73,23 @@ sh_test(
     size = "medium",
     srcs = ["run.sh"],
     args = ["$(location offered_test.py)"],
-    data = SHARED + glob(["1d17fce3/*.txt"]) + [
+    data = SHARED + glob(["*/*.txt"]) + [
         "offered.py",
         "offered_test.py",
         "//client_cli",
+    ],
+)
+
+sh_test(
+    name = "feed_test",
+    size = "medium",
+    srcs = ["run.sh"],
+    args = ["$(location feed_test.py)"],
+    data = SHARED + [
+        "ab4b5c65/feed.jsonl",
+        "ab4b5c65/feed_status.json",
+        "feed_test.py",
+        "//harness",
     ],
 )
 
@@ -91,6 +106,8 @@ sh_test(
         ],
         data = SHARED + glob([
             "1d17fce3/*",
+            "ab4b5c65/*",
+            "*_lock.*",
             "*_names.*",
             "*_site.*",
         ]) + [
@@ -98,6 +115,7 @@ sh_test(
             "packages.py",
             "packages_test.py",
             "//clients:files",
+            "//packaging:server_files",
         ],
         tags = ["external"],
     )
@@ -128,5 +146,6 @@ sh_test(
     for name, release in [
         ("rolling_test", "3293cd5b"),
         ("rolling_1d17fce3_test", "1d17fce3"),
+        ("rolling_ab4b5c65_test", "ab4b5c65"),
     ]
 ]

@@ -1,5 +1,9 @@
 "use strict";
-// Prints, as JSON, what the JavaScript package exports: each name with its base classes and public members.
+// Prints, as JSON, what the JavaScript packages export: each name with its base classes and public members.
+
+const fs = require("node:fs");
+
+const SERVER = `${__dirname}/../../packaging/server/js`;
 
 const isPublic = (name) => !name.startsWith("_") && name !== "constructor";
 
@@ -12,11 +16,15 @@ function membersOf(object) {
 }
 
 const names = {};
-for (const entry of ["", "/express"]) {
-  const exported = require(`../../clients/js${entry}`);
+for (const entry of ["", "/express", "/openfeature", "-server"]) {
+  const exported = require(entry === "-server" ? SERVER : `../../clients/js${entry}`);
   for (const [name, value] of Object.entries(exported)) {
-    const bases = Object.keys(exported).filter((base) => value.prototype instanceof exported[base]);
+    const bases = Object.keys(exported).filter((base) => exported[base].prototype && value.prototype instanceof exported[base]);
     names[`tidemark${entry} ${name}`] = [typeof value, ...bases.map((base) => `is:${base}`), ...membersOf(value.prototype)];
   }
+}
+// The classes of a cluster and its nodes are not exported, so their members are taken from the types.
+for (const [, name, body] of fs.readFileSync(`${SERVER}/index.d.ts`, "utf8").matchAll(/^export interface (\w+)(.*?)^\}/gms)) {
+  names[`tidemark-server interface ${name}`] = [...body.matchAll(/^ {2}(?:readonly )?(\w+)/gm)].map(([, member]) => member);
 }
 console.log(JSON.stringify(names));

@@ -3,7 +3,7 @@
     python3 -B testdata/released/make.py RELEASE PROGRAMS
 
 PROGRAMS is a folder with that release's `node`, from 3293cd5b on its `client_cli`, and for 3293cd5b
-its `token`. For 1d17fce3, the folder `clients` must be that of the release too, and
+its `token`. From 1d17fce3 on, the packages in this tree must be those of the release too, and
 `clients/testing/run` stands in place of `python3 -B`.
 """
 
@@ -207,6 +207,18 @@ def write_lifetimes(cluster: Cluster, prefix: str) -> None:
              "the key to expire")
 
 
+def write_counters(cluster: Cluster, prefix: str) -> list[Body]:
+    """Uses the operations of level 3, if the release has them. Returns each request with its remembered outcome."""
+    if cluster.call("n1", type="status", meta=True)["level"] < 3:
+        return []
+    opened = cluster.call("n1", type="open")
+    request = {"type": "txn", "once": {"client": opened["client"], "key": opened["key"], "seq": 1},
+               "txn": [["add", prefix + "counter", 5], ["add", prefix + "counter", -7], ["w", prefix + "taken", "ü"],
+                       ["delete", prefix + "taken", None], ["set_ttl", prefix + "lease", 86_000_000],
+                       ["set_ttl_if_none", prefix + "lease", 1]]}
+    return [{"request": request, "txn": cluster.call("n1", **request)["txn"]}]
+
+
 def client_of(programs: Path, cluster: Served, *words: str) -> str:
     return subprocess.check_output([programs / "client_cli", "--connect", cluster.address("n1"),
                                     *words], cwd=cluster.folder, text=True)
@@ -215,9 +227,11 @@ def client_of(programs: Path, cluster: Served, *words: str) -> str:
 def write_versions(programs: Path, cluster: Served) -> Body:
     """Adds versions, lifetimes and a data limit to write_keys, in the snapshot and in the log."""
     write_lifetimes(cluster, "snapshot/")
+    outcomes = write_counters(cluster, "snapshot/")
     client_of(programs, cluster, "limit", "1000000000")
     known = write_keys(cluster)
     write_lifetimes(cluster, "log/")
+    known["outcomes"] = outcomes + write_counters(cluster, "log/")
     token = client_of(programs, cluster, "--session-file", "session", "write", "late", "1").strip()
     with cluster.http("n1", "GET", "/v1/keys/late") as reply:
         etag = reply.getheader("ETag")
@@ -285,17 +299,67 @@ def web_sessions(programs: Path, folder: Path) -> Body:
     return known
 
 
+def feeding_single(programs: Path, folder: Path) -> Body:
+    """The recording of a node that feeds a replica, through which a client writes and reads."""
+    with Served(programs / "node", folder, ["n1"], "--record", "recording") as cluster:
+        replica = offered.start_asked(cluster, at_replica=True)
+        write_lifetimes(cluster, "log/")
+        for number in range(5):
+            cluster.await_copy(replica, cluster.call(replica, **append("list", number))["commit_index"])
+            cluster.call(replica, type="batch_read", keys=["list"], linearizable=True)
+        cluster.stop(replica)
+        cluster.stop("n1")
+    shutil.rmtree(folder / "data")
+    return {}
+
+
+def held_lock(programs: Path, folder: Path) -> Body:
+    """The node is killed while the client holds a lock."""
+    name = "jobs/ü 1"
+    with Served(programs / "node", folder, ["n1"]) as cluster:
+        cluster.start_all("--bootstrap")
+        with subprocess.Popen([programs / "client_cli", "--connect", cluster.address("n1"), "lock", name, "--ttl", "24h",
+                               "--", "cat"], stdin=subprocess.PIPE) as holder:
+            (item,) = wait_for(lambda: cluster.call("n1", type="scan", meta=True)["items"], "the lock")
+            cluster.kill("n1")
+            holder.kill()
+    return {"name": name, "release": {"type": "delete", "key": item["key"], "if_index": item["mod_index"]}}
+
+
+def prefix_tokens(programs: Path, folder: Path) -> Body:
+    """A tokens file with prefixes, a repeated id and words after a hash, and what each token may do."""
+    tokens = [subprocess.check_output([programs / "node", "token", "tokens", *line.split()], cwd=folder, text=True).strip()
+              for line in ("shop admin", "shop write:shop/,read:flags/", "odd write:my%20%C3%BC:,read:*", "all write")]
+    (folder / "tokens").write_text((folder / "tokens").read_text().rstrip() + " shop/ and others\n")
+    rights = offered.rights(programs / "node", folder, tokens)
+    shutil.rmtree(folder / "data")
+    return rights
+
+
 LISTINGS: dict[str, dict[str, Callable[[Path, Path], offered.Facts]]] = {
+    "ab4b5c65": {
+        "routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS_OF_0_4),
+        "replica_routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS_OF_0_4,
+                                                                  at_replica=True),
+        "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
+        "replica_metrics": lambda programs, folder: offered.metrics(programs / "node", folder, at_replica=True),
+        "commands": lambda programs, folder: offered.commands(programs / "node", programs / "client_cli", folder,
+                                                              offered.COMMANDS_OF_0_4),
+        "python": lambda *_: run_script("python_names.py"),
+        "javascript": lambda *_: run_script("javascript_names.js"),
+    },
     "1d17fce3": {
-        "routes": lambda programs, folder: offered.routes(programs / "node", folder),
+        "routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS),
         "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
         "commands": lambda programs, folder: offered.commands(programs / "node",
-                                                              programs / "client_cli", folder),
+                                                              programs / "client_cli", folder, offered.COMMANDS),
         "python": lambda *_: run_script("python_names.py"),
         "javascript": lambda *_: run_script("javascript_names.js"),
     },
 }
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "ab4b5c65": {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
+                 "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions},
     "1d17fce3": {"single": versioned_single, "cluster": versioned_cluster,
                  "restored": restored_single, "web": web_sessions},
     "3293cd5b": {"single": served_single, "cluster": served_cluster},

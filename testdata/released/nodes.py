@@ -172,6 +172,15 @@ class Served(Cluster):
                    program=[self.program], cwd=self.folder)
         self.processes[name] = node.process
 
+    def start_replica(self, name: str, upstreams: Iterable[str], *flags: str, program: Path | None = None) -> None:
+        """`upstreams` are addresses. The replica can be asked and stopped like a node, but is not in `names`."""
+        replica = self._nodes[name] = loopback.Node(self._stack, name)
+        replica.start_replica(upstreams, *flags, program=[program or self.program], cwd=self.folder)
+        self.processes[name] = replica.process
+
+    def await_copy(self, replica: str, index: int = 1) -> None:
+        wait_for(lambda: self.ask(replica, type="status")["applied_index"] >= index, f"{replica} to have entry {index}")
+
     def stop(self, name: str) -> int:
         """Ends a node with SIGTERM, and returns its exit status."""
         self.processes[name].terminate()

@@ -1,11 +1,12 @@
 """Finds out what programs offer, as names with facts about each. A later release may add both, but drop none."""
 
+import itertools
 import json
 import re
 import shlex
 import string
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -41,6 +42,23 @@ REQUESTS = [
     *(f"GET {path}" for path in ("/v1/status", "/v1/members", "/v1/backup", "/v1/openapi.json", "/livez", "/readyz",
                                  "/metrics", "/", "/live.css", "/live.js", "/live.json")),
 ]
+OUTAGE = "stale_if_error_ms=any"
+REQUESTS_OF_0_4 = [
+    *REQUESTS,
+    "PUT /v1/key?key=..&ttl_ms=86400000&if_index=0 | 1",
+    f"GET /v1/key?key=..&{READ}&{OUTAGE}&prefer_follower=true | Tidemark-Session: $session",
+    "GET /v1/key?key=..&linearizable=true",
+    "DELETE /v1/key?key=.. | If-Match: W/$etag",
+    f"GET /v1/keys/a/1?{READ}&stale_if_error_ms=5000 | Tidemark-Session: $session",
+    f"GET /v1/keys?limit=1&{READ}&{OUTAGE} | Tidemark-Session: $session | X-Forwarded-Prefix: /kv",
+    f"GET /v1/changes?key=a/1&since=$since&{READ}&{OUTAGE}",
+    (f"POST /v1/batch-read?meta=true&{READ}&{OUTAGE} | Content-Type: application/json | Tidemark-Session: $session"
+     ' | {"keys": ["a/1", 7, "missing"]}'),
+    'POST /v1/batch-read?linearizable=true | Content-Type: application/json | {"keys": ["a/1"]}',
+    ("POST /v1/txn | Content-Type: application/json"
+     ' | [["add", "n", 1], ["set_ttl", "n", 60000], ["set_ttl_if_none", "n", 1], ["delete", "n", null]]'),
+    *(f"OPTIONS {path}" for path in ("/", "/livez", "/readyz")),
+]
 
 # In this order, on a new cluster. flags.txt has the flags that are not those of one command.
 READ_FLAGS = "--max-staleness 1s --if-behind wait"
@@ -53,6 +71,11 @@ COMMANDS = [
     "count a/", f"watch a/ --for 1ms --limit 1 --keys-only {READ_FLAGS}", "watch --key a/1 --for 1ms",
     "export exported --prefix a/", "import exported", "backup saved", "backup check saved",
     "status", "ping", "health", "members", "limit 1000000000", "limit none", "session", "help",
+]
+COMMANDS_OF_0_4 = [
+    *COMMANDS, f"mget a/1 a/2 --meta {READ_FLAGS}", "batch_read a/1 --leader", "increment n 2 --ttl 1h", "incr n",
+    "txn add n 1 set_ttl n 1h set_ttl_if_none n 1h delete d", "take n", "take missing", "delete-prefix a/",
+    "lock job --ttl 1h --max-wait 0 -- printenv TIDEMARK_FENCING_TOKEN", "lock job --ttl 1h -- sh -c 'exit 7'", "backup -",
 ]
 
 
@@ -81,18 +104,33 @@ def fields(value: Any, path: str = "") -> Iterator[str]:
         yield f"{path or '.'}:{type(value).__name__}"
 
 
-def routes(node: Path, folder: Path) -> Facts:
+def start_asked(cluster: Served, at_replica: bool) -> str:
+    """Starts the cluster, and returns the name of the node or replica that is to be asked."""
+    cluster.start_all("--bootstrap")
+    cluster.call("n1", type="write", key="first", value=1)
+    if not at_replica:
+        return "n1"
+    cluster.start_replica("r1", [cluster.address("n1")], "--http-max-staleness-ms", "600000")
+    cluster.await_copy("r1")
+    cluster.call("r1", type="ryw_read", key="first", session={}, max_staleness_ms=600_000, if_behind="wait")
+    return "r1"
+
+
+def routes(node: Path, folder: Path, requests: Iterable[str], at_replica: bool = False) -> Facts:
     """The status, the media type, the headers and the fields of the reply to each request."""
     facts: Facts = {}
     said: dict[str, Any] = {}
     with Served(node, folder, ["n1"], http=True) as cluster:
-        cluster.start_all("--bootstrap")
-        cluster.call("n1", type="write", key="first", value=1)
-        for request in REQUESTS:
+        asked = start_asked(cluster, at_replica)
+        for request in requests:
+            if at_replica:  # so that the reply does not depend on how fast the feed is
+                cluster.await_copy(asked, cluster.ask("n1", type="status")["applied_index"])
             line, *parts = string.Template(request).substitute(said).split(" | ")
+            if at_replica:
+                line = line.replace(READ, "max_staleness_ms=600000&if_behind=wait&max_wait_ms=100")
             method, target = line.split()
             body = parts.pop() if parts and method in ("PUT", "POST") else None
-            with cluster.http("n1", method, target, dict(part.split(": ") for part in parts), body) as reply:
+            with cluster.http(asked, method, target, dict(part.split(": ") for part in parts), body) as reply:
                 headers = {name.lower(): value for name, value in reply.getheaders()}
                 media_type = headers.get("content-type", "").partition(";")[0]
                 facts[request] = [str(reply.status), *filter(None, [media_type]),
@@ -107,22 +145,35 @@ def routes(node: Path, folder: Path) -> Facts:
     return facts
 
 
-def metrics(node: Path, folder: Path) -> Facts:
-    """The type and the labels of each metric, at a leader that has a peer."""
+def metrics(node: Path, folder: Path, at_replica: bool = False) -> Facts:
+    """The type and the labels of each metric, at a leader that has a peer, or at its replica."""
     facts: Facts = {}
     with Served(node, folder, ["n1", "n2"], "--learners", "n2", http=True) as cluster:
-        cluster.start_all("--bootstrap")
-        cluster.call("n1", type="write", key="first", value=1)
-        with cluster.http("n1", "GET", "/metrics") as reply:
+        asked = start_asked(cluster, at_replica)
+        with cluster.http(asked, "GET", "/metrics") as reply:
             text = reply.read().decode()
     for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.MULTILINE):
         samples = "".join(re.findall(rf"^{name}(?:_bucket)?\{{.*", text, re.MULTILINE))
-        facts[name] = [kind, *(label if label in ("cluster_id", "version", "le") else f"{label}={value}"
+        facts[name] = [kind, *(label if label in ("cluster_id", "version", "le", "upstream") else f"{label}={value}"
                                for label, value in re.findall(r'(\w+)="(.*?)"', samples))]
     return facts
 
 
-def commands(node: Path, client: Path, folder: Path) -> Facts:
+def rights(node: Path, folder: Path, tokens: Iterable[str]) -> Facts:
+    """The requests that each access token of the file `tokens` may make."""
+    facts: Facts = {}
+    with Served(node, folder, ["n1"], "--tokens", "tokens", "--insecure-network", http=True) as cluster:
+        cluster.start_all("--bootstrap")
+        for token in tokens:
+            facts[token] = []
+            for method, key in itertools.product(("GET", "PUT"), ("shop/a", "shop", "flags/a", "my%20%C3%BC:a")):
+                with cluster.http("n1", method, f"/v1/keys/{key}", {"Authorization": f"Bearer {token}"}, "1") as reply:
+                    if reply.status not in (401, 403):
+                        facts[token].append(f"{method} {key}")
+    return facts
+
+
+def commands(node: Path, client: Path, folder: Path, lines: Iterable[str]) -> Facts:
     """The exit status of each command of the client."""
     (folder / "value").write_text("1")
     with Served(node, folder, ["n1"]) as cluster:
@@ -131,4 +182,4 @@ def commands(node: Path, client: Path, folder: Path) -> Facts:
         connect = [client, "--connect", cluster.address("n1"), "--timeout-ms", str(TIMEOUT_S * 1000)]
         return {command: [str(subprocess.run([*connect, *shlex.split(command)], cwd=folder, stdin=subprocess.DEVNULL,
                                              stdout=subprocess.DEVNULL, check=False).returncode)]
-                for command in COMMANDS}
+                for command in lines}

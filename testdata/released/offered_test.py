@@ -1,4 +1,4 @@
-"""Today's programs still have the routes, metrics and commands of release 1d17fce3."""
+"""Today's programs still have the routes, metrics and commands of the releases."""
 
 import unittest
 
@@ -8,18 +8,27 @@ from samples import CLIENT, HERE, NODE, InFolder
 
 class Offered(InFolder):
     def expect_all(self, listing, today):
-        released = offered.load(HERE / "1d17fce3" / listing)
-        self.assertGreater(len(released), 30)
-        self.assertEqual(offered.dropped(released, today), {})
+        files = list(HERE.glob(f"*/{listing}"))
+        self.assertTrue(files)
+        for file in files:
+            released = offered.load(file)
+            self.assertGreater(len(released), 25)
+            self.assertEqual(offered.dropped(released, today), {}, file)
 
     def test_routes(self):
-        self.expect_all("routes.txt", offered.routes(NODE, self.folder))
+        self.expect_all("routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_4))
+
+    def test_routes_of_a_replica(self):
+        self.expect_all("replica_routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_4, at_replica=True))
 
     def test_metrics(self):
         self.expect_all("metrics.txt", offered.metrics(NODE, self.folder))
 
+    def test_metrics_of_a_replica(self):
+        self.expect_all("replica_metrics.txt", offered.metrics(NODE, self.folder, at_replica=True))
+
     def test_commands_of_the_client(self):
-        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder))
+        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_4))
 
     def test_a_missing_name_or_fact_would_be_noticed(self):
         self.assertEqual(offered.dropped({"kept": ["a"], "changed": ["a", "b"], "gone": ["a"]},

@@ -1,4 +1,4 @@
-"""Today's Python and JavaScript packages have the names of release 1d17fce3, and use the web sessions that it stored."""
+"""Today's Python and JavaScript packages have the names of the releases, and use their web sessions and locks."""
 
 import unittest
 
@@ -10,12 +10,24 @@ from samples import HERE, NODE, InFolder
 
 class Package(InFolder):
     def expect_names(self, listing, script):
-        released = offered.load(HERE / "1d17fce3" / listing)
-        self.assertGreater(len(released), 10)
-        self.assertEqual(offered.dropped(released, run_script(script)), {})
+        today = run_script(script)
+        for release in "1d17fce3", "ab4b5c65":
+            released = offered.load(HERE / release / listing)
+            self.assertGreater(len(released), 10)
+            self.assertEqual(offered.dropped(released, today), {})
 
-    def expect_sessions(self, site):
-        known = self.unpack("1d17fce3/web")
+    def expect_same_lock_keys(self, script):
+        known = self.unpack("ab4b5c65/lock")
+        with Served(NODE, self.folder, ["n1"], http=True) as cluster:
+            cluster.start_all()
+            attempt = script, cluster.address("n1", "http"), known["name"]
+            self.assertEqual(run_script(*attempt), {})
+            self.assertEqual(cluster.call("n1", **known["release"])["type"], "delete_ok")
+            self.assertIsInstance(run_script(*attempt)["holder"], str)
+            self.assertEqual(cluster.call("n1", type="scan")["items"], [])
+
+    def expect_sessions(self, release, site):
+        known = self.unpack(f"{release}/web")
         cookies, session = known[site]["cookies"], known[site]["session"]
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
@@ -36,7 +48,13 @@ class Python(Package):
         self.expect_names("python.txt", "python_names.py")
 
     def test_django_sessions(self):
-        self.expect_sessions("django")
+        self.expect_sessions("1d17fce3", "django")
+
+    def test_django_sessions_of_0_4(self):
+        self.expect_sessions("ab4b5c65", "django")
+
+    def test_a_lock_excludes_one_of_0_4(self):
+        self.expect_same_lock_keys("python_lock.py")
 
 
 class JavaScript(Package):
@@ -44,7 +62,13 @@ class JavaScript(Package):
         self.expect_names("javascript.txt", "javascript_names.js")
 
     def test_express_sessions(self):
-        self.expect_sessions("express")
+        self.expect_sessions("1d17fce3", "express")
+
+    def test_express_sessions_of_0_4(self):
+        self.expect_sessions("ab4b5c65", "express")
+
+    def test_a_lock_excludes_one_of_0_4(self):
+        self.expect_same_lock_keys("javascript_lock.js")
 
 
 if __name__ == "__main__":

@@ -1,14 +1,17 @@
-"""Prints, as JSON, what the Python package exports: classes with their bases, functions with their parameters."""
+"""Prints, as JSON, what the Python packages export: classes with their bases, functions with their parameters."""
 
+import ast
 import inspect
 import json
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import tidemark
 import tidemark.asgi
 import tidemark.django
 import tidemark.wsgi
+import tidemark_server
 
 
 def parameters(function: Any) -> Iterator[str]:
@@ -36,9 +39,9 @@ def describe(name: str, value: Any) -> Iterator[tuple[str, list[str]]]:
     bases = [base for base in value.__mro__[1:] if base.__name__ in tidemark.__all__ or base is Exception]
     fields = list(vars(value).get("__annotations__", ()))
     yield name, ["class", *(f"is:{base.__name__}" for base in bases), *(f".{one}" for one in fields if one[0] != "_")]
-    # Only a client constructs iterators and mirrors.
+    # Only a client constructs iterators, mirrors and locks, and only a cluster its nodes.
     special = ["__call__", "__enter__", "__aenter__", "__next__", "__anext__"]
-    special += [] if name.endswith(("Changes", "Scan", "Mirror")) else ["__init__"]
+    special += [] if name.endswith(("Changes", "Scan", "Mirror", "HeldLock", ".Node")) else ["__init__"]
     for member in sorted({member for base in value.__mro__ if is_ours(base) for member in vars(base)}):
         if member[0] != "_" or member in special:
             yield from describe(f"{name}.{member}", getattr(value, member))
@@ -49,6 +52,10 @@ EXPORTED = {
     tidemark.asgi: ["Middleware"],
     tidemark.wsgi: ["Middleware"],
     tidemark.django: ["SessionStore", "async_client", "client", "history_lost", "middleware"],
+    tidemark_server: tidemark_server.__all__,
 }
-print(json.dumps({described: facts for module, names in EXPORTED.items() for name in names
-                  for described, facts in describe(f"{module.__name__}.{name}", getattr(module, name))}))
+# Importing it would need pytest.
+PLUGIN = ast.parse(Path(tidemark_server.__file__).with_name("pytest_plugin.py").read_text())
+FIXTURES = {"pytest fixtures": [one.name for one in PLUGIN.body if isinstance(one, ast.FunctionDef) and one.decorator_list]}
+print(json.dumps(FIXTURES | {described: facts for module, names in EXPORTED.items() for name in names
+                             for described, facts in describe(f"{module.__name__}.{name}", getattr(module, name))}))

@@ -16,6 +16,7 @@ from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
 HAS_VERSIONS = RELEASE != "3293cd5b"
+HAS_REPLICAS = RELEASE == "ab4b5c65"  # and today's level
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100
@@ -44,11 +45,12 @@ def build_release(folder):
 
 class Appender(threading.Thread):
     """Appends 1, 2, 3, … to a list of its own, each once. After each it reads the list in its
-    session at another node. It repeats what gets a temporary error, or loses its connection."""
+    session at another node or replica. It repeats what gets a temporary error, or loses its connection."""
 
-    def __init__(self, cluster, number):
+    def __init__(self, cluster, endpoints, number):
         super().__init__(daemon=True)
         self.cluster = cluster
+        self.endpoints = endpoints
         self.key = f"list {number}"
         self.turn = number
         self.acknowledged = 0
@@ -61,7 +63,7 @@ class Appender(threading.Thread):
         def attempt():
             self.turn += 1
             try:
-                reply = self.cluster.ask(THREE[self.turn % len(THREE)], session=self.session, **body)
+                reply = self.cluster.ask(self.endpoints[self.turn % len(self.endpoints)], session=self.session, **body)
             except ConnectionError:
                 reply = None
             if reply and reply.get("code") not in TEMPORARY:
@@ -161,17 +163,38 @@ class RollingUpgrade(InFolder):
             kinds += [change["kind"] for change in reply["changes"]]
         self.assertEqual(kinds, ["write", "expire"])
 
+    def start_replicas(self, cluster, released):
+        """Each release feeds the other one."""
+        for upper, lower, programs in ("r1", "r2", (released, NODE)), ("r3", "r4", (NODE, released)):
+            cluster.start_replica(upper, map(cluster.address, THREE), program=programs[0])
+            cluster.start_replica(lower, [cluster.address(upper)], program=programs[1])
+        return ["r1", "r2", "r3", "r4"]
+
+    def expect_copies(self, cluster, replicas):
+        """The replicas follow their feeds, and do not merely forward."""
+        cluster.call("n1", type="txn", txn=[["append", "fed", 1]])
+        session = cluster.call("n1", type="txn", txn=[["set_ttl", "fed", 3_600_000]], session={})["session"]
+        wanted = cluster.call("n1", type="read", key="fed")["value"]
+        for name in replicas:
+            cluster.await_copy(name, session["index"])
+            read = cluster.call(name, type="ryw_read", key="fed", session=session, meta=True, if_behind="wait")
+            self.assertEqual((read["served_by"], read["value"], "ttl_ms" in read), (name, wanted, True))
+            self.assertEqual(cluster.call(name, type="read", key="fed")["value"], wanted)
+
     def upgrade(self, released, order):
         # Snapshots are frequent, so that a node that was away is sent one.
         with Served(released, self.folder, THREE, "--snapshot-log-bytes", "65536") as cluster:
             cluster.start_all("--bootstrap")
-            clients = [Appender(cluster, number) for number in range(4)]
+            replicas = self.start_replicas(cluster, released) if HAS_REPLICAS else []
+            clients = [Appender(cluster, THREE + replicas, number) for number in range(4)]
             for client in clients:
                 self.addCleanup(client.stops.set)
                 client.start()
             self.let_clients_work(clients)
             cluster.call("n1", type="write", key="old", value=1)
             self.lead(cluster, "n1")
+            if HAS_REPLICAS:
+                self.expect_copies(cluster, replicas)
             cluster.program = NODE
             for name in order:
                 self.assertEqual(cluster.stop(name), 0)
@@ -186,7 +209,10 @@ class RollingUpgrade(InFolder):
                     for leader in (name, order[-1]):
                         self.lead(cluster, leader)
                         self.let_clients_work(clients)
-                        self.expect_level_3_refused(cluster, name)
+                        if HAS_REPLICAS:
+                            self.expect_copies(cluster, replicas)
+                        else:
+                            self.expect_level_3_refused(cluster, name)
                         if HAS_VERSIONS:
                             self.expect_new_requests_served(cluster)
                             cluster.call("n1", type="write", key="old", value=1)
@@ -200,9 +226,14 @@ class RollingUpgrade(InFolder):
                 client.join(TIMEOUT_S)
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
+            self.expect_copies(cluster, replicas)
             self.assertEqual(cluster.stop("n1"), 0)
-            said = self.run_program(released, "check", "data/n1", status=3)
-            self.assertIn("cannot be used", said)
+            if HAS_REPLICAS:  # The level has stayed, so a node can still go back.
+                cluster.program = released
+                cluster.start("n1")
+                self.await_applied(cluster, "n1")
+            else:
+                self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
 

@@ -1,8 +1,9 @@
-"""Today's programs use what the releases 3293cd5b and 1d17fce3 have stored, and run their example."""
+"""Today's programs use what the releases from 3293cd5b on have stored, and run their example."""
 
 import json
 import unittest
 
+import offered
 from nodes import Piped, Served, wait_for
 from samples import CLIENT, EXAMPLE, HARNESS, NODE, THREE, InFolder
 
@@ -77,6 +78,14 @@ class Directories(InFolder):
                 for name in names:
                     expect_items(self, cluster, name, known)
                     self.assertEqual(cluster.call(name, type="status", meta=True)["max_data_bytes"], 10**9)
+                    for outcome in known.get("outcomes", ()):
+                        self.assertEqual(cluster.call(name, **outcome["request"])["txn"], outcome["txn"])
+
+    def test_of_a_single_node_at_level_3(self):
+        self.expect_versions_and_lifetimes("ab4b5c65/single", ["n1"])
+
+    def test_of_a_cluster_at_level_3(self):
+        self.expect_versions_and_lifetimes("ab4b5c65/cluster", THREE)
 
     def test_of_a_single_node_with_versions_and_lifetimes(self):
         self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
@@ -96,6 +105,8 @@ class Directories(InFolder):
 
 
 class Backups(InFolder):
+    release = "1d17fce3"
+
     def expect_restored(self, known, *flags):
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all(*flags)
@@ -105,17 +116,17 @@ class Backups(InFolder):
             self.assertIn("token_lost_history", self.run_program(*read, known["token_after_backup"], status=1))
 
     def test_a_backup_is_restored(self):
-        known = self.unpack("1d17fce3/single")
+        known = self.unpack(f"{self.release}/single")
         self.data.rename(self.folder / "gone")
         self.run_program(NODE, "check-backup", "backup", "--session", known["token"])
         self.run_program(NODE, "restore", "backup", "--data-dir", "data", "--id", "n1")
         self.expect_restored(known, "--bootstrap")
 
     def test_a_restored_cluster_still_judges_the_tokens_of_its_parent(self):
-        self.expect_restored(self.unpack("1d17fce3/restored"))
+        self.expect_restored(self.unpack(f"{self.release}/restored"))
 
     def test_an_export_is_imported(self):
-        known = self.unpack("1d17fce3/single")
+        known = self.unpack(f"{self.release}/single")
         self.data.rename(self.folder / "gone")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all("--bootstrap")
@@ -123,7 +134,22 @@ class Backups(InFolder):
             expect_items(self, cluster, "n1", known, fields=["key", "value"])
 
 
+class BackupsAtLevel3(Backups):
+    release = "ab4b5c65"
+
+
 class Recordings(InFolder):
+    def test_of_a_single_node_at_level_3(self):
+        self.unpack("ab4b5c65/single")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_node_that_feeds_a_replica(self):
+        self.unpack("ab4b5c65/feeding")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_cluster_at_level_3(self):
+        self.expect_cluster("ab4b5c65/cluster")
+
     def test_of_a_single_node(self):
         self.unpack("3293cd5b/single")
         self.assertIn("122 steps", self.run_program(HARNESS, "rerun", "recording"))
@@ -164,6 +190,23 @@ class Clients(InFolder):
             said = self.run_program(CLIENT, "--connect", cluster.address("n1"), "--json",
                                     "--session-file", "session", "read", "late", status=1)
         self.assertIn("token_other_cluster", said)
+
+    def test_access_tokens_with_prefixes_have_the_same_rights(self):
+        rights = self.unpack("ab4b5c65/tokens")
+        self.assertEqual([len(allowed) for allowed in rights.values()], [0, 3, 5, 8])
+        self.assertEqual(offered.rights(NODE, self.folder, rights), rights)
+
+    def test_a_lock_excludes_one_of_0_4(self):
+        known = self.unpack("ab4b5c65/lock")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all()
+            client = [CLIENT, "--connect", cluster.address("n1"), "--timeout-ms=60000"]
+            locked = [*client, "lock", known["name"], "--ttl", "1h", "--max-wait", "0", "--"]
+            self.run_program(*locked, "true", status=1)
+            self.assertEqual(cluster.call("n1", **known["release"])["type"], "delete_ok")
+            acquire = [*client, "--json", "write", known["name"], "old", "--if-index", "0"]
+            self.assertIn("index_mismatch", self.run_program(*locked, *acquire, status=1))
+            self.run_program(*acquire)
 
     def test_the_example(self):
         with Served(NODE, self.folder, THREE) as cluster:

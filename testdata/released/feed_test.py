@@ -1,0 +1,78 @@
+"""The feed works between today's programs and those of release ab4b5c65, in both directions."""
+
+import contextlib
+import json
+import socketserver
+import threading
+import unittest
+
+from nodes import Served
+from samples import HARNESS, HERE, NODE, InFolder
+
+TRANSCRIPT = HERE / "ab4b5c65/feed.jsonl"
+
+
+def replies(client, kind):
+    lines = map(json.loads, TRANSCRIPT.read_text(encoding="utf-8").splitlines())
+    return [line["body"] for line in lines if line.get("dest") == client and line["body"]["type"] == kind]
+
+
+class ReleasedUpstream(socketserver.StreamRequestHandler):
+    """Answers with the replies of the transcript. Like the release, it ignores unknown fields, refuses unknown requests,
+    and sends one page for each credit."""
+
+    def handle(self):
+        self.pages = iter(())
+        with contextlib.suppress(ConnectionError):
+            for line in self.rfile:
+                message = json.loads(line)
+                request = message.get("body", message)
+                if reply := self.answer(request):
+                    reply = reply | {"in_reply_to": request["msg_id"]}
+                    self.wfile.write(json.dumps({"src": "n1", "body": reply} if "body" in message else reply).encode() + b"\n")
+
+    def answer(self, request):
+        match request["type"], request.get("kind"):
+            case "status", _:
+                return self.server.status
+            case ("read" | "ryw_read"), _:
+                return replies("c2", "error")[0]
+            case "echo", _:
+                return {"type": "echo_ok", "echo": request["echo"]}
+            case "feed", "subscribe":
+                first, *later = replies("c3" if request.get("prefix") else "c2", "feed_ok")
+                if request.get("resumes"):
+                    since = request["since"]
+                    first = {"type": "feed_ok", "after": since["index"], "position": since, "header": first["header"]}
+                self.pages = (page for page in later if page["after"] >= first["position"]["index"])
+                return first
+            case "feed", "credit":
+                return next(self.pages, None)
+            case "feed", "freshness":
+                return replies("c2", "freshness_ok")[0]
+        return {"type": "error", "code": 12 if request["type"] == "feed" else 10, "text": "unknown request"}
+
+
+class Feed(InFolder):
+    def test_a_node_answers_the_subscribers_of_the_release_as_that_did(self):
+        self.run_program(HARNESS, "replay", "--node", NODE, TRANSCRIPT)
+
+    def test_a_replica_follows_the_pages_of_the_release(self):
+        upstream = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), ReleasedUpstream))
+        upstream.daemon_threads = True
+        upstream.status = json.loads(TRANSCRIPT.with_name("feed_status.json").read_text())
+        threading.Thread(target=upstream.serve_forever, daemon=True).start()
+        self.addCleanup(upstream.shutdown)
+        (scan,) = replies("c1", "scan_ok")
+        with Served(NODE, self.folder, []) as fleet:
+            for name, only in ("all", {}), ("some", {"prefix": "a/"}):
+                fleet.start_replica(name, ["{}:{}".format(*upstream.server_address)], *(f"--prefix={one}" for one in only.values()))
+                fleet.await_copy(name, scan["session"]["index"])
+                found = fleet.call(name, type="scan", meta=True, session=scan["session"], max_staleness_ms=600_000,
+                                   if_behind="wait", **only)
+                wanted = [item for item in scan["items"] if str(item["key"]).startswith(only.get("prefix", ""))]
+                self.assertEqual((found.get("served_by"), found.get("items")), (name, wanted))
+
+
+if __name__ == "__main__":
+    unittest.main()
