@@ -49,6 +49,13 @@ sh_test(
 )
 
 sh_test(
+    name = "capacity_test",
+    size = "small",
+    srcs = ["capacity_test.py"],
+    data = ["capacity.py"],
+)
+
+sh_test(
     name = "charts_test",
     size = "small",
     srcs = ["charts_test.py"],

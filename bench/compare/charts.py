@@ -14,6 +14,7 @@ TIDEMARK = "#2f81f7"
 COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Tidemark": TIDEMARK, "token": TIDEMARK}
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
 LEADERS_COST, TOTAL_READS = "the leader's CPU for a write in µs", "reads each second of all replicas, computed"
+MIXED_READS = "with 5 % writes, computed"
 WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
 
 Series = Mapping[str, Sequence[float]]
@@ -100,19 +101,18 @@ def distance(round_trips_ms: Sequence[int], series: Series) -> str:
                 " ms", lower_wins=True)
 
 
-def read_replicas(totals: Mapping[str, float], costs: Mapping[str, float]) -> str:
-    """The first of `costs` is that of the voters alone."""
+def read_replicas(totals: Mapping[str, float], mixed: Mapping[str, float], costs: Mapping[str, float]) -> str:
     def colour(name: str) -> str:
         return TIDEMARK if name in totals else INK
 
     *_, most = totals
-    alone, *_ = map(rounded, costs.values())
-    reads, y = panel({"Token reads each second, computed from the CPU time of one replica": [
-        Bar(name, total, TIDEMARK) for name, total in totals.items()]}, TOP, winner="")
+    loads = {"beside 1,000 writes a second": totals, "with 5 % writes": mixed}
+    reads, y = panel({f"Token reads each second {load}, computed": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]
+                      for load, rates in loads.items()}, TOP, winner="")
     cost, y = panel({"The leader's CPU time for a write, measured": [
         Bar(name, us, colour(name)) for name, us in costs.items()]}, y, " µs", winner="")
-    return document(f"{most} serve {short(totals[most])} reads/s (computed) at {rounded(costs[most]) / alone:.2f}× the leader's cost",
-                    "Three voters take 1,000 writes a second. The reads assume one core for each replica.", reads + cost, y)
+    return document(f"{most}: {short(totals[most])} reads/s, or {short(mixed[most])} with 5 % writes (computed)",
+                    "Three voters. The reads are computed from CPU times, with one core for each process.", reads + cost, y)
 
 
 def voters(sizes: Sequence[str], series: Series) -> str:

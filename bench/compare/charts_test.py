@@ -40,7 +40,7 @@ def charts_of_the_tables():
     return {
         "own_write.svg": charts.own_write(round_trips[-1], times[charts.TOKEN][-1], times[charts.ETCD][-1]),
         "distance.svg": charts.distance(round_trips, times),
-        "replicas.svg": charts.read_replicas(by_fleet(charts.TOTAL_READS), by_fleet(charts.LEADERS_COST)),
+        "replicas.svg": charts.read_replicas(*map(by_fleet, (charts.TOTAL_READS, charts.MIXED_READS, charts.LEADERS_COST))),
         "voters.svg": charts.voters(replicas[0][1:], {name: numbers(cells) for name, *cells in replicas[1:]}),
         "sizes.svg": charts.sizes(dict(zip(sizes[0][1:-1], numbers(sizes[1][1:-1])))),
         "ratios.svg": charts.ratios([(load, other, *numbers([ratio])) for load, other, ratio, *_ in table("table")[1:]]),
@@ -66,8 +66,9 @@ class Charts(unittest.TestCase):
         self.assertEqual(shown[-4:], ["Tidemark", "0.5×", "Redis GET", "1× (fastest)"])
 
     def test_reads_and_costs_of_replicas_have_a_scale_each(self):
-        chart = charts.read_replicas({"1 replica": 1e5, "50 replicas": 4e6}, {"alone": 100, "50 replicas": 105, "10 learners": 200})
-        self.assertEqual(texts(chart)[0], "50 replicas serve 4,000,000 reads/s (computed) at 1.05× the leader's cost")
+        chart = charts.read_replicas({"1 replica": 1e5, "50 replicas": 4e6}, {"1 replica": 5e4, "50 replicas": 3e5},
+                                     {"alone": 100, "50 replicas": 105, "10 learners": 200})
+        self.assertEqual(texts(chart)[0], "50 replicas: 4,000,000 reads/s, or 300,000 with 5 % writes (computed)")
         self.assertEqual(chart.count(f'width="{charts.LONGEST_BAR}.0"'), 2)
 
     def test_only_etcd_has_its_colour(self):

@@ -19,6 +19,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import applications
+import feeds
 import followers
 import rates
 import replicas
@@ -53,6 +54,7 @@ SCENARIOS = {
     "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 voters"),
     "read-replicas": Scenario(replicas.measure_read_replicas, replicas.report_read_replicas,
                               "what --replicas read replicas serve and cost, beside learners"),
+    "feed": Scenario(feeds.measure_feed, feeds.report_feed, "a replica's feed beside one TCP stream, and what it costs"),
     "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes",
                       has_rounds=False),
     "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys",
@@ -85,7 +87,7 @@ def arguments() -> argparse.Namespace:
     add("--page", type=users_path, metavar="FILE", help="put the tables into this page, and the charts into images/ beside it")
     for name in PROGRAMS:
         add(f"--{name}", metavar="PROGRAM", help=f"or ${name.upper()}; by default {PROGRAMS[name][0]}")
-    add("--other-node", metavar="PROGRAM", help="in each row of table and http, measure this beside --node")
+    add("--other-node", metavar="PROGRAM", help="in table, http and feed, measure this beside --node")
     add("--node-flags", type=shlex.split, default=[], metavar="FLAGS", help="for `node serve`: --node-flags='--a 1'")
     options = parser.parse_intermixed_args()
 
@@ -102,8 +104,8 @@ def arguments() -> argparse.Namespace:
         parser.error("--saved needs --results")
     if options.page and not options.page.is_file():
         parser.error(f"there is no {options.page}")
-    if options.other_node and not set(options.scenarios) <= {"table", "http"}:
-        parser.error("--other-node is for table and http. Run the other scenarios once with each --node")
+    if options.other_node and not set(options.scenarios) <= {"table", "http", "feed"}:
+        parser.error("--other-node is for table, http and feed. Run the other scenarios once with each --node")
     if "all" in options.scenarios:
         options.scenarios = list(SCENARIOS)
     return options

@@ -43,7 +43,7 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 11)
+        self.assertEqual(done.stdout.count("\n|---|"), 13)
         table = json.loads((results / "table.json").read_text())["results"]
         self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 2, 2, 2])
 

@@ -5,6 +5,7 @@ import subprocess
 import time
 from collections.abc import Iterator, Sequence
 
+from capacity import upper_tier
 from settings import Failed, Settings
 from stores import HOST, Tidemark, reserve_port
 
@@ -64,7 +65,7 @@ class Fleet(Tidemark):
 
     def add_tiers(self, count: int) -> None:
         """An eighth follow the two followers, and feed the others. The last one is that to be measured."""
-        upstreams, upper = self.follower_ports(), max(2, count // 8)
+        upstreams, upper = self.follower_ports(), upper_tier(count)
         for number in range(count):
             if number == upper:
                 upstreams = [self.ports[node] for node in self.replicas]

@@ -6,11 +6,23 @@ import json
 import statistics
 import sys
 import time
+from collections.abc import Sequence
 from typing import Any
 
+import capacity
 import charts
 from fleets import MEASURED, Fleet, cpu_seconds, on_cores
-from measure import fill, generate, in_turn, key_name, load, median, ratio, short
+from measure import (
+    Rounds,
+    fill,
+    generate,
+    in_turn,
+    key_name,
+    load,
+    median,
+    ratio,
+    short,
+)
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, say
 
@@ -18,6 +30,7 @@ sys.path.append(str(TOP / "bench/cluster"))
 from slow_links import SlowLinks  # type: ignore[import]
 
 WRITES_PER_S = 1000
+ROLE_RATES = 1000, 2000, 4000, 8000, 16_000, 0  # 0 is as many writes as the cluster takes
 ROUND_TRIP_MS = 50
 SESSION_KEYS = 100  # the steady writes leave these alone
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
@@ -53,15 +66,31 @@ def beside_writes(fleet: Fleet, replica: int, **flags: Any) -> Json:
     return result | {"write_rate": writes.result()["rate"], "per_cpu_s": result["reads"] / result["cpu_s"][0]}
 
 
-def mixed(fleet: Fleet) -> Json:
-    """Reads at all replicas. If each process had a core of its own, the busiest one would set the pace."""
-    everyone = [*fleet.order, *fleet.replicas]
-    result = load(fleet, work="session", reads=19, reading="token", connections=max(64, len(fleet.replicas)),
-                  read_port=[fleet.ports[node] for node in fleet.replicas], ms=500 * fleet.settings.seconds,
-                  pid=[fleet.processes[node].pid for node in everyone])
-    cpu_s, place = max((cpu_s, place) for place, cpu_s in enumerate(result["cpu_s"][:-1]))
-    busiest = "the leader" if place == 0 else "a replica" if everyone[place] in fleet.replicas else "a follower"
-    return result | {"capacity": result["reads"] / cpu_s, "busiest": busiest}
+def cores_used(fleet: Fleet, nodes: Sequence[int], **flags: Any) -> tuple[Json, list[float]]:
+    """One round of writes. Also returns the share of a core that each of `nodes` has used."""
+    others = [node for node in fleet.processes if node not in nodes]
+    result = load(fleet, work="write", pid=[fleet.processes[node].pid for node in [*nodes, *others]], **flags)
+    return result, [cpu_s / result["seconds"] for cpu_s in result["cpu_s"][:len(nodes)]]
+
+
+def measure_roles(settings: Settings) -> Rounds:
+    """The fleet is small. In a large one the processes would wait for a core, which changes their batches."""
+    say("the CPU time of each role, by the rate of writes")
+    with Fleet(settings) as fleet:
+        fill(fleet, settings.keys)
+        leader, feeding, follower = fleet.order
+        replicas = [fleet.add_replica(fleet.ports[feeding]) for _ in range(2)]
+
+        def at_rate(rate: int) -> Json:
+            result, used = cores_used(fleet, [leader, follower, replicas[0], feeding], rate=rate, connections=128,
+                                      ms=500 * settings.seconds)
+            return result | dict(zip(capacity.ROLES, [*used[:3], (used[3] - used[1]) / len(replicas)]))
+
+        return in_turn(settings, {str(rate or "most"): functools.partial(at_rate, rate) for rate in ROLE_RATES})
+
+
+def own_write_at(fleet: Fleet, replica: int) -> Json:
+    return beside_writes(fleet, replica, work="session", reading="token", connections=1, keys=SESSION_KEYS, warm_ms=0)
 
 
 def idle(fleet: Fleet) -> Json:
@@ -87,8 +116,6 @@ def measure_fleets(settings: Settings) -> Json:
         say(f"token reads at one replica, beside {WRITES_PER_S:,} writes a second")
         results["reads"] = in_turn(settings, {name: functools.partial(beside_writes, fleet, max(fleet.replicas), **TOKEN_READS)
                                               for name, fleet in fed.items()}, "per_cpu_s")
-        say("token reads at all replicas, with 5 % writes")
-        results["mixed"] = in_turn(settings, {name: functools.partial(mixed, fleet) for name, fleet in fed.items()}, "capacity")
         say("the leader's CPU time for a write")
         fleets = {ALONE: started(), **fed, f"{some} learners": started(learners=some)}
         results["leader"] = in_turn(settings, {name: functools.partial(leaders_cost, fleet) for name, fleet in fleets.items()},
@@ -142,8 +169,7 @@ def measure_one(settings: Settings) -> Json:
         links.slow_down(ROUND_TRIP_MS / 1000)
         far = fleet.add_replica(links.relay(follower))
         fleet.settle()
-        own_write = functools.partial(beside_writes, fleet, far, work="session", reading="token", connections=1,
-                                      keys=SESSION_KEYS, warm_ms=0)
+        own_write = functools.partial(own_write_at, fleet, far)
         ((_, results["own_write"]),) = in_turn(settings, {"replica": own_write}, "read_p50_ms")
         say("an outage")
         results["outage"] = in_outage(fleet, near)
@@ -151,12 +177,15 @@ def measure_one(settings: Settings) -> Json:
 
 
 def measure_read_replicas(settings: Settings) -> Json:
-    return measure_fleets(settings) | measure_one(settings)
+    return measure_fleets(settings) | {"roles": measure_roles(settings)} | measure_one(settings)
 
 
 def report_read_replicas(results: Json) -> Report:
-    leader, reads, mix = (dict(results[part]) for part in ("leader", "reads", "mixed"))
+    leader, reads = dict(results["leader"]), dict(results["reads"])
     lone = next(iter(reads.values()))
+    points = [{field: median(rounds, field) for field in ("rate", *capacity.ROLES)} for _, rounds in results["roles"]]
+    mix = {name: capacity.with_writes(points, median(rounds, "per_cpu_s"), int(name.split()[0]))
+           for name, rounds in reads.items()}
     costs = {name: median(rounds, "leader_us") for name, rounds in leader.items()}
     totals = {name: int(name.split()[0]) * median(rounds, "per_cpu_s") for name, rounds in reads.items()}
     rows = {
@@ -167,8 +196,9 @@ def report_read_replicas(results: Json) -> Report:
         "one replica's reads for each CPU second": {name: short(median(rounds, "per_cpu_s")) for name, rounds in reads.items()},
         "times those of a lone one": {name: ratio(rounds, lone, "per_cpu_s") for name, rounds in reads.items() if rounds is not lone},
         charts.TOTAL_READS: {name: short(total) for name, total in totals.items()},
-        "with 5 % writes, computed": {name: short(median(rounds, "capacity")) for name, rounds in mix.items()},
-        "the busiest process then": {name: statistics.mode(one["busiest"] for one in rounds) for name, rounds in mix.items()},
+        charts.MIXED_READS: {name: short(one.reads) for name, one in mix.items()},
+        "writes each second then": {name: short(one.writes) for name, one in mix.items()},
+        "the busiest process then": {name: one.busiest for name, one in mix.items()},
     }
     fleets = table(["", *leader], [[title, *(cells.get(name, "-") for name in leader)] for title, cells in rows.items()])
 
@@ -186,4 +216,8 @@ def report_read_replicas(results: Json) -> Report:
         ["the first stale read after all voters are killed", f"{short(outage['first_ms'])} ms"],
         [f"the next {outage['reads']:,}", f"median {short(outage['median_ms'])} ms, at most {short(outage['longest_ms'])} ms"],
     ], texts=2)
-    return Report(f"{fleets}\n\n{others}", {"replicas.svg": charts.read_replicas(totals, costs)})
+    roles = table(["writes each second", *(short(point["rate"]) for point in points)], [
+        [f"a {role}'s CPU for a write in µs" if role != "subscriber" else "an upstream's, for each subscriber",
+         *(short(1e6 * point[role] / point["rate"]) for point in points)] for role in capacity.ROLES])
+    chart = charts.read_replicas(totals, {name: one.reads for name, one in mix.items()}, costs)
+    return Report(f"{fleets}\n\n{roles}\n\n{others}", {"replicas.svg": chart})
