@@ -88,7 +88,9 @@ void Server::Serve(ClientRequest* request, ReadRequest& read) {
 }
 
 void Server::Serve(ClientRequest* request, WriteRequest& write) {
-  writes_.Add(std::move(request->from), std::move(write), request->session);
+  const Time latest =
+      request->time_left > Duration() ? node_.now() + request->time_left : Time::Never();
+  writes_.Add(std::move(request->from), std::move(write), request->session, latest);
 }
 
 void Server::Serve(ClientRequest* request, RywReadRequest& read) {
@@ -190,6 +192,11 @@ bool Server::HasPostponed(RequestClass kind) const {
   return (kind == RequestClass::kRead && reads_.HasPostponed()) || ryw_reads_.HasPostponed(kind) ||
          (kind == budget_.Effective(RequestClass::kChanges) && ryw_reads_.HasWoken()) ||
          forwarded_.HasPostponed(kind);
+}
+
+void Server::Handle(ClientLeft& left) {
+  ryw_reads_.watchers().ClientLeft(left.client, left.may_read);
+  ryw_reads_.DecideWoken();
 }
 
 void Server::Handle(Draining&) {
