@@ -185,6 +185,15 @@ constexpr std::string_view kNoJson = "this is no JSON";
 constexpr std::string_view kTooDeep = "arrays and objects are nested too deep";
 constexpr std::string_view kTwice = "a key occurs twice in the object that ends";
 
+// Says why a string cannot go on at `at`.
+std::string_view WrongInString(const char* at, const char* end) {
+  if (at == end || (*at == '\\' && at + 1 == end)) return "the text ends inside a string";
+  if (static_cast<unsigned char>(*at) < ' ') return "a string has an unescaped control character";
+  if (*at != '\\') return "a string is not UTF-8";
+  return UnitAt(at, end) == kNoCode ? "a string has an invalid escape"
+                                    : "a string has only half of a surrogate pair";
+}
+
 // Each function that takes a position reads what begins there, and returns the position after it,
 // or null if it is not certain that the text is valid.
 class Scanner {
@@ -404,7 +413,7 @@ const char* Scanner::EndPlain(const char* begin, const char* at) {
 const char* Scanner::TakeRest(const char* begin, const char* at) {
   at = SkipText(at, end_);
   if (CharAt(at) == '"') return EndPlain(begin, at);
-  return CharAt(at) == '\\' ? TakeEscapes(begin, at) : Stop(at);
+  return CharAt(at) == '\\' ? TakeEscapes(begin, at) : Stop(at, WrongInString(at, end_));
 }
 
 // Reads the rest of a string that began at `begin`, from its first backslash on.
@@ -418,11 +427,11 @@ const char* Scanner::TakeEscapes(const char* begin, const char* at) {
   char* out = std::copy(begin, at, value);
   while (CharAt(at) == '\\') {
     const char* const plain = TakeEscape(at, &out);
-    if (plain == nullptr) return Stop(at);
+    if (plain == nullptr) return Stop(at, WrongInString(at, end_));
     at = SkipText(plain, end_);
     out = std::copy(plain, at, out);
   }
-  if (CharAt(at) != '"') return Stop(at);
+  if (CharAt(at) != '"') return Stop(at, WrongInString(at, end_));
   unescaped_end_ = out;
   scan_->views.Add(JsonView::String({value, static_cast<size_t>(out - value)},
                                     JsonView::Spelling::kWithEscapes));

@@ -165,6 +165,13 @@ class Routes(unittest.TestCase):
         read = self.node.ask("POST", "/v1/txn", '[["r", "bom", null]]'.encode("utf-8-sig"), JSON)
         self.assertEqual(read.json["txn"], [["r", "bom", "Köln"]])
 
+    def test_the_fault_in_a_string_is_named(self):
+        for text, named in [(rb'"\ud83d"', "surrogate pair"), (rb'{"\ude00": 1}', "surrogate pair"), (rb'"\n\ud83d\u0041"', "surrogate pair"),
+                            (rb'"C:\users"', "invalid escape"), (rb'"\x41"', "invalid escape"), (b'"a\nb"', "control character"),
+                            (rb'"a\"', "ends inside a string")]:
+            self.assert_problem(self.node.put("string", text), 400, 12, detail=named)
+            self.assert_problem(self.node.ask("POST", "/v1/txn", b'[["w", "string", %s]]' % text, JSON), 400, 12, detail=named)
+
     def test_conditions(self):
         self.assert_problem(self.node.put("c", 0, {"If-Match": "*"}), 412, 22, "index_mismatch")
         first = self.node.put("c", 1, {"If-None-Match": "*"})
