@@ -1,8 +1,11 @@
 """Gives the client files as other tools write them, and lets it write into streams, on real nodes."""
 
+import base64
 import gzip
 import json
 import lzma
+import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -85,6 +88,41 @@ class Formats(unittest.TestCase):
                 self.node.client("import", given=given, status=1)
                 self.assertIn(cause, self.node.errors)
         self.assertEqual(self.node.rows(), [])
+
+    def convert_as_advised(self, dump):
+        self.node.client("import", given=json.dumps(dump), status=1)
+        program = re.search("jq '(.*?)' FILE", self.node.errors)[1]
+        return subprocess.run(["jq", program], input=json.dumps(dump), capture_output=True, encoding="utf-8", check=False)
+
+    @unittest.skipUnless(shutil.which("jq"), "there is no jq")
+    def test_the_advised_conversions_keep_text_and_stop_at_what_they_would_spoil(self):
+        def encoded(data):
+            return base64.b64encode(data).decode()
+
+        def etcd(value, key=b"a", **more):
+            return {"header": {"revision": 2}, "kvs": [{"key": encoded(key), **({"value": encoded(value)} if value else {}), **more}]}
+
+        def export(value):
+            return [{"key": "a", "flags": 0, "value": encoded(value)}]
+
+        def listing(value, **more):
+            return [{"LockIndex": 0, "Key": "a", "Flags": 0, "Value": encoded(value) or None, **more}]
+
+        for dump in etcd, export, listing:
+            for text in "", "Köln \ufffd\0😀":
+                self.node.client("import", given=self.convert_as_advised(dump(text.encode())).stdout)
+                self.assertEqual(self.node.rows(), [{"key": "a", "value": text}])
+        for dump, cause in [(etcd(b"\x1f\x8b"), "a is binary"), (etcd(b"1", key=b"\xff"), "a key is binary"),
+                            (export(b"text") + export(b"\xc3"), "a is binary"), (listing(b"\xff"), "a is binary"),
+                            (etcd(b"1", lease=7587), "a has a lease"), (etcd(b"1", lease="7587"), "a has a lease"),
+                            (listing(b"1", Session="adf4"), "a is locked")]:
+            done = self.convert_as_advised(dump)
+            self.assertEqual((done.returncode, done.stdout), (5, ""))
+            self.assertIn(cause, done.stderr)
+
+    def test_a_row_with_other_field_names_is_not_taken_for_a_map(self):
+        self.node.client("import", given='{"Key": "a", "Value": 1}', status=1)
+        self.assertNotIn("to_entries", self.node.errors)
 
 
 class NearLimits(unittest.TestCase):

@@ -76,11 +76,9 @@ absl::StatusOr<client::Write> ParseKeyLine(std::string_view line) {
     if (const std::string tool = OtherToolOf(*json); !tool.empty()) {
       return absl::InvalidArgumentError(tool);
     }
-    const bool may_be_map = json->Find("key") == nullptr && json->Find("value") == nullptr;
     return absl::InvalidArgumentError(
         Concat("unknown field ", json::Shortened(json::Json::String(name).Canonical()),
-               "; an object has key, value and perhaps ttl_ms",
-               may_be_map ? " (jq to_entries converts an object that maps keys to values)" : ""));
+               "; an object has key, value and perhaps ttl_ms", AdviceForMap(*json)));
   }
   const json::Json* const key = json->Find("key");
   const json::Json* const value = json->Find("value");

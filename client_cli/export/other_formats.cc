@@ -4,6 +4,7 @@
 #include <initializer_list>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "common/base/concat.h"
 #include "common/process/names.h"
 #include "common/process/typed_values.h"
@@ -61,6 +62,16 @@ std::string OtherDialect(std::string_view rest) {
   return pasted.empty() ? "" : Concat("JSON does not allow ", pasted, " here");
 }
 
+// jq decodes bytes that are not UTF-8 to U+FFFD, so `text` encodes its result again to compare.
+// The result is one array, so that jq prints nothing if it stops.
+std::string JqAdvice(std::string_view format, std::string_view rows) {
+  return Concat(
+      "this is ", format,
+      R"(, in Base64: convert it with jq 'def text($key): (. // "") as $raw | $raw | @base64d | )"
+      R"(if @base64 == $raw then . else error($key + " is binary, and JSON holds only text") end; [)",
+      rows, "]' FILE >keys.json, and import keys.json if jq succeeds");
+}
+
 }  // namespace
 
 std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
@@ -90,15 +101,35 @@ std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
 }
 
 std::string OtherToolOf(const json::Json& object) {
-  if (object.Find("kvs") != nullptr) {
-    return "this is etcdctl's output, in Base64: convert it with "
-           "jq '.kvs[] | {key: (.key | @base64d), value: (.value // \"\" | @base64d)}'";
+  const json::Json* const header = object.Find("header");
+  if (object.Find("kvs") != nullptr || (header != nullptr && header->Find("revision") != nullptr)) {
+    return JqAdvice(
+               "etcdctl's output",
+               R"jq(.kvs[]? | (.key | text("a key")) as $key | if (.lease // 0 | tonumber) != 0 )jq"
+               R"jq(then error($key + " has a lease, and would never expire") )jq"
+               R"jq(else {key: $key, value: (.value | text($key))} end)jq") +
+           ". To leave out the keys that have a lease, write `empty` in place of the last error(…)";
   }
   if (object.Find("flags") != nullptr && object.Find("key") != nullptr) {
-    return "this is Consul's export, with values in Base64: convert it with "
-           "jq '.[] | {key, value: (.value | @base64d)}'";
+    return JqAdvice("Consul's export", ".[] | .key as $key | {key, value: (.value | text($key))}") +
+           ". This export does not mark locks, so remove them first, or they will never expire";
+  }
+  if (object.Find("Flags") != nullptr && object.Find("Key") != nullptr) {
+    return JqAdvice("Consul's listing",
+                    R"jq(.[] | .Key as $key | if (.Session // "") != "" )jq"
+                    R"jq(then error($key + " is locked by a session, and would never expire") )jq"
+                    R"jq(else {key: $key, value: (.Value | text($key))} end)jq") +
+           ". To leave out the locked keys, write `empty` in place of the last error(…)";
   }
   return "";
+}
+
+std::string_view AdviceForMap(const json::Json& object) {
+  for (const auto& [name, unused] : object.members()) {
+    if (absl::EqualsIgnoreCase(name, "key") || absl::EqualsIgnoreCase(name, "value")) return "";
+  }
+  return " (jq to_entries converts an object that maps keys to values. The keys get no lifetime, "
+         "and jq before 1.7 rounds numbers of more than 15 digits)";
 }
 
 }  // namespace tidemark::cli

@@ -14,6 +14,8 @@ std::string WhyNotJson(std::string_view text, const json::ParseError& error);
 
 // For an object with unknown fields. Returns an empty string unless it is another tool's format.
 std::string OtherToolOf(const json::Json& object);
+// For the same. Returns an empty text if the object is one row, and so does not map keys to values.
+std::string_view AdviceForMap(const json::Json& object);
 
 }  // namespace tidemark::cli
 
