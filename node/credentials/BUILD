@@ -27,6 +27,7 @@ bundled_library(
         "//common/process:typed_values",
         "//common/text",
         "//common/text:atomic_file",
+        "//common/text:text_file",
         "//common/text:whole_file",
         "//common/tls",
         "//common/tls:issuer",
@@ -43,6 +44,7 @@ sh_test(
     srcs = ["credentials_test.py"],
     data = [
         "//:tools/certs",
+        "//:tools/token",
         "//node",
     ],
 )

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tries `node certs` and `node token`. The program openssl judges the certificates."""
+import concurrent.futures
 import hashlib
 import os
 import pathlib
@@ -8,6 +9,12 @@ import tempfile
 import unittest
 
 TOP = pathlib.Path.cwd()
+OLD = "a" * 64
+TOKEN_COMMANDS = [TOP / "node/node", "token"], [TOP / "tools/token"]
+
+
+def hash_of(token):
+    return hashlib.sha256(token.strip().split(".")[1].encode()).hexdigest()
 
 
 class Credentials(unittest.TestCase):
@@ -117,9 +124,49 @@ class Credentials(unittest.TestCase):
         file.write_text(file.read_text().rstrip())  # as some editors save it
         second = self.node("token", "tokens", "monitor", "read")
         self.assertRegex(first, r"\Ashop\.[0-9a-f]{64}\n\Z")
-        hashes = [hashlib.sha256(token.strip().split(".")[1].encode()).hexdigest() for token in (first, second)]
+        hashes = [hash_of(token) for token in (first, second)]
         self.assertNotEqual(*hashes)
         self.assertEqual(file.read_text(), f"shop write {hashes[0]}\nmonitor read {hashes[1]}\n")
+
+    def test_a_new_token_takes_the_place_of_all_lines_with_its_id(self):
+        file = self.dir / "tokens"
+        (self.dir / "link").symlink_to("tokens")
+        for end in "\n", "\r\n", "\r":
+            before = end.join([f"\ufeffshop admin {OLD}", "# shop", f"shop\u00a0write\t{OLD} # web", "", f"shop2 read {OLD}"]).encode()
+            for command in TOKEN_COMMANDS:
+                file.write_bytes(before)
+                file.chmod(0o640)
+                new = hash_of(self.run_here(*command, "link", "shop", "read"))
+                self.assertCountEqual([line.split()[:3] for line in file.read_text("utf-8-sig").splitlines()],
+                                      [["#", "shop"], ["shop", "read", new], [], ["shop2", "read", OLD]])
+                self.assertEqual(file.stat().st_mode & 0o777, 0o640)
+                self.assertCountEqual(self.files(), ["link", "tokens"])
+
+    def test_comments_and_line_ends_stay(self):
+        (self.dir / "tokens").write_bytes(f"a read {OLD} # web\rb read {OLD}".encode())
+        a, c = (hash_of(self.node("token", "tokens", name, "write")) for name in "ac")
+        self.assertEqual(self.files()["tokens"].decode(), f"a write {a} # web\rb read {OLD}\rc write {c}\r")
+
+    def test_commands_that_run_at_once_keep_all_changes(self):
+        def add(number):
+            token = self.run_here(*TOKEN_COMMANDS[number % 2], "tokens", f"t{number}", "read")
+            return f"t{number} read {hash_of(token)}"
+
+        (self.dir / "tokens").write_text("".join(f"t{number} admin {OLD}\n" for number in range(8)))
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            lines = list(pool.map(add, range(12)))
+        self.assertCountEqual((self.dir / "tokens").read_text().splitlines(), lines)
+
+    def test_a_repeated_id_and_a_prefix_after_the_hash_get_a_warning(self):
+        def warnings(rest):
+            (self.dir / "tokens").write_text(f"a write {OLD} {rest}\n")
+            return subprocess.run([*TOKEN_COMMANDS[0], "tokens", "b", "read"], cwd=self.dir, capture_output=True, text=True, check=True).stderr
+
+        for rest in "shop/", "shop*", "users: # web", "app.", "prefix=shop/", "only shop/", "web read:a":
+            self.assertRegex(warnings(rest), "warning: tokens, line 1: .* looks like a prefix.* all keys")
+        for rest in "", "# shop/", "web", "note: for the shop.", "see https://wiki.example/tokens":
+            self.assertEqual(warnings(rest), "")
+        self.assertIn('line 2: the id "a" is repeated. Remove line 1', warnings(f"\na read {OLD}"))
 
 
 if __name__ == "__main__":

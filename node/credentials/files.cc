@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,12 +17,14 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
 #include "common/text/one_line.h"
+#include "common/text/text_file.h"
 #include "common/text/whole_file.h"
 #include "common/tls/issuer.h"
 #include "common/tls/sha256.h"
@@ -44,7 +47,10 @@ absl::Status Refusal(std::string_view text, std::string_view why) {
   return absl::InvalidArgumentError(Concat("\"", OneLine(text, 100), "\" ", why));
 }
 
-bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+// Also true if that cannot be found out, so that reading the file reports the reason.
+bool MayExist(const std::string& path) {
+  return access(path.c_str(), F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
 
 bool ConsistsOf(std::string_view text, std::string_view besides_alphanumerics) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
@@ -72,7 +78,7 @@ absl::Status WriteSecret(const std::string& path, int flag, std::string_view tex
 // other is there.
 absl::StatusOr<std::string> KeyOf(const std::string& stem) {
   const std::string path = stem + ".key";
-  if (Exists(path)) return ReadWholeFile(path);
+  if (MayExist(path)) return ReadWholeFile(path);
   absl::StatusOr<std::string> key = net::NewKey();
   if (!key.ok()) return key;
   if (absl::Status status = WriteSecret(path, O_EXCL, *key); !status.ok()) return status;
@@ -87,7 +93,7 @@ absl::Status Save(const std::string& path, const absl::StatusOr<std::string>& ce
 absl::StatusOr<net::Authority> AuthorityIn(const std::string& directory, const std::string& name) {
   const std::string stem = Concat(directory, "/", name);
   const std::string path = stem + ".pem";
-  const bool exists = Exists(path);
+  const bool exists = MayExist(path);
   const absl::StatusOr<std::string> key = exists ? ReadWholeFile(stem + ".key") : KeyOf(stem);
   if (!key.ok()) return key.status();
   if (!exists) {
@@ -149,15 +155,70 @@ absl::StatusOr<std::vector<Wanted>> Plan(const std::vector<std::string>& nodes) 
 }
 
 absl::Status Prepare(const std::string& directory) {
-  if (Exists(directory + "/peer-ca.key") || mkdir(directory.c_str(), 0700) == 0) {
+  if (MayExist(directory + "/peer-ca.key") || mkdir(directory.c_str(), 0700) == 0) {
     return absl::OkStatus();
   }
   if (errno != EEXIST) return SystemFailure(errno, Concat("cannot create ", directory));
   std::error_code error;
   if (fs::is_directory(directory, error) && fs::is_empty(directory, error)) return absl::OkStatus();
+  if (error) return SystemFailure(error.value(), Concat("cannot list ", directory));
   return Refusal(directory,
-                 "exists, and has no peer-ca.key that can be read: name a new directory, or the "
+                 "exists, and has no peer-ca.key: name a new directory, or the "
                  "one with the keys of the CAs");
+}
+
+// Returns the descriptor that holds the lock. The file itself cannot have the lock, because it is
+// replaced. Otherwise two commands at once would undo each other's change.
+int LockDirectoryOf(const std::string& file) {
+  std::error_code ignored;
+  const fs::path directory = fs::weakly_canonical(file, ignored).parent_path() / ".";
+  const int fd = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (fd >= 0) flock(fd, LOCK_EX);  // not all file systems can
+  return fd;
+}
+
+// Puts `entry` in place of the line of `id` that counts, and removes the other lines of `id`. All
+// other bytes stay. REQUIRES: `text` is a valid tokens file.
+std::string WithTokenReplaced(std::string_view text, const std::string& id,
+                              std::string_view entry) {
+  std::string result(text);
+  const std::vector<TextLine> lines = AllTextLines(text);
+  const auto offset = [text](std::string_view part) {
+    return static_cast<size_t>(part.data() - text.data());
+  };
+  bool replaced = false;
+  for (size_t i = lines.size(); i-- > 0;) {
+    const std::string_view line = lines[i].text;
+    const auto tokens = net::Tokens::Parse(Concat(line, "\n"), "");
+    if (!tokens.ok() || !tokens->contains(id)) continue;
+    if (std::exchange(replaced, true)) {
+      result.erase(offset(line), offset(lines[i + 1].with_marks) - offset(line));
+    } else {
+      const std::string& hash = tokens->at(id).hash;
+      result.replace(offset(line), line.rfind(hash) + hash.size(), entry);
+    }
+  }
+  return result;
+}
+
+absl::Status StoreToken(const std::string& file, const std::string& id, std::string_view entry) {
+  const absl::Cleanup unlock = [fd = LockDirectoryOf(file)] {
+    if (fd >= 0) close(fd);
+  };
+  if (!MayExist(file)) return WriteSecret(file, O_APPEND, Concat(entry, "\n"));
+  const absl::StatusOr<std::string> text = ReadWholeFile(file);
+  if (!text.ok()) return text.status();
+  if (const auto known = net::Tokens::Load(file); !known.ok()) return known.status();
+  if (const std::string replaced = WithTokenReplaced(*text, id, entry); replaced != *text) {
+    if (access(file.c_str(), W_OK) != 0) return SystemFailure(errno, Concat("cannot write ", file));
+    return WriteFileAtomically(file, replaced);
+  }
+  // A single LF would make one line of all those that end in CR.
+  const bool has_only_cr = text->find('\n') == text->npos && text->find('\r') != text->npos;
+  const std::string_view end = has_only_cr ? "\r" : "\n";
+  // An editor may have left the last line without its end.
+  const bool is_open = !text->empty() && !text->ends_with(end);
+  return WriteSecret(file, O_APPEND, Concat(is_open ? end : "", entry, end));
 }
 
 }  // namespace
@@ -193,21 +254,18 @@ absl::StatusOr<std::string> AddToken(const std::string& file, const std::string&
   if (rights->access() == net::Access::kNone) {
     return Refusal(access, "allows nothing: to revoke a token, remove its line");
   }
-  std::string line;
-  if (Exists(file)) {
-    const absl::StatusOr<std::string> text = ReadWholeFile(file);
-    if (!text.ok()) return text.status();
-    if (const auto known = net::Tokens::Load(file); !known.ok()) return known.status();
-    // An editor may have left the last line without its end.
-    if (!text->empty() && !text->ends_with('\n')) line = "\n";
-  }
   std::array<uint64_t, 4> bits = {};
   if (getentropy(bits.data(), sizeof bits) != 0) return SystemFailure(errno, "no random numbers");
   std::string secret;
   for (const uint64_t word : bits) AppendHex(word, 16, &secret);
-  ConcatTo(&line, id, " ", access, " ", net::Sha256(secret), "\n");
-  if (absl::Status status = WriteSecret(file, O_APPEND, line); !status.ok()) return status;
+  const std::string entry = Concat(id, " ", access, " ", net::Sha256(secret));
+  if (absl::Status status = StoreToken(file, id, entry); !status.ok()) return status;
   return Concat(id, ".", secret);
+}
+
+std::vector<std::string> TokenWarnings(const std::string& file) {
+  const auto tokens = net::Tokens::Load(file);
+  return tokens.ok() ? (*tokens)->Warnings() : std::vector<std::string>();
 }
 
 }  // namespace tidemark::credentials

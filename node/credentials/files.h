@@ -16,9 +16,12 @@ namespace tidemark::credentials {
 absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
                                               const std::vector<std::string>& nodes);
 
-// Returns the new access token. The file gets only a hash of it.
+// Returns the new access token. The file gets only a hash of it, in place of all earlier
+// tokens with this id.
 absl::StatusOr<std::string> AddToken(const std::string& file, const std::string& id,
                                      const std::string& access);
+// Returns what a node would log about the lines of this tokens file.
+std::vector<std::string> TokenWarnings(const std::string& file);
 
 }  // namespace tidemark::credentials
 

@@ -147,6 +147,9 @@ std::vector<std::string> Security::NewWarnings(std::time_t now) {
     if (tls == nullptr) continue;
     for (std::string& warning : tls->Warnings(now)) present.insert(std::move(warning));
   }
+  if (tokens_ != nullptr) {
+    for (std::string& warning : tokens_->Warnings()) present.insert(std::move(warning));
+  }
   std::vector<std::string> fresh;
   std::ranges::set_difference(present, warned_, std::back_inserter(fresh));
   warned_ = std::move(present);

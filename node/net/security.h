@@ -65,7 +65,7 @@ class Security {
   Reloaded Reload(bool always);
   // For any thread. Whether the last Reload had problems.
   bool reload_failed() const { return reload_failed_; }
-  // For the thread of Reload. Returns each warning about the certificates once while it holds.
+  // For the thread of Reload. Returns each warning about the files once while it holds.
   std::vector<std::string> NewWarnings(std::time_t now);
 
  private:

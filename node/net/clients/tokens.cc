@@ -1,12 +1,14 @@
 #include "node/net/clients/tokens.h"
 
 #include <algorithm>
+#include <iterator>
 #include <sstream>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/one_line.h"
 #include "common/text/text_file.h"
 #include "common/tls/sha256.h"
 
@@ -15,6 +17,24 @@ namespace {
 
 bool IsHash(std::string_view text) {
   return text.size() == 64 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+// Returns the first of the words after a hash that was probably meant to restrict the token.
+std::optional<std::string> FindStrayPrefix(const std::vector<std::string>& words) {
+  const auto comment = std::ranges::find_if(words, [](const std::string& word) {
+    return word.starts_with('#') || word.starts_with("//");
+  });
+  for (auto word = words.begin(); word != comment; ++word) {
+    if (word->find("://") != std::string::npos) continue;
+    // "users:" and "app." are prefixes too, but not in a sentence.
+    const bool is_alone = comment == words.begin() + 1;
+    if (word->find_first_of(is_alone ? "/*:" : "/*") != std::string::npos ||
+        (is_alone && word->find_last_of("._-") == word->size() - 1) || word->starts_with("read:") ||
+        word->starts_with("write:")) {
+      return *word;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -28,15 +48,23 @@ absl::StatusOr<std::unique_ptr<Tokens>> Tokens::Load(const std::string& path) {
 absl::Status Tokens::Reload() {
   const absl::StatusOr<std::string> text = ReadTextFile(path_);
   if (!text.ok()) return text.status();
-  absl::StatusOr<Table> table = Parse(*text, path_);
-  if (!table.ok()) return table.status();
-  auto shared = std::make_shared<const Table>(*std::move(table));
+  std::vector<std::string> warnings;
+  absl::StatusOr<Table> parsed = Parse(*text, path_, &warnings);
+  if (!parsed.ok()) return parsed.status();
+  const std::shared_ptr<const Table> former = table();
+  for (auto& [id, token] : *parsed) {
+    if (const auto old = former->find(id); old != former->end())
+      token.requests = old->second.requests;
+  }
+  auto shared = std::make_shared<const Table>(*std::move(parsed));
   const std::lock_guard lock(mutex_);
   table_.swap(shared);
+  warnings_.swap(warnings);
   return absl::OkStatus();
 }
 
-absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::string& path) {
+absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::string& path,
+                                            std::vector<std::string>* warnings) {
   Table table;
   for (const TextLine& line : TextLines(text)) {
     // Pasted from a page, a no-break space would become a part of the id.
@@ -44,8 +72,7 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
     std::string id;
     std::string access;
     std::string hash;
-    std::string comment;
-    words >> id >> access >> hash >> comment;
+    words >> id >> access >> hash;
     if (id.empty() || id.starts_with('#')) continue;
     const auto malformed = [&](std::string_view why) {
       return absl::InvalidArgumentError(Concat(path, ", line ", line.number, ": ", why));
@@ -58,11 +85,26 @@ absl::StatusOr<Tokens::Table> Tokens::Parse(const std::string& text, const std::
     }
     absl::StatusOr<Rights> rights = Rights::Parse(access);
     if (!rights.ok()) return malformed(MessageOf(rights.status()));
+    const std::vector<std::string> rest(std::istream_iterator<std::string>(words), {});
     // Other words after the hash are ignored. With these, the token would get more than was meant.
-    if (comment.find(':') != std::string::npos && Rights::Parse(comment).ok()) {
+    if (!rest.empty() && rest[0].find(':') != std::string::npos && Rights::Parse(rest[0]).ok()) {
       return malformed("prefixes belong before the hash, in place of the access");
     }
-    table[id] = {*std::move(rights), hash};
+    const auto warn = [&](const auto&... parts) {
+      if (warnings != nullptr)
+        warnings->push_back(Concat(path, ", line ", line.number, ": ", parts...));
+    };
+    if (const std::optional<std::string> prefix = FindStrayPrefix(rest)) {
+      warn("\"", OneLine(*prefix, 100),
+           "\" looks like a prefix, but words after the hash are ignored",
+           rights->Allows(Access::kRead, "") ? ", and this token has access to all keys" : "",
+           ". Put a prefix before the hash, as in write:shop/, or begin a comment with #");
+    }
+    if (const auto earlier = table.find(id); earlier != table.end()) {
+      warn("the id \"", OneLine(id, 100), "\" is repeated. Remove line ", earlier->second.line,
+           ": its token is ignored now, but would be valid again without this line");
+    }
+    table[id] = {*std::move(rights), hash, line.number};
   }
   return table;
 }
@@ -74,7 +116,7 @@ std::optional<Tokens::Holder> Tokens::Check(std::string_view token) const {
   const std::lock_guard lock(mutex_);
   const auto found = table_->find(token.substr(0, dot));
   if (found == table_->end() || found->second.hash != hash) return std::nullopt;
-  return Holder{found->first, hash, found->second.rights};
+  return Holder{found->first, hash, found->second.rights, found->second.requests};
 }
 
 Rights Tokens::RightsOf(const Holder& holder) const {
@@ -82,6 +124,16 @@ Rights Tokens::RightsOf(const Holder& holder) const {
   const auto found = table_->find(holder.id);
   const bool valid = found != table_->end() && found->second.hash == holder.hash;
   return valid ? found->second.rights : Rights();
+}
+
+std::vector<std::string> Tokens::Warnings() const {
+  const std::lock_guard lock(mutex_);
+  return warnings_;
+}
+
+std::shared_ptr<const Tokens::Table> Tokens::table() const {
+  const std::lock_guard lock(mutex_);
+  return table_;
 }
 
 }  // namespace tidemark::net

@@ -6,12 +6,15 @@
 #ifndef TIDEMARK_NODE_NET_CLIENTS_TOKENS_H_
 #define TIDEMARK_NODE_NET_CLIENTS_TOKENS_H_
 
+#include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,21 +24,30 @@ namespace tidemark::net {
 
 class Tokens {
  public:
+  // The requests of an id. It outlasts reloads for as long as the id is in the file.
+  using Counter = std::shared_ptr<std::atomic<uint64_t>>;
+
   // Whoever has shown a valid token.
   struct Holder {
     std::string id;    // the token's
     std::string hash;  // of its secret
     Rights rights;
+    Counter requests;
+
+    void CountRequest() const { requests->fetch_add(1, std::memory_order_relaxed); }
   };
 
   struct Token {
     Rights rights;
     std::string hash;  // hexadecimal
+    size_t line = 0;
+    Counter requests = std::make_shared<std::atomic<uint64_t>>(0);
   };
   using Table = std::map<std::string, Token, std::less<>>;  // by id
 
   // Parses the contents of the file at `path`. Returns the same errors as Load.
-  static absl::StatusOr<Table> Parse(const std::string& text, const std::string& path);
+  static absl::StatusOr<Table> Parse(const std::string& text, const std::string& path,
+                                     std::vector<std::string>* warnings = nullptr);
 
   // Reads the file at `path`. Returns InvalidArgument, with the number of the line, if it is
   // malformed, and the system's error if it cannot be read.
@@ -50,13 +62,17 @@ class Tokens {
   // Returns what the holder may do now: nothing if the token was removed, or if another one has its
   // id.
   Rights RightsOf(const Holder& holder) const;
+  // Describes the lines that are valid, but probably allow more than their author thinks.
+  std::vector<std::string> Warnings() const;
+  std::shared_ptr<const Table> table() const;
 
  private:
   explicit Tokens(std::string path) : path_(std::move(path)) {}
 
   const std::string path_;
   mutable std::mutex mutex_;
-  std::shared_ptr<const Table> table_;
+  std::shared_ptr<const Table> table_ = std::make_shared<const Table>();
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace tidemark::net
