@@ -27,10 +27,15 @@ absl::StatusOr<KeptCluster> KeptCluster::Open(const std::string& dir, std::optio
   std::filesystem::create_directories(dir, error);
   if (error) return absl::UnavailableError(Concat("cannot make ", dir, ": ", error.message()));
   KeptCluster kept(dir);
-  if (kept.Has("cluster.json")) {
+  const absl::StatusOr<bool> described = kept.Has("cluster.json");
+  if (!described.ok()) return described.status();
+  if (*described) {
     if (absl::Status loaded = kept.Load(); !loaded.ok()) return loaded;
-    kept.is_new_ = std::ranges::none_of(NodeNames(kept.founders_),
-                                        [&kept](const std::string& one) { return kept.Has(one); });
+    for (const std::string& node : NodeNames(kept.founders_)) {
+      const absl::StatusOr<bool> has_data = kept.Has(node);
+      if (!has_data.ok()) return has_data.status();
+      if (*has_data) kept.is_new_ = false;
+    }
   }
   if (!kept.is_new_) {
     if (founders.value_or(kept.founders_) == kept.founders_) return kept;
@@ -56,14 +61,16 @@ absl::Status KeptCluster::Join(const std::string& node) {
   return saved;
 }
 
-bool KeptCluster::Has(const std::string& name) const {
+absl::StatusOr<bool> KeptCluster::Has(const std::string& name) const {
   std::error_code error;
-  return std::filesystem::exists(Concat(dir_, "/", name), error);
+  const bool exists = std::filesystem::exists(Concat(dir_, "/", name), error);
+  if (!error) return exists;
+  return absl::UnavailableError(Concat("cannot look into ", dir_, ": ", error.message()));
 }
 
 // `restart --wipe` would remove it.
 absl::Status KeptCluster::CheckUnused(const std::string& name) const {
-  if (!Has(name)) return absl::OkStatus();
+  if (const absl::StatusOr<bool> used = Has(name); !used.value_or(false)) return used.status();
   return absl::FailedPreconditionError(
       Concat(dir_, "/", name, " exists, but is no node that ", file(), " names"));
 }

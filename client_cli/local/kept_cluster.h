@@ -34,7 +34,7 @@ class KeptCluster {
   explicit KeptCluster(std::string dir) : dir_(std::move(dir)) {}
 
   std::string file() const { return dir_ + "/cluster.json"; }
-  bool Has(const std::string& name) const;
+  absl::StatusOr<bool> Has(const std::string& name) const;
   absl::Status CheckUnused(const std::string& name) const;
   absl::Status Load();
   absl::Status Save() const;

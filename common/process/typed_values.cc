@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cerrno>
 #include <charconv>
 #include <cstdint>
 #include <limits>
@@ -98,6 +99,7 @@ PathWarning WarningAbout(std::string_view path) {
   }
   if (oddity.empty()) return {};
   const bool exists = access(odd_part.c_str(), F_OK) == 0;
+  if (!exists && errno == EACCES) return {};  // using the path will report that
   return {.text = Concat("\"", OneLine(path, 500), "\" has ", oddity,
                          exists ? ". That name exists, so the path is used as it stands"
                                 : ". Correct the path: such a name is used only if it exists"),

@@ -22,7 +22,7 @@ void ReturnToTypingFolder() {
 std::string WorkspacePath(const std::string& path) {
   std::error_code error;
   const char* workspace = std::getenv("BUILD_WORKSPACE_DIRECTORY");
-  if (workspace == nullptr || fs::exists(path, error)) return path;
+  if (workspace == nullptr || fs::exists(path, error) || error) return path;
   return fs::path(workspace) / path;
 }
 

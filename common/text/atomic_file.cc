@@ -108,7 +108,7 @@ void AtomicFile::CompleteWithoutSync() {
 void AtomicFile::SetPermissions() {
   if (!status_.ok() || temporary_.empty()) return;
   struct stat old = {};
-  if (stat(target_.c_str(), &old) != 0) return Check(fchmod(fd_, mode_) == 0);
+  if (stat(target_.c_str(), &old) != 0) return Check(errno == ENOENT && fchmod(fd_, mode_) == 0);
   const bool has_group = fchown(fd_, static_cast<uid_t>(-1), old.st_gid) == 0;
   mode_t mode = old.st_mode & 0777;
   // Another group must not inherit the rights of the old one.

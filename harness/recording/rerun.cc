@@ -239,6 +239,7 @@ absl::StatusOr<RerunResult> Rerun(storage::FileSystem* files, const std::string&
   absl::StatusOr<std::map<uint64_t, std::string>> found = FindFiles(*files, path);
   if (!found.ok()) return found.status();
   if (found->empty() && files->Exists(path + "/.")) {
+    if (const auto names = files->List(path); !names.ok()) return names.status();
     return absl::InvalidArgumentError(
         Concat(path, " is a directory without a recording of `node --record`"));
   }

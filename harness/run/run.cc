@@ -44,16 +44,21 @@ const char* LabelOf(Status status) {
   return "";
 }
 
-// Looks where execvp does.
-bool ProgramExists(const std::string& program) {
+// Looks where execvp does. Returns an empty text if the program is there.
+std::string WhyNoProgram(const std::string& program) {
+  constexpr char kMissing[] = "there is no such file, and no such program in PATH";
   std::error_code error;
-  if (program.find('/') != std::string::npos) return fs::is_regular_file(program, error);
+  if (program.find('/') != std::string::npos) {
+    const fs::file_status status = fs::status(program, error);
+    if (!fs::status_known(status)) return error.message();
+    return fs::is_regular_file(status) ? "" : kMissing;
+  }
   const char* const path = std::getenv("PATH");
   std::istringstream folders(path != nullptr ? path : "/bin:/usr/bin");
   for (std::string folder; std::getline(folders, folder, ':');) {
-    if (fs::is_regular_file(fs::path(folder) / program, error)) return true;
+    if (fs::is_regular_file(fs::path(folder) / program, error)) return "";
   }
-  return false;
+  return kMissing;
 }
 
 class Runner {
@@ -174,9 +179,9 @@ class Runner {
 }  // namespace
 
 int RunWorkloads(Options options) {
-  if (!options.like_maelstrom && !ProgramExists(options.command[0])) {
-    transcript::ReportError("run", Concat("cannot run ", options.command[0],
-                                          ": there is no such file, and no such program in PATH"));
+  if (const std::string why = options.like_maelstrom ? "" : WhyNoProgram(options.command[0]);
+      !why.empty()) {
+    transcript::ReportError("run", Concat("cannot run ", options.command[0], ": ", why));
     return static_cast<int>(Status::kWrongUsage);
   }
   CatchSignals();

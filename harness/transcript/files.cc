@@ -20,7 +20,11 @@ absl::Status AddFolder(const std::string& folder, std::vector<std::string>* file
   fs::recursive_directory_iterator it(folder, fs::directory_options::follow_directory_symlink,
                                       error);
   for (; !error && it != fs::recursive_directory_iterator(); it.increment(error)) {
-    if (it->path().extension() == ".jsonl" && it->is_regular_file()) {
+    if (it->path().extension() != ".jsonl") continue;
+    // A file of an unknown type is tried, so that the error is shown.
+    std::error_code ignored;
+    const fs::file_status status = it->status(ignored);
+    if (fs::is_regular_file(status) || !fs::status_known(status)) {
       found.push_back(it->path().lexically_normal());
     }
   }
@@ -40,6 +44,8 @@ absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::
       if (absl::Status status = AddFolder(path, &files); !status.ok()) return status;
     } else if (fs::exists(path, error)) {
       files.push_back(path);
+    } else if (error) {
+      return absl::NotFoundError(Concat("cannot read ", path, ": ", error.message()));
     } else {
       return absl::NotFoundError(Concat("there is no ", path));
     }

@@ -95,9 +95,11 @@ absl::Status CheckUnused(FileSystem* files, const std::string& node_dir, const N
 // The backup that waits there may be the only copy. To restore the same one again does no harm.
 absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
                                 const raft::Snapshot& wanted) {
-  if (!files->Exists(PathIn(node_dir))) return absl::OkStatus();
+  const absl::StatusOr<bool> exists = files->Lookup(PathIn(node_dir));
+  if (!exists.value_or(false)) return exists.status();
   const absl::StatusOr<raft::Snapshot> waiting = storage::ReadSnapshotParts(
       files, PathIn(node_dir), [](const kv::StatePart&) { return absl::OkStatus(); });
+  if (absl::IsPermissionDenied(waiting.status())) return waiting.status();
   if (waiting.ok() && waiting->checksum == wanted.checksum) return absl::OkStatus();
   return NotEmpty(node_dir, "another backup was restored there");
 }
@@ -106,7 +108,7 @@ absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
 absl::Status CheckNoFormerData(const FileSystem& files, const std::string& dir,
                                const NodeId& node) {
   const absl::StatusOr<std::vector<std::string>> names = files.List(dir);
-  if (!names.ok()) return absl::OkStatus();
+  if (!names.ok()) return absl::IsNotFound(names.status()) ? absl::OkStatus() : names.status();
   for (const std::string& name : *names) {
     if (!storage::IsMovedAside(name, node)) continue;
     return absl::AlreadyExistsError(Concat(dir, "/", name, " has former data of ", node,
@@ -173,16 +175,20 @@ absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, con
 }
 
 absl::Status CheckNoUnfinishedRestore(const FileSystem& files, const std::string& node_dir) {
-  if (!files.Exists(DraftIn(node_dir))) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      Concat(DraftIn(node_dir), " is part of a restore that is not finished: run it again"));
+  return files.CheckMissing(
+      DraftIn(node_dir),
+      absl::FailedPreconditionError(
+          Concat(DraftIn(node_dir), " is part of a restore that is not finished: run it again")));
 }
 
 absl::StatusOr<std::optional<Restored>> FindRestored(FileSystem* files,
                                                      const std::string& node_dir) {
-  if (!files->Exists(PathIn(node_dir))) return std::nullopt;
+  const absl::StatusOr<bool> exists = files->Lookup(PathIn(node_dir));
+  if (!exists.ok()) return exists.status();
+  if (!*exists) return std::nullopt;
   const absl::StatusOr<Backup> backup = ReadBackup(files, PathIn(node_dir));
   if (backup.ok()) return SummaryOf(*backup);
+  if (absl::IsPermissionDenied(backup.status())) return backup.status();
   return absl::Status(backup.status().code(), Concat(std::string(backup.status().message()),
                                                      ". Empty the directory and restore again"));
 }

@@ -41,7 +41,9 @@ std::string SignOfARestore(const storage::FileSystem& files, const std::string& 
     return names.ok() && std::ranges::count(*names, storage::kRestoredName) > 0;
   };
   const absl::StatusOr<std::vector<std::string>> names = files.List(directory);
-  if (!names.ok() || has_backup(storage::DirectoryName(node))) return "";
+  if (!names.ok())
+    return absl::IsNotFound(names.status()) ? "" : std::string(names.status().message());
+  if (has_backup(storage::DirectoryName(node))) return "";
   const auto found = std::ranges::find_if(*names, has_backup);
   if (found == names->end()) return "";
   return Concat(directory, "/", *found, " has a backup that was restored for another --id");
@@ -226,6 +228,7 @@ absl::Status NodeStart::RememberFormerData(storage::NodeStorage* opened) {
   had_data_ = static_cast<bool>(recovered.new_incarnation.incarnation);
   if (had_data_ || !recovered.log.empty() || recovered.snapshot) return absl::OkStatus();
   const absl::StatusOr<std::vector<std::string>> names = files_->List(options_.directory);
+  if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
   had_data_ =
       names.ok() && std::any_of(names->begin(), names->end(), [this](const std::string& name) {
         return storage::IsMovedAside(name, owner_.node_id);

@@ -29,13 +29,13 @@ bool CanBeDirectoryName(std::string_view name) {
   });
 }
 
-// A directory that may not be read is taken for a node's, so that this is reported. But nobody may
+// A directory that cannot be read is taken for a node's, so that this is reported. But nobody may
 // read the lost+found of a file system.
 bool IsNodeDirectory(const storage::FileSystem& file_system, const std::string& dir,
                      const std::string& name) {
   const absl::StatusOr<std::vector<std::string>> names = file_system.List(dir + "/" + name);
-  if (absl::IsPermissionDenied(names.status())) return CanBeDirectoryName(name);
-  return names.ok() && std::any_of(names->begin(), names->end(), IsOfNode);
+  if (names.ok()) return std::any_of(names->begin(), names->end(), IsOfNode);
+  return CanBeDirectoryName(name) && file_system.Exists(Concat(dir, "/", name, "/."));
 }
 
 }  // namespace
@@ -94,7 +94,9 @@ std::optional<std::string> NameNote(const storage::FileSystem& file_system,
                   ", which has moved it aside itself: delete it when you no longer need it");
   }
   const std::string used = Concat(path.substr(0, parent), wanted);
-  if (file_system.Exists(storage::IdentityPath(used))) {
+  const absl::StatusOr<bool> has_other = file_system.Lookup(storage::IdentityPath(used));
+  if (!has_other.ok()) return std::string(has_other.status().message());
+  if (*has_other) {
     return Concat(directory, " contains data of node ", identity.owner.id,
                   ", which does not use it, because its directory is ", used);
   }

@@ -97,7 +97,9 @@ bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry
 }
 
 absl::Status CheckLeftovers(FileSystem* file_system, const std::string& node_dir) {
-  if (file_system->Exists(node_dir + "/log")) {
+  const absl::StatusOr<bool> has_old_log = file_system->Lookup(node_dir + "/log");
+  if (!has_old_log.ok()) return has_old_log.status();
+  if (*has_old_log) {
     return absl::FailedPreconditionError(
         Concat(node_dir,
                "/log was written by a program that had one file for its log (format 1), "

@@ -31,7 +31,8 @@ absl::Status CheckName(const std::string& dir, const NodeId& node_id) {
 // Between two renames of an upgrade a node has no directory. It must not begin an empty one.
 absl::Status CheckNoUpgrade(const FileSystem& file_system, const std::string& node_dir) {
   const std::string draft = Concat(node_dir, kUpgradingSuffix);
-  if (!file_system.Exists(draft)) return absl::OkStatus();
+  const absl::StatusOr<bool> exists = file_system.Lookup(draft);
+  if (!exists.value_or(false)) return exists.status();
   return absl::FailedPreconditionError(
       Concat(draft, " is part of an upgrade that is not finished. Run `", NameOf(Program::kNode),
              " upgrade DIR` again, where DIR "

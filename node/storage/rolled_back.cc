@@ -25,11 +25,16 @@ std::string_view SuffixOf(Aside why) {
 }
 
 // The result is not the name of a node's directory, because those contain no dot.
-std::string FreeName(const FileSystem& file_system, const std::string& path, Aside why) {
+absl::StatusOr<std::string> FreeName(const FileSystem& file_system, const std::string& path,
+                                     Aside why) {
   const std::string first = Concat(path, SuffixOf(why));
   std::string name = first;
-  for (uint64_t n = 2; file_system.Exists(name); ++n) name = Concat(first, "-", n);
-  return name;
+  for (uint64_t n = 2;; ++n) {
+    const absl::StatusOr<bool> taken = file_system.Lookup(name);
+    if (!taken.ok()) return taken.status();
+    if (!*taken) return name;
+    name = Concat(first, "-", n);
+  }
 }
 
 }  // namespace
@@ -58,8 +63,9 @@ absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const std::string
                                       const NodeId& node_id, Aside why) {
   TM_ASSERT(!dir.empty());
   const std::string path = PathOf(dir, node_id);
-  std::string name = FreeName(*file_system, path, why);
-  absl::Status moved = file_system->Rename(path, name);
+  absl::StatusOr<std::string> name = FreeName(*file_system, path, why);
+  if (!name.ok()) return name;
+  absl::Status moved = file_system->Rename(path, *name);
   if (moved.ok()) moved = file_system->SyncDirectory(dir);
   if (!moved.ok()) return moved;
   return name;

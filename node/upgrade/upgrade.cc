@@ -92,7 +92,9 @@ class Run {
   absl::Status Survey() {
     const absl::StatusOr<std::vector<std::string>> names = files_->List(dir_);
     if (!names.ok()) return names.status();
-    if (files_->Exists(storage::IdentityPath(dir_)) && !files_->List(dir_ + "/identity").ok()) {
+    const absl::StatusOr<bool> has_identity = files_->Lookup(storage::IdentityPath(dir_));
+    if (!has_identity.ok()) return has_identity.status();
+    if (*has_identity && !files_->List(dir_ + "/identity").ok()) {
       return Refusal(Concat(dir_, " is the directory of one node. Give the one above it, which is ",
                             "the value of --data-dir"));
     }
@@ -165,7 +167,7 @@ class Run {
       } else {
         continue;
       }
-      if (files_->Exists(aside)) return InTheWay(aside);
+      if (absl::Status free = files_->CheckMissing(aside, InTheWay(aside)); !free.ok()) return free;
     }
     for (const auto& [from, to] : moves_) {
       if (!IsLinkOrMount(from)) continue;
@@ -192,11 +194,12 @@ class Run {
                  " or later already, and other nodes of its cluster have format 2. Find out "
                  "which data is in use, and move the rest out of this directory"));
     }
-    if (files_->Exists(storage::IdentityPath(path)) ||
-        !storage::CheckLeftovers(files_, path).ok()) {
+    absl::Status empty = files_->CheckMissing(storage::IdentityPath(path), InTheWay(path));
+    if (!empty.ok()) return empty;
+    empty = storage::CheckLeftovers(files_, path);
+    if (absl::IsDataLoss(empty) || absl::IsFailedPrecondition(empty) || absl::IsNotFound(empty))
       return InTheWay(path);
-    }
-    return Hold(path);
+    return empty.ok() ? Hold(path) : empty;
   }
 
   absl::Status Convert(const Options& options, Random* random) {
@@ -276,8 +279,11 @@ class Run {
       return draft.substr(0, draft.size() - kUpgradingSuffix.size());
     };
     for (const std::string& draft : drafts_) {
-      if (!files_->Exists(storage::IdentityPath(draft))) return InTheWay(draft);
-      if (files_->Exists(place_of(draft))) return InTheWay(place_of(draft));
+      const absl::StatusOr<bool> complete = files_->Lookup(storage::IdentityPath(draft));
+      if (!complete.ok()) return complete.status();
+      if (!*complete) return InTheWay(draft);
+      const std::string place = place_of(draft);
+      if (absl::Status free = files_->CheckMissing(place, InTheWay(place)); !free.ok()) return free;
     }
     for (const std::string& draft : drafts_) {
       const std::string place = place_of(draft);

@@ -31,6 +31,17 @@ sh_test(
 )
 
 sh_test(
+    name = "permissions_test",
+    size = "small",
+    srcs = ["permissions_test.py"],
+    data = [
+        "//client_cli",
+        "//harness",
+        "//node",
+    ],
+)
+
+sh_test(
     name = "recorded_run_test",
     size = "medium",
     srcs = ["recorded_run_test.sh"],

@@ -73,7 +73,9 @@ DevDirectory::~DevDirectory() {
 }
 
 absl::Status DevDirectory::Open() {
-  if (IsDevDirectory(path_)) return Lock(0);
+  const absl::StatusOr<bool> marked = storage::PosixFileSystem()->Lookup(MarkerPath(path_));
+  if (!marked.ok()) return marked.status();
+  if (*marked) return Lock(0);
   return storage::PosixFileSystem()->Exists(path_) ? CheckEmpty(path_) : CheckMayCreate(path_);
 }
 

@@ -76,7 +76,16 @@ class FileSystem {
   };
   // FailedPrecondition if `path` is not a plain file.
   virtual absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, Mode mode) = 0;
+  // Also true if that cannot be found out. So it is only for callers that go on to use the file,
+  // and get the real error then. All others call Lookup.
   virtual bool Exists(const std::string& path) const = 0;
+  // Whether `path` exists, or why that cannot be found out.
+  virtual absl::StatusOr<bool> Lookup(const std::string& path) const { return Exists(path); }
+  // Returns `otherwise` if `path` exists, or the error of Lookup.
+  absl::Status CheckMissing(const std::string& path, const absl::Status& otherwise) const {
+    const absl::StatusOr<bool> exists = Lookup(path);
+    return exists.value_or(false) ? otherwise : exists.status();
+  }
   // The names in the directory, sorted.
   virtual absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const = 0;
   // Creates the directory and all missing ones above it. Their names are on disk when this returns.

@@ -279,11 +279,17 @@ class Posix final : public FileSystem {
     return std::make_unique<PosixFile>(*std::move(descriptor));
   }
 
-  // If it cannot be found out, assumes that the file exists: an error on opening it is better than
-  // replacing it. For the same reason a link that leads nowhere exists.
-  bool Exists(const std::string& path) const override {
+  bool Exists(const std::string& path) const override { return Lookup(path).value_or(true); }
+
+  // A link that leads nowhere exists: an error on opening it is better than replacing it.
+  absl::StatusOr<bool> Lookup(const std::string& path) const override {
     struct stat about = {};
-    return lstat(path.c_str(), &about) == 0 || (errno != ENOENT && errno != ENOTDIR);
+    if (lstat(path.c_str(), &about) == 0) return true;
+    if (errno == ENOENT || errno == ENOTDIR) return false;
+    const int error = errno;
+    // Only the permissions of a directory can refuse this.
+    return error == EACCES ? SystemError(error, "enter", Parent(path))
+                           : SystemError(error, "look for", path);
   }
 
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) const override {
