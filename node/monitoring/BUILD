@@ -43,6 +43,7 @@ bundled_library(
         "observer.cc",
         "probes.cc",
         "probes.h",
+        "replica_collector.cc",
         "replica_monitor.cc",
         "service_manager.cc",
     ],
@@ -50,12 +51,14 @@ bundled_library(
         "exposition.h",
         "monitor.h",
         "observer.h",
+        "replica_collector.h",
         "replica_monitor.h",
         "service_manager.h",
     ],
     deps = [
         ":page_files",
         "//common/base",
+        "//common/base:bytes",
         "//common/json",
         "//common/net:connection",
         "//common/text",
@@ -71,6 +74,8 @@ bundled_library(
         "//node/server",
         "//node/server:interface",
         "//protocol",
+        "//protocol:codec",
+        "//protocol/replica_tree",
         "//third_party:absl",
     ],
 )
@@ -86,6 +91,16 @@ filegroup(
     visibility = [
         "//bench:__subpackages__",
         "//packaging:__pkg__",
+    ],
+)
+
+sh_test(
+    name = "replicas_test",
+    size = "medium",
+    srcs = ["replicas_test.py"],
+    data = [
+        ":testing",
+        "//client_cli:without_harness",
     ],
 )
 

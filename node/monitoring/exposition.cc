@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cstddef>
+#include <vector>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
@@ -29,17 +30,21 @@ void Exposition::Add(Duration value, Labels labels) { Sample("", labels, Seconds
 
 void Exposition::Histogram(std::string_view name, std::string_view help,
                            std::span<const int64_t> bounds_us, std::span<const uint64_t> counts,
-                           Duration sum) {
+                           Duration sum, std::optional<Label> label) {
   TM_ASSERT(counts.size() == bounds_us.size() + 1);
-  Begin(name, help, "histogram");
+  if (name != name_) Begin(name, help, "histogram");
+  std::vector<Label> labels;
+  if (label) labels.push_back(*label);
   uint64_t all = 0;
   for (size_t i = 0; i < counts.size(); ++i) {
     all += counts[i];
     const std::string bound = i < bounds_us.size() ? SecondsText({bounds_us[i]}) : "+Inf";
-    Sample("_bucket", {{"le", bound}}, Concat(all));
+    labels.emplace_back("le", bound);
+    Sample("_bucket", labels, Concat(all));
+    labels.pop_back();
   }
-  Sample("_sum", {}, SecondsText(sum));
-  Sample("_count", {}, Concat(all));
+  Sample("_sum", labels, SecondsText(sum));
+  Sample("_count", labels, Concat(all));
 }
 
 void Exposition::Begin(std::string_view name, std::string_view help, std::string_view type) {
@@ -48,7 +53,8 @@ void Exposition::Begin(std::string_view name, std::string_view help, std::string
   ConcatTo(&text_, "# HELP ", name, " ", help, "\n# TYPE ", name, " ", type, "\n");
 }
 
-void Exposition::Sample(std::string_view suffix, Labels labels, std::string_view value) {
+void Exposition::Sample(std::string_view suffix, std::span<const Label> labels,
+                        std::string_view value) {
   if (form_ == Form::kTerse && value == "0") return;
   ConcatTo(&text_, name_, suffix);
   std::string_view before = "{";
@@ -60,7 +66,7 @@ void Exposition::Sample(std::string_view suffix, Labels labels, std::string_view
     }
     text_ += '"';
   }
-  ConcatTo(&text_, labels.size() > 0 ? "} " : " ", value, "\n");
+  ConcatTo(&text_, labels.empty() ? " " : "} ", value, "\n");
 }
 
 }  // namespace tidemark::monitoring

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,9 +18,11 @@ class Exposition {
  public:
   // kTerse leaves out the comments, and the samples that are zero.
   enum class Form : uint8_t { kFull, kTerse };
-  using Labels = std::initializer_list<std::pair<std::string_view, std::string_view>>;
+  using Label = std::pair<std::string_view, std::string_view>;
+  using Labels = std::initializer_list<Label>;
 
   explicit Exposition(Form form) : form_(form) {}
+  Form form() const { return form_; }
 
   // Begins a metric, to which the following samples belong. It is a counter if its name ends with
   // _total, and otherwise a gauge. `name` must stay valid meanwhile.
@@ -27,14 +30,16 @@ class Exposition {
   void Add(uint64_t value, Labels labels = {});
   void Add(Duration value, Labels labels = {});  // in seconds
   // counts[i] took at most bounds_us[i] and more than the bound before. There is one more count.
+  // Consecutive calls with one name, and different values of `label`, make one metric.
   void Histogram(std::string_view name, std::string_view help, std::span<const int64_t> bounds_us,
-                 std::span<const uint64_t> counts, Duration sum);
+                 std::span<const uint64_t> counts, Duration sum,
+                 std::optional<Label> label = std::nullopt);
 
   std::string Take() { return std::move(text_); }
 
  private:
   void Begin(std::string_view name, std::string_view help, std::string_view type);
-  void Sample(std::string_view suffix, Labels labels, std::string_view value);
+  void Sample(std::string_view suffix, std::span<const Label> labels, std::string_view value);
 
   const Form form_;
   std::string_view name_;

@@ -1,9 +1,15 @@
 // Shows the metrics of all members, which the node that serves this page collects (monitor.h).
-// A read replica sends only its own.
+// A read replica sends only its own. The table of replicas comes from /v1/replicas.
 // Text from a node only ever becomes textContent.
 
 /** @typedef {{name: string, labels: Record<string, string>, value: number}} Sample */
 /** @typedef {{node: string, silent_ms: number, metrics: string, voter: boolean, not_ready?: string}} Member */
+/** @typedef {{reads_per_second: number, forwarded_per_second: number}} Rates */
+/**
+ * @typedef {Rates & {name: string, upstream: string, tier: number, prefix: string, state: string, lag: number,
+ *   age_ms: number | null, reported_ms_ago: number}} Replica
+ */
+/** @typedef {{replicas: Replica[], unlisted: Rates & {replicas: number}, unanswered: string[]}} Fleet */
 
 const POLL_MS = 1000;
 const SILENT_MS = 2500; // a round trip may take a second
@@ -11,7 +17,7 @@ const STARTUP_POLLS = 4; // they take about SILENT_MS
 const WINDOW_S = 5;
 const POINTS = 61;
 
-const READS = { type: "read|ryw_read|scan", outcome: "ok|key_missing" };
+const READS = { type: "read|ryw_read|scan|batch_read", outcome: "ok|key_missing" };
 const WRITES = { type: "write|cas|delete|txn", outcome: "ok" };
 const ERRORS = { type: "(?!probe).*", outcome: "unavailable|indefinite" };
 const SERVED = {
@@ -129,6 +135,11 @@ let nodes = new Map();
 /** @type {{reads: number, writes: number}[]} */
 const rates = [];
 let token = "";
+/** @type {Fleet} */
+const NO_FLEET = { replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [] };
+let fleet = NO_FLEET;
+let whyNoFleet = "";
+let awaitsFleet = false;
 
 /**
  * Returns why a member cannot serve reads, or "" if nothing is known against it.
@@ -172,8 +183,12 @@ function drawVerdict(all) {
   const state = notReady.length === 0 ? "healthy" : notReady.length < all.length ? "degraded" : "unavailable";
   const count = voters ? `${readyVoters} of ${voters} ${voters === 1 ? "voter is" : "voters are"} ready` : "no voters are known yet";
   const names = notReady.length ? `; not ready: ${notReady.map(({ node }) => node).join(", ")}` : "";
-  find("#verdict").dataset.state = state;
-  say("#verdict", `${state}: ${count}${names}`);
+  const troubles = ["silent", "stale"].flatMap((trouble) => {
+    const { length } = fleet.replicas.filter((replica) => replica.state === trouble);
+    return length ? `; ${number(length)} read ${length === 1 ? "replica is" : "replicas are"} ${trouble}` : [];
+  });
+  find("#verdict").dataset.state = troubles.length ? "degraded" : state;
+  say("#verdict", `${state}: ${count}${names}${troubles.join("")}`);
 }
 
 /**
@@ -202,7 +217,7 @@ function drawShares(card, recent) {
   }));
   const inSession = total(shares.map(({ count }) => count));
   const linearizable = recent.rise((metrics) => metrics.sum("requests_total", { ...READS, type: "read" }));
-  shares.push({ served: "linearizable", text: isReplica ? "its upstream, linearizably" : "itself, confirmed by a majority", count: linearizable });
+  shares.push({ served: "linearizable", text: isReplica ? "linearizably, confirmed or served upstream" : "itself, confirmed by a majority", count: linearizable });
   find(".bar", card).replaceChildren();
   find(".shares", card).replaceChildren();
   for (const { served, text, count } of shares.filter((share) => share.count > 0)) {
@@ -246,9 +261,49 @@ function drawNode(member, { recent, card }, leader) {
   if (!metrics) say(".wait", "", card);
 }
 
+/** @param {Replica} replica */
+function cellsOf({ name, state, upstream, prefix, lag, age_ms, reads_per_second: reads, forwarded_per_second, reported_ms_ago }) {
+  const place = [upstream || "–", prefix ? JSON.stringify(prefix) : "all keys"];
+  if (state === "silent") return [name, `silent for ${Math.round(reported_ms_ago / 1000)} s`, ...place, "–", "–", "–", "–"];
+  const forwarded = reads ? `${number(Math.min(100, (100 * forwarded_per_second) / reads))} %` : "–";
+  return [name, state, ...place, number(lag), age_ms === null ? "unknown" : `${number(age_ms)} ms`, number(reads), forwarded];
+}
+
+/** @param {boolean} isFeeding whether any of the shown members has subscribers */
+function drawFleet(isFeeding) {
+  const { replicas, unlisted, unanswered } = fleet;
+  const table = /** @type {HTMLTableSectionElement} */ (find("#replicas tbody"));
+  while (table.rows.length > replicas.length) table.deleteRow(-1);
+  for (const [i, replica] of replicas.entries()) {
+    const row = table.rows[i] ?? table.insertRow();
+    for (const [column, text] of cellsOf(replica).entries()) {
+      const cell = row.cells[column] ?? row.insertCell();
+      if (cell.textContent !== text) cell.textContent = cell.title = text;
+    }
+    row.dataset.state = replica.state;
+    row.cells[0].style.paddingLeft = `${Math.min(replica.tier - 1, 8)}rem`;
+  }
+  say("#missing", [
+    whyNoFleet || (replicas.length === 0 && "No replica has sent a report. Those of release 0.4 send none."),
+    unlisted.replicas && `There are ${number(unlisted.replicas)} more, with ${number(unlisted.reads_per_second)} reads a second.`,
+    unanswered.length && `No reports have come from ${unanswered.join(", ")}.`,
+  ].filter(Boolean).join(" "));
+  find("#replicas").hidden = replicas.length === 0;
+  find("#fleet").hidden = !isFeeding && replicasBelow().length === 0;
+}
+
+/** A replica's own list begins with itself. */
+function replicasBelow() {
+  const isReplica = (/** @type {string} */ name) => nodes.get(name)?.recent.last?.role === "replica";
+  return fleet.replicas.filter(({ name, tier }) => tier > 1 || !isReplica(name));
+}
+
 /** @param {Recent[]} all that answer */
 function drawTotals(all) {
-  rates.push({ reads: total(all.map((one) => one.rate(READS))), writes: total(all.map((one) => one.rate(WRITES))) });
+  // A forwarded read is counted by the upstream.
+  const ofReplicas = [...replicasBelow().filter(({ state }) => state !== "silent"), fleet.unlisted]
+    .map((one) => Math.max(0, one.reads_per_second - one.forwarded_per_second));
+  rates.push({ reads: total([...all.map((one) => one.rate(READS)), ...ofReplicas]), writes: total(all.map((one) => one.rate(WRITES))) });
   if (rates.length > POINTS) rates.shift();
   for (const kind of /** @type {const} */ (["reads", "writes"])) {
     const values = rates.map((rate) => rate[kind]);
@@ -280,6 +335,7 @@ function draw({ node: self, members }) {
     find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
   drawTotals(shown.map(({ node }) => node.recent));
+  drawFleet(latest.some((metrics) => metrics.sum("subscribers") > 0));
   const own = nodes.get(self)?.recent.last;
   find("main").classList.toggle("replica", own?.role === "replica");
   if (own?.role === "replica") drawReplica(members[0], own);
@@ -303,12 +359,28 @@ async function askForToken() {
   find("#login").hidden = true;
 }
 
+/** @param {string} path */
+const get = (path) => fetch(path, { headers: token ? { Authorization: `Bearer ${token}` } : {}, signal: AbortSignal.timeout(5 * POLL_MS) });
+
+/** The rest of the page does not wait for this, because a silent member delays it. */
+async function refreshFleet() {
+  if (awaitsFleet) return;
+  awaitsFleet = true;
+  try {
+    const response = await get("v1/replicas");
+    if (!response.ok) throw Error(response.status === 403 ? "this access token may not read all keys" : `status ${response.status}`);
+    fleet = await response.json();
+    whyNoFleet = "";
+  } catch (error) {
+    fleet = NO_FLEET;
+    whyNoFleet = `The replicas are not shown or counted: ${error instanceof Error ? error.message : error}.`;
+  }
+  awaitsFleet = false;
+}
+
 /** Returns how many milliseconds to wait before the next call. */
 async function refresh() {
-  const response = await fetch("live.json", {
-    headers: token ? { Authorization: `Bearer ${token}` } : {},
-    signal: AbortSignal.timeout(5 * POLL_MS),
-  });
+  const response = await get("live.json");
   if (response.status === 401 || response.status === 403) {
     say("#problem", token ? "The node does not accept this access token." : "");
     await askForToken();
@@ -316,6 +388,7 @@ async function refresh() {
   }
   if (!response.ok) throw Error(`status ${response.status}`);
   draw(await response.json());
+  refreshFleet();
   say("#problem", "");
   find("main").hidden = false;
   find("main").classList.remove("old");

@@ -86,6 +86,26 @@ void ExposeProcess(Exposition* out) {
       .Add(pages * static_cast<uint64_t>(getpagesize()));
 }
 
+// The other types are rare, or wait on purpose.
+void ExposeRequestTimes(const net::ClientPort& clients, Exposition* out) {
+  using enum net::RequestType;
+  for (const net::RequestType type :
+       {kRead, kRywRead, kScan, kBatchRead, kWrite, kCas, kDelete, kTxn}) {
+    const net::RequestTimes::Histogram times = clients.TimesOf(type);
+    out->Histogram("tidemark_request_duration_seconds",
+                   "The time from reading a request until its reply is ready.",
+                   net::RequestTimes::kBoundsUs, times.counts, times.sum,
+                   Exposition::Label("type", net::kRequestTypeNames[static_cast<size_t>(type)]));
+  }
+}
+
+void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
+  out->Metric("tidemark_token_requests_total", "The requests of each access token.");
+  if (tokens == nullptr) return;
+  const auto table = tokens->table();
+  for (const auto& [id, token] : *table) out->Add(token.requests->load(), {{"token_id", id}});
+}
+
 }  // namespace
 
 void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
@@ -168,6 +188,10 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out) {
   out->Metric("tidemark_max_connections", "How many there may be.").Add(clients.max_connections());
   out->Metric("tidemark_disconnects_total", "Clients that were disconnected, as for being slow.")
       .Add(counts.disconnected.load());
+  // The live page does not show these, and a note between nodes must stay short.
+  if (out->form() == Exposition::Form::kTerse) return;
+  ExposeRequestTimes(clients, out);
+  ExposeTokenRequests(clients.tokens(), out);
 }
 
 void ExposeMachine(const std::string& directory, const net::Security& security, Exposition* out) {

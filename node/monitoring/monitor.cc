@@ -1,6 +1,7 @@
 #include "node/monitoring/monitor.h"
 
 #include <algorithm>
+#include <functional>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -50,13 +51,21 @@ void ServeReadiness(http::Exchange* exchange) {
 
 }  // namespace
 
-Monitor::Monitor(Parts parts) : parts_(std::move(parts)), started_at_(net::Now()) {}
+Monitor::Monitor(Parts parts)
+    : parts_(std::move(parts)),
+      started_at_(net::Now()),
+      replicas_({.other_members = [this] { return OtherMembers(); },
+                 .own_reports = [this] { return parts_.node->server().replicas(net::Now()); },
+                 .send_note = std::bind_front(&Monitor::SendNote, this),
+                 .run_after = std::bind_front(&net::ClientPort::RunInCoreAfter, parts_.clients)}) {}
 
 void Monitor::AddRoutes(std::vector<http::Route>* routes) {
   const auto metrics = [this] { return MetricsOfCore(Exposition::Form::kFull); };
   const auto page = [this](http::Exchange* exchange) { ServeCluster(exchange); };
-  AddProbeRoutes({parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics, page},
-                 routes);
+  const auto reports = [this](OnReports done) { replicas_.Collect(std::move(done)); };
+  AddProbeRoutes(
+      {parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics, page, reports},
+      routes);
 }
 
 // It answers with what it has, so a distant or silent member delays nothing.
@@ -83,28 +92,38 @@ std::string Monitor::MetricsOfCore(Exposition::Form form) const {
   return out.Take();
 }
 
+std::vector<NodeId> Monitor::OtherMembers() const {
+  const Membership& wanted = parts_.node->server().machine().membership();
+  std::vector<NodeId> members;
+  for (const NodeId& peer : parts_.node->server().raft().peer_ids()) {
+    // --cluster may name nodes that have left since.
+    if (wanted.members.empty() || wanted.Find(peer) != nullptr) members.push_back(peer);
+  }
+  return members;
+}
+
+void Monitor::SendNote(const NodeId& peer, std::string note) const {
+  parts_.peers->SendNote(parts_.node->server().raft().HeaderFor(peer), std::move(note));
+}
+
 void Monitor::AskMembers(Time now) {
   if (now < asked_at_ + kBetweenAsks) return;
   if (now > std::exchange(asked_at_, now) + kMaxPause) heard_.clear();
-  const raft::Raft& raft = parts_.node->server().raft();
   std::map<NodeId, Heard> members;
-  for (const NodeId& peer : raft.peer_ids()) {
-    // --cluster may name nodes that have left since.
-    const Membership& wanted = parts_.node->server().machine().membership();
-    if (!wanted.members.empty() && wanted.Find(peer) == nullptr) continue;
+  for (const NodeId& peer : OtherMembers()) {
     Heard& heard = members[peer] = std::move(heard_[peer]);
     heard.asked_at = std::min(heard.asked_at, now);
-    parts_.peers->SendNote(raft.HeaderFor(peer), "");
+    SendNote(peer, "");
   }
   heard_ = std::move(members);
   own_ = MetricsOfCore(Exposition::Form::kTerse);
 }
 
 void Monitor::HandleNote(const NodeId& peer, const std::string& note) {
-  const raft::Raft& raft = parts_.node->server().raft();
-  if (note.empty() && raft.IsPeer(peer)) {
-    parts_.peers->SendNote(raft.HeaderFor(peer), MetricsOfCore(Exposition::Form::kTerse));
-  } else if (const auto asked = heard_.find(peer); !note.empty() && asked != heard_.end()) {
+  if (!parts_.node->server().raft().IsPeer(peer) || replicas_.HandleNote(peer, note)) return;
+  if (note.empty()) {
+    SendNote(peer, Concat(MetricsOfCore(Exposition::Form::kTerse), kOffersReports));
+  } else if (const auto asked = heard_.find(peer); asked != heard_.end()) {
     asked->second = {.metrics = ManyLines(note)};
   }
 }

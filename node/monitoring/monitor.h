@@ -13,6 +13,7 @@
 #include "node/host/local_node.h"
 #include "node/monitoring/exposition.h"
 #include "node/monitoring/observer.h"
+#include "node/monitoring/replica_collector.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/http/exchange.h"
 #include "node/net/http/routes.h"
@@ -40,7 +41,8 @@ class Monitor {
 
   // This object must live as long as the routes are used.
   void AddRoutes(std::vector<http::Route>* routes);
-  // An empty note asks for this node's metrics, and any other has those of `peer`.
+  // An empty note asks for this node's metrics. Any other has those of `peer`, or is about
+  // replicas.
   void HandleNote(const NodeId& peer, const std::string& note);
 
  private:
@@ -52,6 +54,8 @@ class Monitor {
   void ServeCluster(http::Exchange* exchange);
 
   std::string MetricsOfCore(Exposition::Form form) const;
+  std::vector<NodeId> OtherMembers() const;
+  void SendNote(const NodeId& peer, std::string note) const;
   void AskMembers(Time now);
   std::string ClusterJson(Time now, const std::string& own) const;
 
@@ -60,6 +64,7 @@ class Monitor {
   std::map<NodeId, Heard> heard_;  // of the other members
   Time asked_at_;
   std::string own_;  // this node's metrics at that time
+  ReplicaCollector replicas_;
 };
 
 }  // namespace tidemark::monitoring

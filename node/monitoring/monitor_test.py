@@ -11,6 +11,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 import unittest
 
 sys.path.insert(0, "node/monitoring/testing")
@@ -245,6 +246,33 @@ class Metrics(unittest.TestCase):
             self.assertGreater(metrics["disk_free_bytes"], 0, name)
             self.assertGreaterEqual(metrics["disk_size_bytes"], metrics["disk_free_bytes"], name)
 
+    def test_requests_are_counted_for_each_access_token_across_reloads(self):
+        cluster = self.enterContext(Cluster(["n1"], tokens=True))
+        (node,), file = cluster.nodes, cluster.dir / "tokens"
+
+        def counts():
+            return {name.split('"')[1]: value for name, value in node.metrics().items() if name.startswith("token_requests_total")}
+
+        token = subprocess.check_output([NODE, "token", file, "app", "read"], text=True).strip()
+        wait_for(lambda: counts().get("app") == 0)
+        node.ask_in_turn([{"type": "auth", "token": token}, {"type": "read", "key": 1}, {"type": "delete", "key": "refused"}])
+        for target in "/v1/keys/a", "/v1/changes", "/metrics":
+            node.get(target, Authorization=f"Bearer {token}")
+        node.get("/v1/keys/a", Authorization="Bearer app.guessed")
+        file.write_text(file.read_text() + 2 * f"unused read {'a' * 64}\n")
+        wait_for(lambda: 'the id "unused" is repeated' in node.log())
+        self.assertEqual(counts() | {"test": None}, {"app": 5, "test": None, "unused": 0})
+
+    def test_the_duration_of_a_request_includes_its_way_to_the_leader(self):
+        leader, follower = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
+        leader.relay.delay = 0.06
+        began = time.monotonic()
+        follower.put("x", 1)
+        follower.send({"type": "write", "key": "x", "value": 2})
+        took, metrics = time.monotonic() - began, follower.metrics()
+        self.assertEqual([metrics[f'request_duration_seconds_bucket{{type="write",le="{le}"}}'] for le in ("0.05", "+Inf")], [0, 2])
+        self.assertTrue(0.12 <= metrics['request_duration_seconds_sum{type="write"}'] <= took)
+
     def test_the_manual_has_every_metric_and_promtool_accepts_them(self):
         cluster = self.enterContext(Cluster(['n"1\\', "n2"], one_voter=True))
         of_node, of_replica = (one.get("/metrics")[1] for one in (cluster.nodes[0], cluster.replica(cluster.nodes[1])))
@@ -278,6 +306,8 @@ class Metrics(unittest.TestCase):
         for name, value in {'session_reads_total{served="at_once"}': 2, 'session_reads_total{served="redirected"}': 1,
                             'replica_forwards_total{kind="read"}': 1, 'replica_forwards_total{kind="write"}': 1,
                             f'replica_upstream{{upstream="{node.client}"}}': 1, 'role{role="replica"}': 1, "keys": 1,
+                            'replica_forwarded_reads_total{reason="other_prefix"}': 1, 'replica_forwarded_reads_total{reason="behind"}': 0,
+                            'request_duration_seconds_count{type="ryw_read"}': 3,
                             "replica_has_copy": 1, "replica_loading": 0, "replica_loads_total": 1,
                             "replica_lag_entries": 0, "subscribers": 0}.items():
             self.assertEqual(metrics[name], value, name)

@@ -60,15 +60,15 @@ class Page(unittest.TestCase):
     def numbers(self, selector):
         return [float(text.replace(",", "").replace("–", "nan") or "nan") for text in self.texts(selector)]
 
-    def keep_busy(self, cluster):
-        """Writes at the leader, and reads each write at all nodes."""
+    def keep_busy(self, cluster, replicas):
+        """Writes at the leader, and reads each write at all nodes and replicas."""
         done = threading.Event()
 
         def work():
             while not done.is_set():
                 key = f"users/{os.urandom(1)[0]}"
                 session = cluster.nodes[0].put(key, os.urandom(8).hex())[2]["Tidemark-Session"]
-                for node in 2 * cluster.nodes[::-1]:
+                for node in 2 * cluster.nodes[::-1] + 3 * replicas:
                     node.get(f"/v1/keys/{key}", Tidemark_Session=session)
 
         thread = threading.Thread(target=work)
@@ -79,7 +79,8 @@ class Page(unittest.TestCase):
     def test_a_follower_shows_the_whole_cluster_legibly(self):
         cluster = self.enterContext(Cluster(flags=["--bootstrap", "--election-timeout-ms", "4000", "8000"]))  # n1 stays the leader
         cluster.nodes[2].relay.delay = cluster.nodes[2].relay.delay_back = 0.02
-        self.keep_busy(cluster)
+        region = cluster.replica(cluster.nodes[1], name="west")
+        self.keep_busy(cluster, [region, cluster.replica(region, "--prefix=users/", name="web-1")])
         self.open(cluster.nodes[1])
         wait_for(lambda: self.texts(".role") == ["leader", "follower", "follower"] and all(reads > 0 for reads in self.numbers(".reads")))
         wait_for(lambda: self.numbers("#prevented")[0] > 30)
@@ -88,11 +89,12 @@ class Page(unittest.TestCase):
         self.assertEqual(self.texts(".shares")[0], "100 % itself, as the leader")
         self.assertRegex(self.texts(".wait")[2], r"^Wait: .* median, .* p99$")
         self.assertGreater(min(self.numbers("#reads, #writes, #keys")), 0)
+        wait_for(lambda: [reads > 0 for reads in self.numbers("td:nth-child(7)")] == [True, True])
         backgrounds = set()
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
             self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
-                "width": width, "height": 540 if width > 500 else 1200, "deviceScaleFactor": 1, "mobile": width < 500})
+                "width": width, "height": 720 if width > 500 else 1500, "deviceScaleFactor": 1, "mobile": width < 500})
             self.assertLessEqual(self.browser.execute_script("return document.documentElement.scrollWidth"), width)
             for text, behind in self.browser.execute_script(COLOURS):
                 darker, lighter = sorted([luminance(text), luminance(behind)])
@@ -103,7 +105,7 @@ class Page(unittest.TestCase):
         self.assertEqual(backgrounds, {False, True})
         self.assertEqual(self.browser.get_log("browser"), [])
         asked = self.browser.execute_script("return performance.getEntriesByType('resource').map(({name}) => name)")
-        self.assertEqual(set(asked), {f"{cluster.nodes[1].url}/live.{kind}" for kind in ("css", "js", "json")})
+        self.assertEqual(set(asked), {f"{cluster.nodes[1].url}/{path}" for path in ("live.css", "live.js", "live.json", "v1/replicas")})
 
     def test_it_says_who_does_not_answer_and_shows_names_as_text(self):
         names = ["n1", "n2", '<img src"x">\\&amp;']
@@ -152,6 +154,21 @@ class Page(unittest.TestCase):
         node.kill()
         wait_for(lambda: self.texts("#verdict") == ["not ready: no upstream feeds this replica"])
         self.assertIn(node.client, self.texts(".trouble")[0])
+
+    def test_the_reads_of_replicas_count_once_and_their_names_stay_text(self):
+        own, other = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
+        name = "<img src=x>"
+        self.open(own)
+
+        def shows_the_reports():
+            other.report({"name": name, "number": 1, "prefix": name, "reads_per_second": 400, "forwarded_per_second": 100},
+                         {"name": "gone", "number": 2, "above": 1, "upstream": name, "reads_per_second": 7, "silent": True})
+            return self.texts("#verdict, #reads, tr:first-child td") == [
+                "healthy: 1 of 1 voter is ready; 1 read replica is silent", "300", name, "ok", "n2", f'"{name}"', "0", "5 ms", "400", "25 %"]
+
+        wait_for(shows_the_reports)
+        self.assertRegex(self.texts("td:nth-child(2)")[1], r"^silent for \d+ s$")
+        self.assertEqual(self.texts("img"), [])
 
     def test_it_asks_for_an_access_token(self):
         cluster = self.enterContext(Cluster(["n1"], tokens=True))

@@ -5,6 +5,7 @@
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/page_files.h"
 #include "node/net/http/problem.h"
+#include "protocol/replica_tree/replica_tree.h"
 
 namespace tidemark::monitoring {
 namespace {
@@ -17,6 +18,27 @@ http::Route FileRoute(std::string_view path, std::string_view type, std::string_
                 "frame-ancestors 'none'\r\n");
             exchange->Respond(200, type, text);
           }};
+}
+
+void ServeReplicas(const Probes& probes, http::Exchange* exchange) {
+  // The prefixes of replicas tell of other applications' keys.
+  if (!exchange->rights().Allows(net::Access::kRead, "")) {
+    return exchange->Fail({403,
+                           {.code = protocol::ErrorCode::kNotSupported,
+                            .text = "the replicas are shown only to clients that may read all keys",
+                            .reason = protocol::Reason::kAccessDenied},
+                           "insufficient_scope"});
+  }
+  exchange->MayWaitLong();
+  probes.core->Put([collect = probes.collect_reports, resume = exchange->Suspend()] {
+    collect([resume](const std::shared_ptr<const CollectedReports>& all) {
+      resume([all](http::Exchange* resumed) {
+        const json::Json body = json::Json::Object(
+            protocol::ReplicasAsJson(protocol::ArrangeReplicas(all->reports), all->unanswered));
+        resumed->Respond(200, http::kJson, body.Spaced() + "\n");
+      });
+    });
+  });
 }
 
 }  // namespace
@@ -50,6 +72,7 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
       });
     });
   };
+  const auto replicas = [probes](http::Exchange* exchange) { ServeReplicas(probes, exchange); };
   constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
   // A node that accepts no further client is not ready for one.
   constexpr http::RouteTraits kReadiness{.any_host = true};
@@ -62,6 +85,7 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
                   {"OPTIONS", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
                   {"OPTIONS", "/", Access::kNone, {}, probes.serve_readiness, kReadiness},
                   {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
+                  {"GET", "/v1/replicas", Access::kRead, {}, replicas},
                   {"GET", "/live.json", Access::kRead, {}, probes.serve_page_data},
                   FileRoute("/", "text/html; charset=utf-8", kLiveHtml),
                   FileRoute("/live.css", "text/css; charset=utf-8", kLiveCss),

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/monitoring/replica_collector.h"
 #include "node/net/http/exchange.h"
 #include "node/net/http/routes.h"
 #include "node/net/mailbox.h"
@@ -21,6 +22,7 @@ struct Probes {
   std::function<void(http::Exchange*)> serve_readiness;
   std::function<std::string()> metrics_of_core;  // is called between two steps
   std::function<void(http::Exchange*)> serve_page_data;
+  std::function<void(OnReports)> collect_reports;  // is called between two steps
 };
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);

@@ -1,5 +1,6 @@
 #include "node/monitoring/replica_monitor.h"
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -39,6 +40,11 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   out->Metric("tidemark_replica_forwards_total", "The requests that were sent on to an upstream.");
   out->Add(all.forwarded_reads, {{"kind", "read"}});
   out->Add(all.forwarded_writes, {{"kind", "write"}});
+  out->Metric("tidemark_replica_forwarded_reads_total", "The forwarded reads, by the reason.");
+  for (size_t i = 0; i < all.forward_reasons.size(); ++i) {
+    out->Add(all.forward_reasons[i],
+             {{"reason", replica::NameOf(static_cast<replica::ForwardReason>(i))}});
+  }
   ExposeReads(all.reads, out);
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
       .Add(all.open_requests);
@@ -103,7 +109,11 @@ void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* route
   const auto page = [parts, started_at](http::Exchange* exchange) {
     ServeReplicaPage(parts, started_at, exchange);
   };
-  AddProbeRoutes({parts.core, parts.security, "", readiness, metrics, page}, routes);
+  const auto reports = [replica = parts.replica](const OnReports& done) {
+    done(std::make_shared<CollectedReports>(
+        CollectedReports{.reports = replica->replicas(net::Now())}));
+  };
+  AddProbeRoutes({parts.core, parts.security, "", readiness, metrics, page, reports}, routes);
 }
 
 }  // namespace tidemark::monitoring

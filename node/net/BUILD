@@ -36,6 +36,7 @@ cc_library(
         ":roles",
         "//common/base",
         "//common/base:status_text",
+        "//common/text",
         "//common/text:text_file",
         "//common/tls",
         "//third_party:absl",
@@ -62,6 +63,7 @@ bundled_library(
         "clients/request_counts.h",
         "clients/request_queue.h",
         "clients/request_table.h",
+        "clients/request_times.h",
         "clients/served_connection.h",
     ],
     deps = [

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import urllib.error
 import urllib.request
 from collections.abc import Sequence
@@ -64,6 +65,14 @@ class Node(loopback.Node):
     def send(self, request: dict) -> dict:
         return self.ask(**request)
 
+    def report(self, *reports: dict) -> None:
+        """Poses as a replica. Each report needs a `name`, a `number`, and may have the number of the replica `above` it."""
+        full = [{"incarnation": f"{one['number']:016x}", "upstream": self.name, "uptime_ms": int(1000 * time.monotonic()),
+                 "applied_index": 1, "lag": 0, "age_ms": 5, "reads_per_second": 0, "forwarded_per_second": 0, "reported_ms_ago": 0,
+                 **({"upstream_incarnation": f"{one['above']:016x}"} if "above" in one else {}), **one} for one in reports]
+        reply = self.ask_in_turn([{"type": "feed", "kind": "subscribe"}, {"type": "feed", "kind": "freshness", "reports": full}])
+        assert reply["type"] == "freshness_ok", reply
+
     def metrics(self) -> dict[str, float]:
         """By name and labels, without `tidemark_`."""
         return {name: float(value) for name, value in re.findall(r"^tidemark_(.*) (\S+)$", self.get("/metrics")[1], re.MULTILINE)}
@@ -104,9 +113,9 @@ class Cluster(loopback.Stack):
                 wait_for(node.is_ready if "--bootstrap" in flags else lambda node=node: node.get("/livez")[0])
             until_started.pop_all()
 
-    def replica(self, upstream: Node, *flags: str) -> Node:
+    def replica(self, upstream: Node, *flags: str, name: str = "replica") -> Node:
         """Starts a read replica, and returns it when it is ready."""
-        replica = Node(self, "replica", self.dir / os.urandom(8).hex())
+        replica = Node(self, name, self.dir / os.urandom(8).hex())
         replica.headers = upstream.headers
         replica.start_replica([upstream.client], *flags)
         wait_for(replica.is_ready)

@@ -86,6 +86,7 @@ void ClientConnection::OnBytes(std::string_view bytes) {
 
 void ClientConnection::HandleLines(std::string_view bytes) {
   lines_.set_max_bytes(owner()->limits().max_line_bytes());
+  lines_read_at_ = Now();
   bool line_ended = false;
   size_t left = owner()->options().max_lines_per_turn;
   while (open() && !disconnects() && !bytes.empty() && !MustWait() && left > 0) {
@@ -129,6 +130,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     std::string text = wire::Misdirected(node, dest);
     return Refuse({request->from, ErrorOf(protocol::ErrorCode::kMalformed, text), text});
   }
+  if (holder_) holder_->CountRequest();
   const Permission permission = Authorize(rights_, &request->body);
   if (!permission.allowed()) {
     Refuse({request->from, permission.error(), permission.refusal});
@@ -140,7 +142,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
                      std::holds_alternative<protocol::FeedRequest>(request->body);
   const size_t place =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
-                     waits, CountedTypeOf(request->body), permission.hides_value});
+                     waits, CountedTypeOf(request->body), permission.hides_value, lines_read_at_});
   owner()->AddRequest(number(), place, line.size(), std::move(*request));
 }
 
@@ -214,7 +216,7 @@ void ClientConnection::AddReply(protocol::Reply reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
   if (request.ended) return;
   if (request.hides_value) HideValue(&reply.body);
-  owner()->answered()->Add(request.type, reply.body);
+  owner()->CountReply(request.type, reply.body, request.read_at);
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
@@ -247,6 +249,7 @@ void ClientConnection::ContinueLater() {
 
 void ClientConnection::OnEndOfInput() {
   input_ended_ = true;
+  lines_read_at_ = Now();
   // The last line may lack its newline.
   const std::optional<LineSplitter::Line> last = lines_.Last();
   if (last && !disconnects()) HandleLine(*last);

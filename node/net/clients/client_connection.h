@@ -68,6 +68,7 @@ class ClientConnection final : public ServedConnection {
   void ContinueLater();
 
   LineSplitter lines_;
+  Time lines_read_at_;                  // the clock is read once for a batch of lines
   Time line_begun_at_ = Time::Never();  // of the unfinished line
   std::string waiting_lines_;
   RequestTable requests_;

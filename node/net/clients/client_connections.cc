@@ -80,6 +80,7 @@ void ClientConnections::Start(NewConnection accepted, const Protocol& protocol) 
 
 void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
   std::vector<std::shared_ptr<ServedConnection>> answered;
+  replied_at_ = Now();
   for (protocol::Reply& reply : replies) {
     const auto found = connections_.find(ConnectionOf(reply.to));
     if (found == connections_.end()) continue;

@@ -15,6 +15,7 @@
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
 #include "node/net/clients/request_counts.h"
+#include "node/net/clients/request_times.h"
 #include "node/net/mailbox.h"
 #include "node/server/io.h"
 #include "protocol/requests.h"
@@ -86,7 +87,14 @@ class ClientConnections {
   void SubmitRequests();
   // Tells the core, if the connection has ever waited for changes. See server::ClientLeft.
   void ClientLeft(uint64_t connection, bool may_read);
-  RequestCounts* answered() { return &answered_; }  // any thread may read it
+  // To be called by AddReply, for a request that was read at `read_at`.
+  void CountReply(RequestType type, const protocol::ReplyBody& reply, Time read_at) {
+    answered_.Add(type, reply);
+    times_.Add(type, replied_at_ - read_at);
+  }
+  // Any thread may read these two.
+  const RequestCounts& answered() const { return answered_; }
+  const RequestTimes& times() const { return times_; }
   void CountRefusedLine() { ++counts_->refused_lines; }
   void CountDisconnected() { ++counts_->disconnected; }
   void Log(logging::Level level, std::string text, std::string kind);
@@ -121,6 +129,8 @@ class ClientConnections {
   std::vector<server::Input> requests_;  // not submitted yet
   size_t request_bytes_ = 0;
   RequestCounts answered_;
+  RequestTimes times_;
+  Time replied_at_;  // the clock is read once for a batch of replies
 };
 
 }  // namespace tidemark::net

@@ -122,8 +122,21 @@ void ClientPort::AwaitEncoding() const {
 
 uint64_t ClientPort::Answered(RequestType type, RequestOutcome outcome) const {
   uint64_t all = 0;
-  for (const auto& of_thread : connections_) all += of_thread->answered()->Get(type, outcome);
+  for (const auto& of_thread : connections_) all += of_thread->answered().Get(type, outcome);
   return all;
+}
+
+RequestTimes::Histogram ClientPort::TimesOf(RequestType type) const {
+  RequestTimes::Histogram all;
+  for (const auto& of_thread : connections_) of_thread->times().MergeInto(type, &all);
+  return all;
+}
+
+void ClientPort::RunInCoreAfter(Duration delay, std::function<void()> task) const {
+  EventLoop* const loop = threads_.front()->loop();
+  loop->Post([loop, delay, core = core_, task = std::move(task)] {
+    loop->RunAfter(delay, [core, task] { core->Put(task); });
+  });
 }
 
 void ClientPort::RunInEachThread(const std::function<void(ClientConnections*)>& task) {

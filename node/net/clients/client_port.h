@@ -51,12 +51,16 @@ class ClientPort {
   void ResumeReading();
   // To be called when tokens or certificates were reloaded.
   void RecheckAccess();
+  // Gives the core a task after `delay`, for a request that must not wait for ever.
+  void RunInCoreAfter(Duration delay, std::function<void()> task) const;
   void StopListening();
   // See ClientConnections.
   void Finish();
   void Abandon();
   const ClientCounts& counts() const { return counts_; }
   uint64_t Answered(RequestType type, RequestOutcome outcome) const;
+  RequestTimes::Histogram TimesOf(RequestType type) const;
+  const Tokens* tokens() const { return options_.tokens; }  // may be null
   size_t max_connections() const { return options_.max_connections; }
 
  private:

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
+#include "common/base/time.h"
 #include "node/net/clients/request_counts.h"
 
 namespace tidemark::net {
@@ -25,7 +26,8 @@ class RequestTable {
     bool waits = false;  // for a change, which may take a minute
     RequestType type = RequestType::kEcho;
     bool hides_value = false;  // see Permission
-    bool ended = false;        // the client has got an error, and the node's reply is to be dropped
+    Time read_at = {};
+    bool ended = false;  // the client has got an error, and the node's reply is to be dropped
   };
 
   // Returns the request's number. It may be used again after Remove.

@@ -65,6 +65,7 @@ class Exchange {
   const Request& request() const { return *request_; }
   const std::string& key() const { return key_; }  // what stands for "{key}", without escapes
   const std::vector<Parameter>& parameters() const { return parameters_; }
+  const net::Rights& rights() const { return rights_; }
   // Returns null if the request has no such parameter.
   const std::string* Find(std::string_view parameter) const;
   // Removes this parameter and makes its value the key. Returns false if the request has none.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
@@ -59,7 +60,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   }
 
   void AddReply(protocol::Reply reply) override {
-    owner()->answered()->Add(asked_type_, reply.body);
+    owner()->CountReply(asked_type_, reply.body, asked_at_);
     conversation_.Answer(std::move(reply));
   }
 
@@ -178,11 +179,18 @@ class HttpConnection final : public net::ServedConnection, private Channel {
       if (!holder_) return std::nullopt;
       authorization_ = *authorization;
     }
+    holder_->CountRequest();
+    is_counted_ = true;
     return holder_->rights;
   }
 
   void Submit(protocol::ClientRequest request, size_t bytes) override {
     asked_type_ = net::CountedTypeOf(request.body);
+    asked_at_ = net::Now();
+    // Otherwise a token whose stream of events stays open for days would look unused.
+    const bool continues_stream =
+        !std::exchange(is_counted_, false) && asked_type_ == net::RequestType::kChanges;
+    if (continues_stream && holder_) holder_->CountRequest();
     owner()->AddRequest(number(), /*number=*/0, bytes, std::move(request));
     has_asked_ = true;
   }
@@ -210,6 +218,8 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   bool has_asked_ = false;
   bool has_sent_ = false;
   net::RequestType asked_type_ = net::RequestType::kEcho;
+  Time asked_at_;
+  bool is_counted_ = false;  // the next Submit is the first of its request
 };
 
 }  // namespace

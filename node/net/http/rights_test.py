@@ -119,6 +119,7 @@ ROUTES = {
     "POST /v1/clients": ([{"body": {}}], []),
     "PUT /v1/limit": admin_only(body={"max_data_bytes": 1}),
     "GET /v1/backup": admin_only(),
+    "GET /v1/replicas": ([], [({}, "all keys")]),
     **dict.fromkeys(["GET /v1/status", "GET /v1/members", "GET /v1/openapi.json", "GET /metrics", "GET /livez", "GET /readyz",
                      "OPTIONS /livez", "OPTIONS /readyz", "OPTIONS /", "GET /", "GET /live.json", "GET /live.css", "GET /live.js"], FOR_ALL),
 }

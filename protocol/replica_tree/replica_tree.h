@@ -1,0 +1,41 @@
+// The reports of read replicas, arranged for an operator (docs/monitor.md).
+#ifndef TIDEMARK_PROTOCOL_REPLICA_TREE_REPLICA_TREE_H_
+#define TIDEMARK_PROTOCOL_REPLICA_TREE_REPLICA_TREE_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/json/json.h"
+#include "protocol/feed.h"
+
+namespace tidemark::protocol {
+
+struct ReplicaTree {
+  struct Row {
+    ReplicaReport report;
+    uint64_t tier = 1;  // 1 if its upstream has no row
+  };
+  struct Totals {
+    uint64_t replicas = 0;
+    uint64_t reads_per_second = 0;
+    uint64_t forwarded_per_second = 0;
+  };
+  std::vector<Row> rows;  // each is followed by the replicas below it
+  Totals unlisted;
+};
+
+// `reports` may come from several nodes, and name a replica more than once.
+ReplicaTree ArrangeReplicas(std::vector<ReplicaReport> reports);
+
+// Returns "ok", "loading", "stale" or "silent".
+std::string_view ReplicaState(const ReplicaReport& report);
+
+// `unanswered` are the members whose reports are missing.
+std::vector<json::Json::Member> ReplicasAsJson(const ReplicaTree& tree,
+                                               const std::vector<std::string>& unanswered);
+
+}  // namespace tidemark::protocol
+
+#endif  // TIDEMARK_PROTOCOL_REPLICA_TREE_REPLICA_TREE_H_
