@@ -109,6 +109,10 @@ absl::StatusOr<Command> ParseStatus(Arguments& arguments) {
 
 absl::StatusOr<Command> ParseHealth(Arguments& arguments) { return arguments.Finish(ShowHealth{}); }
 
+absl::StatusOr<Command> ParseReplicas(Arguments& arguments) {
+  return arguments.Finish(ShowReplicas{});
+}
+
 // Takes HOST:PORT if there is another argument. A port that is left out is `default_port`.
 std::string TakeAddress(Arguments* arguments, uint16_t default_port) {
   if (arguments->empty()) return "";
@@ -293,43 +297,25 @@ absl::StatusOr<Command> ParseExit(Arguments& arguments) { return arguments.Finis
 
 Parser ParserOf(std::string_view name) {
   static const auto& parsers = *new std::map<std::string_view, Parser>{
-      {"write", ParseWrite},
-      {"read", ParseRead},
-      {"get", ParseRywRead},
-      {"cas", ParseCas},
-      {"delete", ParseDelete},
-      {"txn", ParseTxn},
-      {"fate", ParseFate},
-      {"use", ParseUse},
-      {"status", ParseStatus},
-      {"kill", ParseKill},
-      {"restart", ParseRestart},
-      {"partition", ParsePartition},
-      {"heal", ParseHeal},
-      {"help", ParseHelp},
-      {"exit", ParseExit},
-      {"session", ParseSession},
-      {"members", ParseMembers},
-      {"transfer", ParseTransfer},
-      {"record", ParseRecord},
-      {"diagram", ParseDiagram},
-      {"lag", ParseLag},
-      {"hold", ParseHold},
-      {"keys", ParseKeys},
-      {"scan", ParseScan},
-      {"count", ParseCount},
-      {"watch", ParseWatch},
-      {"export", ParseExport},
-      {"import", ParseImport},
-      {"health", ParseHealth},
-      {"backup", ParseBackup},
-      {"ping", ParsePing},
-      {"clear", ParseClear},
-      {"limit", ParseLimit},
-      {"mget", ParseBatchRead},
-      {"increment", ParseIncrement},
-      {"take", ParseTake},
-      {"delete-prefix", ParseDeletePrefix},
+      {"write", ParseWrite},     {"read", ParseRead},
+      {"get", ParseRywRead},     {"cas", ParseCas},
+      {"delete", ParseDelete},   {"txn", ParseTxn},
+      {"fate", ParseFate},       {"use", ParseUse},
+      {"status", ParseStatus},   {"kill", ParseKill},
+      {"restart", ParseRestart}, {"partition", ParsePartition},
+      {"heal", ParseHeal},       {"help", ParseHelp},
+      {"exit", ParseExit},       {"session", ParseSession},
+      {"members", ParseMembers}, {"transfer", ParseTransfer},
+      {"record", ParseRecord},   {"diagram", ParseDiagram},
+      {"lag", ParseLag},         {"hold", ParseHold},
+      {"keys", ParseKeys},       {"scan", ParseScan},
+      {"count", ParseCount},     {"watch", ParseWatch},
+      {"export", ParseExport},   {"import", ParseImport},
+      {"health", ParseHealth},   {"replicas", ParseReplicas},
+      {"backup", ParseBackup},   {"ping", ParsePing},
+      {"clear", ParseClear},     {"limit", ParseLimit},
+      {"mget", ParseBatchRead},  {"increment", ParseIncrement},
+      {"take", ParseTake},       {"delete-prefix", ParseDeletePrefix},
       {"lock", ParseLock},
   };
   return parsers.at(name);

@@ -119,6 +119,9 @@ struct CheckBackup {
 struct ShowHealth {
   bool operator==(const ShowHealth&) const = default;
 };
+struct ShowReplicas {
+  bool operator==(const ShowReplicas&) const = default;
+};
 struct ShowMembers {
   bool wait = false;  // until no change goes on
   bool operator==(const ShowMembers&) const = default;
@@ -198,9 +201,9 @@ using Command =
     std::variant<Nothing, client::WriteRequest, client::ReadRequest, Fate, Use, ShowStatus,
                  ShowMembers, CompleteChange, Transfer, ShowSession, SetSession, ResetSession, Kill,
                  Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
-                 CountKeys, WatchKeys, Export, Import, ShowHealth, TakeBackup, CheckBackup,
-                 WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead, Exchange,
-                 DeleteKeys, LockAndRun>;
+                 CountKeys, WatchKeys, Export, Import, ShowHealth, ShowReplicas, TakeBackup,
+                 CheckBackup, WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead,
+                 Exchange, DeleteKeys, LockAndRun>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

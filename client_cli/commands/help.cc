@@ -198,8 +198,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "Run a program under a lock (not at the prompt)",
        "  It waits for the lock, which is the key NAME, and renews it until the program ends. The\n"
        "  program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its exit status becomes\n"
-       "  the client's. If the lock may have been lost, the program's process group is ended, and\n"
-       "  the status is 4.\n"
+       "  the client's. If the lock may have been lost, the program and its descendants are ended,\n"
+       "  and the status is 4.\n"
        "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
        "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"},
       {"fate",
@@ -249,7 +249,18 @@ const std::vector<CommandHelp>& AllCommands() {
        "Check all members, and whether one may be stopped",
        "  A member is ready if it answers a linearizable read. The command takes at most two\n"
        "  seconds, and fails unless all members are ready. Members that are not among the\n"
-       "  endpoints are asked at their addresses, which are endpoints from then on.\n"},
+       "  endpoints are asked at their addresses, which are endpoints from then on.\n"
+       "  If only a read replica lets this client in, it checks that a quorum serves that "
+       "replica.\n"},
+      {"replicas",
+       {},
+       "replicas",
+       "Show the tree of read replicas",
+       "  It asks all members for what the replicas below them have reported, and fails if a "
+       "member\n"
+       "  does not answer. LAG is in log entries behind the upstream, AGE is the most that the "
+       "copy\n"
+       "  is out of date, and FORWARDED is the share of reads that went to the upstream.\n"},
       {"members",
        {},
        "members [CHANGE NODE …]",

@@ -96,7 +96,8 @@ class Shell final : public Host, private Reporter {
   // What all endpoints have answered.
   struct Round {
     std::vector<Probe> probes;
-    bool reached = false;  // one at least
+    std::vector<client::AttemptsResult> answers;  // of each probe, to the round's request
+    bool reached = false;                         // one at least
     bool interrupted = false;
   };
 
@@ -119,6 +120,7 @@ class Shell final : public Host, private Reporter {
   void Do(const Export& command);
   void Do(const Import& command);
   void Do(const ShowHealth& health);
+  void Do(const ShowReplicas& replicas);
   void Do(const TakeBackup& command);
   void Do(const CheckBackup& command);
   void Do(const Use& use);
@@ -196,7 +198,10 @@ class Shell final : public Host, private Reporter {
   bool ClaimOutput(const std::string& path, bool is_backup);
   void RefuseStdout();
 
-  Round AskAll(Time deadline, bool reads);
+  // Sends `request` to all endpoints, and to the members that are not among them.
+  Round AskMembers(const std::string& request, Duration default_time);
+  // `request` may be empty.
+  Round AskAll(Time deadline, const std::string& request);
   // Adds endpoints for the members that have none.
   void ReachMembers(const std::vector<Probe>& probes, Time deadline);
   // Returns a row for each member that has none. `rows` are those of all endpoints.
@@ -208,6 +213,7 @@ class Shell final : public Host, private Reporter {
   void ReportSlow(const std::vector<size_t>& endpoints);
   std::string WhatItWaitsFor(size_t endpoint);
 
+  bool IsReadReplica(size_t endpoint);
   NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
 
   const std::string& in_use() const { return nodes()[in_use_]; }

@@ -28,30 +28,38 @@ std::string WhyUnanswered(const client::AttemptsResult& attempts,
 
 }  // namespace
 
-// The first half of the time is for finding the members, so a node that hangs leaves time to ask
-// those that are not among the endpoints.
 void Shell::Do(const ShowHealth& /*health*/) {
   // Leaves the client time to start and to end within two seconds.
-  const Duration time = options_.change_timeout.value_or(Duration::Millis(1'800));
-  const Time deadline = caller_->Now() + time;
-  expects_silence_ = true;
-  Round round = AskAll(deadline - Duration{time.us / 2}, /*reads=*/false);
-  if (!round.interrupted) {
-    ReachMembers(round.probes, deadline);
-    round = AskAll(deadline, /*reads=*/true);
-  }
-  expects_silence_ = false;
+  Round round = AskMembers(R"({"type": "read", "key": ""})", Duration::Millis(1'800));
   if (round.interrupted) return out_.Fail("interrupted", "interrupted");
+  for (size_t i = 0; i < round.probes.size(); ++i) {
+    round.probes[i].problem = WhyUnanswered(round.answers[i], cluster_->words());
+  }
   const Health health = JudgeHealth(round.probes);
   out_.Print(RenderHealth(health), HealthAsJson(health));
   if (!health.healthy) out_.RaiseExitStatus(round.reached ? kFailed : kUnreachable);
 }
 
-Shell::Round Shell::AskAll(Time deadline, bool reads) {
+// The first half of the time is for finding the members, so a node that hangs leaves time to ask
+// those that are not among the endpoints.
+Shell::Round Shell::AskMembers(const std::string& request, Duration default_time) {
+  const Duration time = options_.change_timeout.value_or(default_time);
+  const Time deadline = caller_->Now() + time;
+  expects_silence_ = true;
+  Round round = AskAll(deadline - Duration{time.us / 2}, "");
+  if (!round.interrupted) {
+    ReachMembers(round.probes, deadline);
+    round = AskAll(deadline, request);
+  }
+  expects_silence_ = false;
+  return round;
+}
+
+Shell::Round Shell::AskAll(Time deadline, const std::string& request) {
   struct Questions {
     uint64_t status = 0;
     uint64_t members = 0;
-    uint64_t read = 0;
+    uint64_t request = 0;
   };
   Round round;
   const auto await = [&](uint64_t call) {
@@ -68,7 +76,7 @@ Shell::Round Shell::AskAll(Time deadline, bool reads) {
         return caller_->Start(CallOfOne(std::move(body), asked.size(), caller_->Now(), deadline));
       };
       asked.push_back({ask(R"({"type": "status"})"), ask(client::TextOf(client::ListMembers{})),
-                       reads ? ask(R"({"type": "read", "key": ""})") : 0});
+                       request.empty() ? 0 : ask(request)});
     }
     const client::AttemptsResult status = await(asked[i].status);
     const client::AttemptsResult members = await(asked[i].members);
@@ -78,8 +86,11 @@ Shell::Round Shell::AskAll(Time deadline, bool reads) {
       cluster_->SetName(i, ok->node.id);
       probe = {ok->node.id, *ok};
     }
+    const std::string_view reason = ReasonOf(status);
+    probe.refuses =
+        !probe.status && (status.reply || reason == "denied" || reason == "disconnected");
     if (const auto* ok = ReplyAs<protocol::MembersOk>(members)) probe.members = *ok;
-    if (reads) probe.problem = WhyUnanswered(await(asked[i].read), cluster_->words());
+    if (!request.empty()) round.answers.push_back(await(asked[i].request));
     round.probes.push_back(std::move(probe));
   }
   return round;

@@ -372,6 +372,7 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   reported.recovery_hint = cluster_->RecoveryHint();
   reported.own_cluster = options_.mode != Mode::kRemote;
   reported.one_command = options_.one_command;
+  reported.explained_by_replica = reply.typed.explanation && IsReadReplica(reply.endpoint);
   const std::string text = Concat(error ? out_.Where() : "", RenderReply(reported, reply.typed));
   if (out_.format() == OutputFormat::kText) {
     const bool is_table = std::holds_alternative<protocol::MembersOk>(reply.typed.body);

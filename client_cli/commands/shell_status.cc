@@ -68,6 +68,14 @@ NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& at
   return {node, std::nullopt, client::DescribeProblems(attempts, cluster_->words())};
 }
 
+bool Shell::IsReadReplica(size_t endpoint) {
+  if (!caller_->is_remote()) return false;
+  const client::AttemptsResult attempts =
+      caller_->Run(StatusCall(endpoint, caller_->Now(), options_.timeout)).attempts;
+  const auto* status = ReplyAs<protocol::StatusOk>(attempts);
+  return status != nullptr && status->role == protocol::Role::kReplica;
+}
+
 void Shell::UpdateWiped() {
   constexpr Duration kMax = Duration::Millis(500);
   for (const std::string& node : cluster_->wiped()) {

@@ -19,6 +19,7 @@ struct Asked {
   std::string recovery_hint = "";  // what would bring back a leader, if the client knows
   bool own_cluster = false;        // the client has started it
   bool one_command = false;        // no further command follows
+  bool explained_by_replica = false;
 };
 
 }  // namespace tidemark::cli

@@ -37,6 +37,28 @@ std::string_view WhyDecided(const protocol::Explanation& explain) {
   return "";
 }
 
+std::string_view WhyReplicaDecided(const protocol::Explanation& explain) {
+  using Decision = protocol::Explanation::Decision;
+  const bool is_behind = explain.applied_index < explain.need;
+  switch (explain.decision) {
+    case Decision::kServe:
+      return "the replica's copy has the entries that the read needs";
+    case Decision::kWait:
+      return "the replica's copy was behind, or not known to be fresh enough";
+    case Decision::kRedirect:
+      return is_behind ? "the replica's copy lacks entries that the read needs"
+                       : "the key is outside the replica's prefix, or its copy is too stale or "
+                         "cannot place the session";
+    case Decision::kNoLeader:
+      return "the replica has no upstream and waits for one";
+    case Decision::kLeaderPreferred:
+    case Decision::kProve:
+    case Decision::kLead:
+      break;
+  }
+  return WhyDecided(explain);
+}
+
 std::string Ms(const std::optional<Duration>& span) {
   return span ? Concat(span->us / 1000, ".", span->us / 100 % 10, " ms") : "not known";
 }
@@ -56,6 +78,13 @@ std::string RenderExplanation(const protocol::Explanation& explain) {
   ConcatTo(&text, "\n  expected: waiting here ", Ms(explain.expected_wait), "; asking the leader ",
            Ms(explain.expected_redirect));
   return text;
+}
+
+std::string RenderReplicaExplanation(const protocol::Explanation& explain) {
+  return Concat("  decision: ", protocol::EnumName(explain.decision), ", because ",
+                WhyReplicaDecided(explain), "\n  needed: index ", explain.need.value(),
+                "; applied: ", explain.applied_index.value(),
+                "\n  measured: round trip to the upstream ", Ms(explain.round_trip));
 }
 
 }  // namespace tidemark::cli

@@ -10,6 +10,8 @@ namespace tidemark::cli {
 
 // Returns indented lines for the user, without a newline at the end.
 std::string RenderExplanation(const protocol::Explanation& explain);
+// The same for a read replica, which has a copy and an upstream in place of a log and a leader.
+std::string RenderReplicaExplanation(const protocol::Explanation& explain);
 
 }  // namespace tidemark::cli
 

@@ -48,12 +48,16 @@ std::string RoleOf(const Health::Node& node) {
 }
 
 std::string_view StateOf(const Health& health) {
-  if (health.healthy) return "healthy";
+  if (health.healthy) return health.through_replica ? "available" : "healthy";
   return health.serves ? "degraded" : "unavailable";
 }
 
 std::string Verdict(const Health& health) {
   if (health.voters == 0) return "no node has told who the members are";
+  if (health.through_replica) {
+    return "a quorum serves reads through the replica. Before you stop a node, run `health` with "
+           "the cluster's own address and credentials";
+  }
   const std::string count = Concat(health.ready_voters, " of ", health.voters,
                                    health.voters == 1 ? " voter is" : " voters are", " ready; ");
   if (health.may_stop()) return count + "one node may be stopped now";
@@ -61,6 +65,28 @@ std::string Verdict(const Health& health) {
                 health.changing ? ", while the members change"
                 : health.serves ? ", because no majority would be left"
                                 : "");
+}
+
+// The clients of a sidecar often have no credentials for the members, or no route to them.
+// REQUIRES: `health` has a node for each member, and no others.
+void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed, Health* health) {
+  const auto serves = [&](const Probe& one) {
+    return IsReplica(one) && ProblemOf(one, &informed).empty();
+  };
+  const auto is_node = [](const Probe& one) { return one.status && !IsReplica(one); };
+  if (std::ranges::none_of(probes, serves) || std::ranges::any_of(probes, is_node)) return;
+  health->through_replica = health->serves = health->healthy = true;
+  health->leader = informed.members->leader;
+  std::vector<const Probe*> members;
+  members.reserve(health->nodes.size());
+  for (const auto& member : informed.members->members) members.push_back(ProbeOf(member, probes));
+  // If some members refuse this client, there is a route, and a silent one is probably down.
+  const bool has_route =
+      std::ranges::any_of(members, [](const Probe* one) { return one != nullptr && one->refuses; });
+  for (size_t i = 0; i < members.size(); ++i) {
+    health->nodes[i].is_unknown = !has_route || members[i] == nullptr || members[i]->refuses;
+    health->healthy &= health->nodes[i].is_unknown;
+  }
 }
 
 }  // namespace
@@ -114,6 +140,7 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
       ++health.voters;
       if (ready) ++health.ready_voters;
     }
+    JudgeThroughReplica(probes, *informed, &health);
   }
   for (const Probe& probe : probes) {
     const bool foreign = IsOfAnotherCluster(probe, informed);
@@ -135,7 +162,9 @@ std::string RenderHealth(const Health& health) {
   for (const Health::Node& node : health.nodes) {
     const std::string ready = node.name == health.leader ? "ready, leads" : "ready";
     rows.push_back({node.name, node.role || node.is_replica ? RoleOf(node) : "-",
-                    node.problem.empty() ? ready : "not ready: " + node.problem});
+                    node.problem.empty()
+                        ? ready
+                        : (node.is_unknown ? "not checked: " : "not ready: ") + node.problem});
   }
   return Concat(RenderTable(rows), "\n", StateOf(health), ": ", Verdict(health));
 }
@@ -144,9 +173,10 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
   using json::Json;
   std::vector<Json> nodes;
   for (const Health::Node& node : health.nodes) {
-    std::vector<Json::Member> row = {{"node", Json::String(OneLine(node.name))},
-                                     {"role", Json::String(RoleOf(node))},
-                                     {"ready", Json::Bool(node.problem.empty())}};
+    std::vector<Json::Member> row = {
+        {"node", Json::String(OneLine(node.name))},
+        {"role", Json::String(RoleOf(node))},
+        {"ready", node.is_unknown ? Json() : Json::Bool(node.problem.empty())}};
     if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
     nodes.push_back(Json::Object(std::move(row)));
   }

@@ -18,6 +18,7 @@ struct Probe {
   std::optional<protocol::StatusOk> status = {};
   std::optional<protocol::MembersOk> members = {};
   std::string problem = {};  // why it has not served a linearizable read; empty if it has
+  bool refuses = false;      // it runs, but wants TLS or an access token that this client lacks
 };
 
 // Returns the newest list of members in the cluster of the first node that has one; may be null.
@@ -31,6 +32,7 @@ struct Health {
     std::optional<MemberRole> role;  // nullopt: it is no member
     std::string problem;             // empty: it is ready
     bool is_replica = false;
+    bool is_unknown = false;  // `problem` lies between it and this client
   };
   std::vector<Node> nodes;
   std::string leader;
@@ -39,6 +41,9 @@ struct Health {
   bool serves = false;    // some member is ready
   bool healthy = false;   // all members are, and no endpoint leads to another cluster
   bool changing = false;  // the members
+  // This client can check no member, but a read replica has served it a linearizable read. Then
+  // `healthy` means only that no member is known to be down.
+  bool through_replica = false;
 
   // Whether a majority is left without any one more node.
   bool may_stop() const { return !changing && ready_voters > voters / 2 + 1; }

@@ -71,5 +71,33 @@ TEST(Health, ASilentEndpointIsKnownByItsAddress) {
             "be left");
 }
 
+// Only the sidecar, which comes last, has answered.
+std::vector<Probe> ProbesAtASidecar(bool members_refuse) {
+  std::vector<Probe> probes = ProbesOf(3);
+  Probe sidecar = probes[0];
+  sidecar.name = "sidecar";
+  sidecar.status->role = protocol::Role::kReplica;
+  for (Probe& probe : probes)
+    probe = {.name = probe.name, .problem = "no", .refuses = members_refuse};
+  probes.push_back(sidecar);
+  return probes;
+}
+
+TEST(Health, ASidecarShowsThatTheClusterIsAvailableButNotThatANodeMayStop) {
+  for (const bool members_refuse : {false, true}) {
+    std::vector<Probe> probes = ProbesAtASidecar(members_refuse);
+    EXPECT_TRUE(JudgeHealth(probes).healthy);
+    EXPECT_FALSE(JudgeHealth(probes).may_stop());
+    probes.back().problem = "no leader";
+    EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\nunavailable: "));
+  }
+}
+
+TEST(Health, AtASidecarASilentMemberIsDownIfOthersAnswer) {
+  std::vector<Probe> probes = ProbesAtASidecar(/*members_refuse=*/true);
+  probes[2].refuses = false;
+  EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\ndegraded: "));
+}
+
 }  // namespace
 }  // namespace tidemark::cli

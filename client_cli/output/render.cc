@@ -317,7 +317,10 @@ bool HasRead(const protocol::TxnOk& ok) {
 
 std::string RenderReply(const Asked& asked, const protocol::Reply& reply) {
   std::string text = std::visit([&](const auto& one) { return Render(asked, one); }, reply.body);
-  if (reply.explanation) ConcatTo(&text, "\n", RenderExplanation(*reply.explanation));
+  if (const auto& why = reply.explanation) {
+    ConcatTo(&text, "\n",
+             asked.explained_by_replica ? RenderReplicaExplanation(*why) : RenderExplanation(*why));
+  }
   return text;
 }
 

@@ -1,0 +1,74 @@
+// The shell: asks all members for the reports of the read replicas below them.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/reply.h"
+#include "client_cli/commands/shell.h"
+#include "client_cli/output/replicas.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+std::string WhyNoReports(const client::AttemptsResult& attempts,
+                         const client::EndpointWords& words) {
+  if (!attempts.reply) return client::DescribeProblems(attempts, words);
+  const protocol::Error* const error = client::ErrorIn(attempts.reply->typed);
+  if (error != nullptr && error->reason == protocol::Reason::kAccessDenied) {
+    return "it shows them only with an access token or a certificate that may read all keys";
+  }
+  const bool is_unknown = error != nullptr && !error->reason &&
+                          (error->code == protocol::ErrorCode::kMalformed ||
+                           error->code == protocol::ErrorCode::kNotSupported);
+  return is_unknown ? "it runs a release before 0.5" : client::ErrorTextIn(attempts.reply->typed);
+}
+
+std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
+  const Probe* const informed = NewestMembersView(probes);
+  if (informed == nullptr)
+    return {{.name = "the members", .problem = "no endpoint has told who they are"}};
+  std::vector<Probe> missing;
+  for (const protocol::MemberState& member : informed->members->members) {
+    const Probe* const probe = ProbeOf(member, probes);
+    const std::string problem = probe == nullptr ? "no endpoint leads to it" : probe->problem;
+    if (!problem.empty()) missing.push_back({.name = member.node, .problem = problem});
+  }
+  return missing;
+}
+
+}  // namespace
+
+void Shell::Do(const ShowReplicas& /*replicas*/) {
+  Round round = AskMembers(R"({"type": "feed", "kind": "replicas"})", Duration::Millis(4'000));
+  if (round.interrupted) return out_.Fail("interrupted", "interrupted");
+  std::vector<Probe>& probes = round.probes;
+  std::vector<protocol::ReplicaReport> reports;
+  for (size_t i = 0; i < probes.size(); ++i) {
+    if (const auto* const ok = ReplyAs<protocol::FreshnessOk>(round.answers[i])) {
+      reports.insert(reports.end(), ok->replicas.begin(), ok->replicas.end());
+    } else {
+      probes[i].problem = WhyNoReports(round.answers[i], cluster_->words());
+    }
+  }
+  if (std::ranges::none_of(probes, [](const Probe& one) { return one.problem.empty(); })) {
+    out_.Fail("no_reports",
+              Concat("no reports from ", probes.front().name, ": ", probes.front().problem));
+    return out_.RaiseExitStatus(round.reached ? kFailed : kUnreachable);
+  }
+
+  const std::vector<Probe> missing = MembersWithoutReports(probes);
+  std::vector<std::string> unanswered(missing.size());
+  std::ranges::transform(missing, unanswered.begin(), &Probe::name);
+  const protocol::ReplicaTree tree = protocol::ArrangeReplicas(std::move(reports));
+  Printer::Members json = protocol::ReplicasAsJson(tree, unanswered);
+  json.insert(json.begin(), TypeMember("replicas"));
+  out_.Print(RenderReplicas(tree), std::move(json));
+  for (const Probe& member : missing) {
+    out_.PrintNote(Concat("no reports from ", member.name, ": ", member.problem));
+    out_.RaiseExitStatus(kFailed);
+  }
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,57 @@
+#include "client_cli/output/replicas.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "client_cli/output/render.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cli {
+namespace {
+
+// One long name must not widen all rows. That of a pod, with a port, still fits.
+std::string ReportedText(const std::string& text) { return text.empty() ? "-" : OneLine(text, 70); }
+
+std::string ForwardedShare(const protocol::ReplicaReport& report) {
+  const uint64_t reads = report.reads_per_second;
+  if (reads == 0) return "-";
+  return Concat((100 * std::min(report.forwarded_per_second, reads) + reads / 2) / reads, "%");
+}
+
+std::vector<std::string> ReplicaCells(const protocol::ReplicaTree::Row& row) {
+  constexpr uint64_t kMaxIndent = 8;
+  const protocol::ReplicaReport& report = row.report;
+  std::vector<std::string> cells = {
+      std::string(2 * std::min(row.tier - 1, kMaxIndent), ' ') + ReportedText(report.name),
+      ReportedText(report.upstream), ReportedText(report.prefix)};
+  if (report.silent) {
+    cells.insert(cells.end(),
+                 {"-", "-", "-", "-", Concat("silent for ", report.reported_ms_ago / 1'000, "s")});
+  } else {
+    cells.insert(cells.end(),
+                 {Concat(report.lag), report.age_ms ? Concat(*report.age_ms, "ms") : "unknown",
+                  Concat(report.reads_per_second), ForwardedShare(report),
+                  std::string(protocol::ReplicaState(report))});
+  }
+  return cells;
+}
+
+}  // namespace
+
+std::string RenderReplicas(const protocol::ReplicaTree& tree) {
+  if (tree.rows.empty()) return "no read replica has sent a report";
+  std::vector<std::vector<std::string>> rows = {
+      {"NAME", "UPSTREAM", "PREFIX", "LAG", "AGE", "READS/S", "FORWARDED", "STATE"}};
+  for (const protocol::ReplicaTree::Row& row : tree.rows) rows.push_back(ReplicaCells(row));
+  std::string text = RenderTable(rows);
+  if (tree.unlisted.replicas > 0) {
+    ConcatTo(&text, "\nand ", tree.unlisted.replicas, " more, with ",
+             tree.unlisted.reads_per_second, " reads a second");
+  }
+  return text;
+}
+
+}  // namespace tidemark::cli

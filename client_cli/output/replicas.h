@@ -1,0 +1,16 @@
+// Renders the table of the command `replicas`.
+#ifndef TIDEMARK_CLIENT_CLI_OUTPUT_REPLICAS_H_
+#define TIDEMARK_CLIENT_CLI_OUTPUT_REPLICAS_H_
+
+#include <string>
+
+#include "protocol/replica_tree/replica_tree.h"
+
+namespace tidemark::cli {
+
+// Without a newline at the end.
+std::string RenderReplicas(const protocol::ReplicaTree& tree);
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_OUTPUT_REPLICAS_H_
