@@ -13,6 +13,7 @@ bundled_library(
         "client_impl.cc",
         "client_impl.h",
         "lock.cc",
+        "lock_table.h",
         "operations.cc",
         "signals_blocked.h",
     ],

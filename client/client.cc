@@ -51,9 +51,17 @@ ClientImpl::Callbacks CallbacksFor(const EndpointWords& words,
       .refuse = [done](Failure failure) { done(std::move(failure)); }};
 }
 
-std::unique_ptr<ClientImpl> CreateClient(const absl::StatusOr<Options>& options) {
+std::unique_ptr<ClientImpl> CreateClient(absl::StatusOr<Options> options,
+                                         const std::string& token_file) {
+  if (options.ok() && options->token.empty()) {
+    if (const absl::StatusOr<std::string> token = ReadAccessToken(token_file); token.ok()) {
+      options->token = *token;
+    } else {
+      options = token.status();
+    }
+  }
   const SignalsBlocked blocked;
-  return std::make_unique<ClientImpl>(options);
+  return std::make_unique<ClientImpl>(options, token_file);
 }
 
 // Starts a read, which may be answered with stale data if `stale` is not null.
@@ -280,8 +288,10 @@ ChangesResult Watcher::Poll(std::chrono::milliseconds wait) {
 
 // --- Client ---
 
-Client::Client(Options options) : impl_(CreateClient(std::move(options))) {}
-Client::Client() : impl_(CreateClient(OptionsFromEnvironment())) {}
+Client::Client(Options options) : Client(std::move(options), "") {}
+Client::Client(Options options, const std::string& token_file)
+    : impl_(CreateClient(std::move(options), token_file)) {}
+Client::Client() : impl_(CreateClient(OptionsFromEnvironment(), TokenFileFromEnvironment())) {}
 Client::~Client() = default;
 
 Session Client::NewSession() { return Session(impl_.get(), std::make_shared<SessionState>()); }

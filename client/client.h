@@ -64,6 +64,15 @@ struct LockOptions {
   std::function<void(const std::string& why)> on_lost = {};
 };
 
+// Follows or ends the wait for a lock. Both functions are called in the thread that waits.
+struct LockWait {
+  // Is told, as text for people, why the lock cannot be acquired yet.
+  std::function<void(const std::string& why)> on_blocked = {};
+  // Is polled. If it returns true, Lock finishes a write that is under way, and fails with
+  // kCancelled.
+  std::function<bool()> is_cancelled = {};
+};
+
 // For Session::StaleIfError: any age will do, also an unknown one.
 inline constexpr std::chrono::milliseconds kAnyAge = std::chrono::milliseconds::max();
 
@@ -121,8 +130,10 @@ class Session {
   DeletePrefixResult DeletePrefix(const std::string& prefix,
                                   std::chrono::milliseconds timeout = {});
   // Waits until it has the lock, which is the key `name`. This session then sees all that earlier
-  // holders have written. After LockOptions::max_wait, the Failure has the reason "lock_held".
+  // holders have written. After LockOptions::max_wait, the Failure has the reason "lock_held" if
+  // another holds the lock, and is kUnavailable if no node can tell.
   LockResult Lock(std::string name, LockOptions options = {});
+  LockResult Lock(std::string name, LockOptions options, LockWait wait);
 
   // Work like Call, but return at once. `done` is called with the result, exactly once, in the
   // client's own thread; it must not block, and may start further calls.
@@ -233,6 +244,9 @@ class Client {
  public:
   // Connects when the first call needs it. If the options are wrong, each call fails and says why.
   explicit Client(Options options);
+  // Takes the access token from a file unless `options` has one, and reads that file again whenever
+  // a node refuses the token.
+  Client(Options options, const std::string& token_file);
   // Takes its options from the variables that the command line reads, such as TIDEMARK_CONNECT.
   // Without that one, it connects to `tidemark-node serve --dev` on this machine.
   Client();

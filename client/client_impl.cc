@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "client/reply.h"
+#include "client/request_text.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
@@ -22,7 +24,7 @@ constexpr std::string_view kEmptySession = R"(, "session": {})";
 
 }  // namespace
 
-ClientImpl::ClientImpl(const absl::StatusOr<Options>& options)
+ClientImpl::ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file)
     : options_(options.value_or(Options())),
       words_{options_.endpoints},
       core_(options_.endpoints.size(), /*accepts_restored=*/true),
@@ -34,8 +36,8 @@ ClientImpl::ClientImpl(const absl::StatusOr<Options>& options)
             core_.OnTime(net::Now());
             CarryOut();
           }) {
-  absl::StatusOr<std::unique_ptr<Network>> network =
-      Network::Create(thread_.io(), options_, [this](Event event) { OnEvent(std::move(event)); });
+  absl::StatusOr<std::unique_ptr<Network>> network = Network::Create(
+      thread_.io(), options_, [this](Event event) { OnEvent(std::move(event)); }, token_file);
   if (network.ok()) {
     network_ = *std::move(network);
   } else {
@@ -48,8 +50,12 @@ ClientImpl::~ClientImpl() {
   TM_ASSERT(!IsInCallback());
   auto done = std::make_shared<std::promise<void>>();
   thread_.loop()->Post([this, done] {
-    ends_ = true;
-    End([done] { done->set_value(); });
+    const auto end = [this, done] {
+      ends_ = true;
+      End([done] { done->set_value(); });
+    };
+    if (!core_.CanReleaseValues()) return end();
+    ReleaseValues([this, end] { thread_.loop()->Post(end); });
   });
   done->get_future().wait();
   thread_.Stop();
@@ -175,8 +181,28 @@ void ClientImpl::Finish(const CallResult& result) {
   const Pending pending = std::move(call.mapped());
   Release(pending.bytes);
   if (result.attempts.decided) last_answered_ = result.attempts.reply->endpoint;
+  if (result.attempts.decided && !IsError(result.attempts.reply->typed)) ++successes_;
+  if (core_.CanReleaseValues()) ReleaseValuesSoon();
   pending.callbacks.done(result);
   --unfinished_;
+}
+
+void ClientImpl::ReleaseValues(const std::function<void()>& done) {
+  Start(ReleaseCall(), kReleaseTimeout, nullptr,
+        {[done](const CallResult&) { done(); }, [done](const Failure&) { done(); }});
+}
+
+// In a busy client, another write does it first.
+void ClientImpl::ReleaseValuesSoon() {
+  if (std::exchange(releases_soon_, true)) return;
+  thread_.loop()->RunAfter(Duration::Millis(100), [this] {
+    if (ends_) return;
+    const uint64_t before = successes_;
+    ReleaseValues([this, before] {
+      releases_soon_ = false;
+      if (successes_ != before && core_.CanReleaseValues()) ReleaseValuesSoon();
+    });
+  });
 }
 
 }  // namespace tidemark::client

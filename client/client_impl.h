@@ -19,6 +19,7 @@
 #include "client/client.h"
 #include "client/core.h"
 #include "client/describe.h"
+#include "client/lock_table.h"
 #include "client/network.h"
 #include "client/session_state.h"
 #include "common/base/time.h"
@@ -35,8 +36,8 @@ class ClientImpl {
     std::function<void(Failure)> refuse;  // the call cannot even begin
   };
 
-  // If `options` is an error, each call fails with it.
-  explicit ClientImpl(const absl::StatusOr<Options>& options);
+  // If `options` is an error, each call fails with it. `token_file`: see Network::Create.
+  ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file);
   // See Client::~Client.
   ~ClientImpl();
 
@@ -50,6 +51,7 @@ class ClientImpl {
   const EndpointWords& words() const { return words_; }
   // Whether the calling thread is the client's own, which must not wait for calls.
   bool IsInCallback() const { return std::this_thread::get_id() == thread_id_; }
+  LockTable* locks() { return &locks_; }
 
  private:
   struct Pending {
@@ -66,6 +68,9 @@ class ClientImpl {
   void HandleEvents();
   void CarryOut();
   void Finish(const CallResult& result);
+  // Carries out a ReleaseCall.
+  void ReleaseValues(const std::function<void()>& done);
+  void ReleaseValuesSoon();
   void Release(size_t bytes);
   void Refuse(const std::function<void(Failure)>& refuse, Failure why);
   // All endpoints, beginning with the one that has answered last.
@@ -77,6 +82,7 @@ class ClientImpl {
   std::atomic<size_t> request_bytes_ = 0;
   std::string problem_;  // why no call can be made; empty if there is no reason
   std::atomic<std::thread::id> thread_id_;
+  LockTable locks_;
 
   net::IoThread thread_;
 
@@ -89,6 +95,8 @@ class ClientImpl {
   std::vector<Event> events_;
   bool ends_ = false;              // the destructor has begun
   bool refuses_for_good_ = false;  // a caller is being told so
+  bool releases_soon_ = false;
+  uint64_t successes_ = 0;  // of calls; without one, a release is not repeated
   size_t last_answered_ = 0;
 };
 

@@ -35,6 +35,13 @@ bool IsClientIdForgotten(const AttemptsResult& result) {
   return result.sent == 1 && result.reply && IsForgotten(result.reply->typed);
 }
 
+bool HasDeletedValue(const protocol::Reply& reply) {
+  const auto* const txn = std::get_if<protocol::TxnOk>(&reply.body);
+  return txn != nullptr && std::ranges::any_of(txn->ops, [](const protocol::TxnOp& op) {
+           return op.kind == protocol::TxnOp::Kind::kDelete && !op.value.empty();
+         });
+}
+
 // The endpoint that has just answered gets the next request first.
 void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
   std::rotate(endpoints->begin(), std::find(endpoints->begin(), endpoints->end(), endpoint),
@@ -71,6 +78,7 @@ bool ClientCore::Output::empty() const {
 // --- Calls ---
 
 uint64_t ClientCore::Start(Call call, Time now) {
+  if (call.only_releases && !CanReleaseValues()) call.problem = "there is nothing to release";
   if (!call.problem.empty()) {
     output_.results.push_back({.call = ++last_call_, .problem = std::move(call.problem)});
     return last_call_;
@@ -305,7 +313,10 @@ void ClientCore::ContinueWrites(Time now) {
 
 void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
   result.took = now - call->begun_at;
-  if (call->write && !result.decided && result.uncertain) {
+  if (call->write && result.decided && !IsError(result.reply->typed)) {
+    writer_.NoteSuccess(*call->write, HasDeletedValue(result.reply->typed));
+  }
+  if (call->write && !result.decided && result.uncertain && !call->call.only_releases) {
     LeaveUnsettled(*call, result.sent);
     // That one attempt had no effect says nothing about the others.
     if (result.reply && CertaintyOf(result.reply->typed) != Certainty::kUnknown) {

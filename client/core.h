@@ -81,6 +81,7 @@ struct Call {
   std::optional<std::chrono::milliseconds> stale_if_error = {};
   // The operations that a txn_ok repeats may be left out, which saves parsing them.
   bool ignores_operations = false;
+  bool only_releases = false;  // see ReleaseCall
 };
 struct CallResult {
   uint64_t call = 0;
@@ -137,6 +138,7 @@ class ClientCore {
 
   // The endpoints that a call in progress is waiting for.
   std::vector<size_t> AwaitedBy(uint64_t call) const;
+  bool CanReleaseValues() const { return writer_.CanReleaseValues(); }
   // See Writer::Find.
   std::optional<WriteId> FindWrite(uint64_t writer, uint64_t seq) const {
     return writer_.Find(writer, seq);

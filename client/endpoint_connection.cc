@@ -21,6 +21,11 @@ std::string_view MemberIn(std::string_view beginning, std::string_view name) {
   return rest.substr(0, rest.find(','));
 }
 
+bool DeniesAccess(std::string_view line) {
+  return MemberIn(line, "\"type\": ") == "\"error\"" &&
+         line.find(R"("reason": "access_denied")") != std::string_view::npos;
+}
+
 }  // namespace
 
 EndpointConnection::EndpointConnection(const net::IoContext& io, int fd,
@@ -77,6 +82,10 @@ void EndpointConnection::OnLongLine(std::string_view beginning) {
 }
 
 void EndpointConnection::OnLine(std::string_view line) {
+  // The calls of this connection are then repeated on the next one.
+  if (ready_ && DeniesAccess(line) && callbacks_.renew_token()) {
+    return Close("the access token has changed");
+  }
   if (has_sent_bare_ && line.starts_with("{\"type\": ")) {
     return callbacks_.on_line(Concat("{\"body\": ", line, "}"));
   }

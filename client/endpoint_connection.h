@@ -22,6 +22,7 @@ struct ConnectionOptions {
   // A connection ends if its node has more to read. Otherwise the requests of calls that have ended
   // would pile up for a node that hangs.
   size_t max_unsent_bytes = size_t{64} << 20;
+  std::string token_file = {};  // may have a newer token when `token` is refused
 };
 
 class EndpointConnection final : public net::Connection {
@@ -30,6 +31,8 @@ class EndpointConnection final : public net::Connection {
     std::function<void()> on_ready;  // requests can be sent
     std::function<void(std::string_view line)> on_line;
     std::function<void(const std::string& reason)> on_closed;  // the last call
+    // Access was denied. Returns whether the next connection has another token.
+    std::function<bool()> renew_token;
   };
 
   EndpointConnection(const net::IoContext& io, int fd, std::unique_ptr<net::Transport> transport,

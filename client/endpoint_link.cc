@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/environment.h"
 #include "common/base/assert.h"
 
 namespace tidemark::client {
@@ -51,7 +52,8 @@ void EndpointLink::TryNextAddress(const std::string& last_problem) {
                 callbacks_.on_connected();
               },
           .on_line = callbacks_.on_line,
-          .on_closed = [this](const std::string& reason) { OnClosed(reason); }});
+          .on_closed = [this, to](const std::string& reason) { OnClosed(to, reason); },
+          .renew_token = [this] { return RenewToken(); }});
   GiveUpLater();
   connection_->Start();
 }
@@ -65,12 +67,18 @@ void EndpointLink::GiveUpLater() {
                      });
 }
 
-void EndpointLink::OnClosed(const std::string& reason) {
+bool EndpointLink::RenewToken() { return RereadAccessToken(options_.token_file, &options_.token); }
+
+void EndpointLink::OnClosed(const net::Endpoint& to, const std::string& reason) {
   TM_ASSERT(connection_ != nullptr);
   const bool denied = connection_->denied();
   // Its functions are still running.
   io_.loop->Post([connection = std::exchange(connection_, nullptr)] {});
-  if (denied || !connecting_) return End(reason, denied);
+  if (denied && connecting_ && RenewToken()) {
+    untried_.push_back(to);
+  } else if (denied || !connecting_) {
+    return End(reason, denied);
+  }
   TryNextAddress(reason);
 }
 

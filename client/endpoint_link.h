@@ -43,14 +43,15 @@ class EndpointLink {
 
  private:
   void TryNextAddress(const std::string& last_problem);
-  void OnClosed(const std::string& reason);
+  void OnClosed(const net::Endpoint& to, const std::string& reason);
+  bool RenewToken();
   void GiveUpLater();
   void End(const std::string& detail, bool denied = false);
 
   const net::IoContext io_;
   const net::Address address_;
   const net::Tls* const tls_;
-  const ConnectionOptions options_;
+  ConnectionOptions options_;
   const Callbacks callbacks_;
   bool connecting_ = false;
   std::vector<net::Endpoint> untried_;  // resolved addresses, the next one last

@@ -64,11 +64,21 @@ absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
   return absl::InvalidArgumentError(Concat("there is no token in ", path));
 }
 
+bool RereadAccessToken(const std::string& path, std::string* token) {
+  // A pipe can be read only once, and opening it again may block.
+  struct stat status = {};
+  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
+  const absl::StatusOr<std::string> read = ReadAccessToken(path);
+  return read.ok() && std::exchange(*token, *read) != *read;
+}
+
+std::string TokenFileFromEnvironment() { return VariableOrEmpty("TIDEMARK_TOKEN_FILE"); }
+
 absl::StatusOr<Options> OptionsFromEnvironment() {
   const std::string connect = VariableOrEmpty("TIDEMARK_CONNECT");
   const absl::StatusOr<std::string> endpoints = connect.empty() ? LocalEndpoint() : connect;
   if (!endpoints.ok()) return endpoints.status();
-  absl::StatusOr<std::string> token = ReadAccessToken(VariableOrEmpty("TIDEMARK_TOKEN_FILE"));
+  absl::StatusOr<std::string> token = ReadAccessToken(TokenFileFromEnvironment());
   if (!token.ok()) return token.status();
   Options options{.endpoints = absl::StrSplit(*endpoints, ',', absl::SkipWhitespace()),
                   .token = *std::move(token)};

@@ -16,6 +16,10 @@ absl::StatusOr<std::string> LocalEndpoint();
 // Returns the access token in this file, or an empty one for an empty path.
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path);
 
+// Returns whether the file now has another token than `token`, which it then replaces.
+bool RereadAccessToken(const std::string& path, std::string* token);
+
+std::string TokenFileFromEnvironment();
 // Reads the variables that stand for the flags of the command line.
 absl::StatusOr<Options> OptionsFromEnvironment();
 

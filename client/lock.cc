@@ -1,15 +1,19 @@
-// Session::Lock and HeldLock. A lock is a key with a lifetime, as in docs/store.md.
+// Session::Lock and HeldLock. A lock is a key with a lifetime, as in docs/locks.md.
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <random>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <variant>
+#include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "client/client.h"
 #include "client/client_impl.h"
 #include "client/request_text.h"
@@ -27,6 +31,10 @@ namespace {
 constexpr std::chrono::milliseconds kMinLockTtl{100};
 constexpr std::chrono::milliseconds kMaxLockTtl{protocol::kMaxTtlMs};
 constexpr Duration kOneSecond = Duration::Millis(1'000);
+// For the read that tells an outage from another holder when the wait is over.
+constexpr Duration kLastLookTime = Duration::Millis(3'000);
+constexpr int kMaxLateAttempts = 3;
+constexpr std::chrono::milliseconds kLockPause{50};
 constexpr char kKeyWasChanged[] = "its key was changed or deleted";
 
 // Tells people who holds the lock, and tells the holder that the key is its own.
@@ -43,15 +51,20 @@ bool MayPass(const Failure& failure) {
   return failure.kind == Failure::Kind::kUnavailable || failure.reason == "compacted";
 }
 
+Failure CancelledWait() {
+  return {Failure::Kind::kCancelled, "the wait for the lock was cancelled"};
+}
+
 }  // namespace
 
 // One acquisition of a lock. Between Acquire and Release, only its thread makes calls.
 class LockHolder {
  public:
-  LockHolder(const Session& session, std::string name, LockOptions options)
+  LockHolder(const Session& session, std::string name, LockOptions options, LockWait wait)
       : session_(session),
         key_(name),
         options_(std::move(options)),
+        wait_(std::move(wait)),
         ttl_(Duration::Millis(options_.ttl.count())) {}
   ~LockHolder() { Release(); }
 
@@ -59,7 +72,9 @@ class LockHolder {
   std::optional<Failure> Acquire();
   std::string Release();
   uint64_t fencing_token() const { return fencing_token_; }
+  bool is_in_forked_child() const { return getpid() != pid_; }
   bool lost() {
+    if (is_in_forked_child()) return true;
     const std::lock_guard lock(mutex_);
     return IsOver();
   }
@@ -68,11 +83,25 @@ class LockHolder {
   // The result of a step that has not failed is whether it has found what it was after.
   using Outcome = std::variant<bool, Failure>;
 
+  std::optional<Failure> Contend(Outcome is_free, Time deadline);
+  Outcome Create();
+  Outcome IsFree(Time deadline);
   Outcome AwaitFree(Time deadline);
+  bool IsCancelled() const { return wait_.is_cancelled && wait_.is_cancelled(); }
+  void ReportBlocked(const std::string& why) const {
+    if (wait_.on_blocked) wait_.on_blocked(why);
+  }
+  std::string NotAcquired(const std::string& why) const {
+    return Concat("the lock ", json::Shortened(key_.text()),
+                  " could not be acquired in time: ", why);
+  }
+
+  template <typename Result>
+  Result Ask(const auto& request, Time deadline);
+  void CancelUnsettled(Time deadline);
   Outcome Look(Time deadline);
   Outcome Send(WriteRequest request, Time deadline);
   Outcome SendIfOurs(bool deletes, Time deadline);
-  Outcome DeleteIfOurs() { return SendIfOurs(true, net::Now() + std::max(ttl_, kOneSecond)); }
   std::chrono::milliseconds TimeUntil(Time deadline) const;
 
   void KeepRenewing();
@@ -90,10 +119,14 @@ class LockHolder {
   const Json key_;
   const Json value_ = NewHolderName();
   const LockOptions options_;
+  LockWait wait_;  // empty after Acquire
   const Duration ttl_;
+  const pid_t pid_ = getpid();
+  std::string rival_ = "another client holds it";  // as of the last read
   uint64_t fencing_token_ = 0;
-  uint64_t version_ = 0;   // of the key when it was last known to be ours; 0 if it is not
-  bool in_doubt_ = false;  // a write with an unknown outcome may have given it another one
+  uint64_t version_ = 0;            // of the key when it was last known to be ours; 0 if it is not
+  bool in_doubt_ = false;           // a write with an unknown outcome may have given it another one
+  std::vector<WriteId> unsettled_;  // writes that may still take effect
 
   std::mutex mutex_;
   std::condition_variable woken_;
@@ -108,30 +141,19 @@ class LockHolder {
 std::optional<Failure> LockHolder::Acquire() {
   const auto max_wait = std::clamp(options_.max_wait.value_or(kMaxLockTtl), {}, kMaxLockTtl);
   const Time deadline = net::Now() + Duration::Millis(max_wait.count());
-  for (bool has_waited = false;; has_waited = true) {
-    sent_at_ = net::Now();
-    Outcome outcome = Send(Write{key_, value_, 0, options_.ttl}, Time::Never());
-    // A retry can report a success of long ago. Such a lock is given up and acquired again.
-    if (version_ != 0 && net::Now() < sent_at_ + Duration{ttl_.us / 2}) break;
-    // If the first attempt fails, the endpoints may be wrong, and waiting would hide that.
-    const auto* failure = std::get_if<Failure>(&outcome);
-    if (failure != nullptr && (!has_waited || !MayPass(*failure))) return *failure;
-    while (true) {
-      if (net::Now() >= deadline && failure != nullptr) return *failure;
-      if (net::Now() >= deadline) {
-        return Failure{.kind = Failure::Kind::kConditionFailed,
-                       .text = Concat("the lock ", json::Shortened(key_.text()),
-                                      " could not be acquired in time"),
-                       .reason = "lock_held"};
-      }
-      outcome = AwaitFree(deadline);
-      failure = std::get_if<Failure>(&outcome);
-      if (failure == nullptr && std::get<bool>(outcome)) break;
-      if (failure == nullptr) continue;
-      if (!MayPass(*failure)) return *failure;
-      std::this_thread::sleep_for(std::chrono::milliseconds(50));
-    }
+  LockTable* const locks = session_.client_->locks();
+  bool has_turn = false;
+  const absl::Cleanup ends_wait = [&] {
+    if (has_turn) locks->EndTurn(key_.text());
+    wait_ = {};
+  };
+  // If the first request fails, the endpoints may be wrong, and waiting would hide that.
+  const Outcome is_free = IsFree(Time::Never());
+  if (const auto* failure = std::get_if<Failure>(&is_free)) return *failure;
+  while (!has_turn && net::Now() < deadline && !IsCancelled()) {
+    has_turn = locks->TakeTurn(key_.text(), kLockPause);
   }
+  if (std::optional<Failure> failure = Contend(is_free, deadline)) return failure;
   fencing_token_ = version_;
   // Renewals must not advance the caller's session, whose reads would then wait for them.
   auto own = std::make_shared<SessionState>();
@@ -142,25 +164,70 @@ std::optional<Failure> LockHolder::Acquire() {
   return std::nullopt;
 }
 
+// After the deadline, only a new answer from the cluster says that the lock is held.
+std::optional<Failure> LockHolder::Contend(Outcome is_free, Time deadline) {
+  for (int late_attempts = 0; late_attempts <= kMaxLateAttempts;) {
+    if (IsCancelled()) return CancelledWait();
+    const bool tries = std::holds_alternative<bool>(is_free) && std::get<bool>(is_free);
+    const Outcome acquired = tries ? Create() : is_free;
+    if (IsCancelled()) return CancelledWait();
+    if (const auto* failure = std::get_if<Failure>(&acquired)) {
+      if (!MayPass(*failure) || late_attempts > 0) return *failure;
+      ReportBlocked(failure->text);
+      std::this_thread::sleep_for(kLockPause);
+    } else if (std::get<bool>(acquired)) {
+      return std::nullopt;
+    } else if (late_attempts > 0 && version_ == 0) {
+      return Failure{.kind = Failure::Kind::kConditionFailed,
+                     .text = NotAcquired(rival_),
+                     .reason = "lock_held"};
+    }
+    if (net::Now() >= deadline) ++late_attempts;
+    is_free = late_attempts > 0 ? IsFree(net::Now() + kLastLookTime) : AwaitFree(deadline);
+  }
+  return Failure{Failure::Kind::kUnavailable,
+                 NotAcquired("the cluster answers too slowly for its ttl")};
+}
+
+// True: the lock is held now.
+LockHolder::Outcome LockHolder::Create() {
+  sent_at_ = net::Now();
+  Outcome sent = Send(Write{key_, value_, 0, options_.ttl}, Time::Never());
+  if (std::holds_alternative<Failure>(sent) || !std::get<bool>(sent)) return sent;
+  // A retry can report a success of long ago. Such a lock is given up and acquired again.
+  if (net::Now() < sent_at_ + Duration{ttl_.us / 2}) return true;
+  ReportBlocked("the cluster answers too slowly for its ttl");
+  return false;
+}
+
+// Deletes a key that this client has left behind.
+LockHolder::Outcome LockHolder::IsFree(Time deadline) {
+  CancelUnsettled(deadline);
+  Outcome exists = Look(deadline);
+  if (std::holds_alternative<Failure>(exists)) return exists;
+  if (!std::get<bool>(exists)) return true;
+  if (version_ == 0) {
+    ReportBlocked(rival_);
+    return false;
+  }
+  Outcome deleted = SendIfOurs(/*deletes=*/true, deadline);
+  return std::holds_alternative<Failure>(deleted) ? deleted : true;
+}
+
 // False: the time is over.
 LockHolder::Outcome LockHolder::AwaitFree(Time deadline) {
   const auto soon = [deadline] { return std::max(deadline, net::Now() + kOneSecond); };
   // The position comes before the read, so no release can fall between the two.
   Changes request{.key = key_, .keys_only = true, .max_staleness = std::chrono::milliseconds(0)};
-  ChangesResult page = session_.Call(request, TimeUntil(soon()));
+  ChangesResult page = Ask<ChangesResult>(request, soon());
   if (const auto* failure = std::get_if<Failure>(&page)) return *failure;
-  Outcome exists = Look(soon());
-  if (std::holds_alternative<Failure>(exists)) return exists;
-  if (!std::get<bool>(exists)) return true;
-  if (version_ != 0) {
-    Outcome deleted = DeleteIfOurs();
-    return std::holds_alternative<Failure>(deleted) ? deleted : true;
-  }
+  Outcome is_free = IsFree(soon());
+  if (std::holds_alternative<Failure>(is_free) || std::get<bool>(is_free)) return is_free;
   request.max_staleness = std::chrono::milliseconds(kOneSecond.ToMillis());
   while (net::Now() < deadline) {
     request.since = std::get<ChangesOk>(page).since;
     request.max_wait = std::min(kWatchPoll, TimeUntil(deadline));
-    page = session_.Call(request, TimeUntil(soon()));
+    page = Ask<ChangesResult>(request, soon());
     if (const auto* failure = std::get_if<Failure>(&page)) return *failure;
     const std::vector<Change>& changes = std::get<ChangesOk>(page).changes;
     if (!changes.empty() && changes.back().kind != Change::Kind::kWrite) return true;
@@ -170,13 +237,45 @@ LockHolder::Outcome LockHolder::AwaitFree(Time deadline) {
 
 // --- Calls ---
 
+// Only for reads, whose results nobody needs after a cancellation.
+template <typename Result>
+Result LockHolder::Ask(const auto& request, Time deadline) {
+  if (!wait_.is_cancelled) return session_.Call(request, TimeUntil(deadline));
+  const auto promise = std::make_shared<std::promise<Result>>();
+  std::future<Result> result = promise->get_future();
+  session_.Start(
+      request, [promise](Result one) { promise->set_value(std::move(one)); }, TimeUntil(deadline));
+  while (result.wait_for(kLockPause) != std::future_status::ready) {
+    if (IsCancelled()) return CancelledWait();
+  }
+  return result.get();
+}
+
+// Otherwise a write that is late could create the key after a read has found none.
+void LockHolder::CancelUnsettled(Time deadline) {
+  while (!unsettled_.empty() && std::holds_alternative<FateOk>(
+                                    session_.Call(Fate{unsettled_.back()}, TimeUntil(deadline)))) {
+    unsettled_.pop_back();
+  }
+}
+
 // True: the key exists. Learns its version if it is ours.
 LockHolder::Outcome LockHolder::Look(Time deadline) {
-  const ReadResult read = session_.Call(Read{.key = key_, .meta = true}, TimeUntil(deadline));
+  const auto read = Ask<ReadResult>(ReadRequest(Read{.key = key_, .meta = true}), deadline);
   if (const auto* failure = std::get_if<Failure>(&read)) return *failure;
   const auto& ok = std::get<ReadOk>(read);
-  version_ = ok.value == value_ && ok.meta ? ok.meta->mod_index : 0;
-  return ok.value.has_value();
+  version_ = 0;
+  if (!ok.value || !ok.meta) return ok.value.has_value();
+  const std::string& holder = ok.value->text();
+  if (ok.value == value_ ||
+      (fencing_token_ == 0 && session_.client_->locks()->IsAbandoned(holder))) {
+    version_ = ok.meta->mod_index;
+  } else if (ok.meta->ttl) {
+    rival_ = Concat(json::Shortened(holder, 120), " holds it");
+  } else {
+    rival_ = "its key has no lifetime, so it stays until somebody deletes it";
+  }
+  return true;
 }
 
 // False: the condition does not hold.
@@ -196,6 +295,7 @@ LockHolder::Outcome LockHolder::Send(WriteRequest request, Time deadline) {
     return false;
   }
   in_doubt_ = true;
+  unsettled_.push_back(std::get<Unsettled>(written).write);
   return Failure{
       Failure::Kind::kUnavailable,
       Concat("no node has confirmed the write of the lock ", json::Shortened(key_.text()),
@@ -261,6 +361,7 @@ bool LockHolder::IsOver() {
 
 // Also after a failure of Acquire, which may have left the key.
 std::string LockHolder::Release() {
+  if (is_in_forked_child()) return "it belongs to the parent of this process";
   {
     const std::lock_guard lock(mutex_);
     IsOver();
@@ -268,7 +369,13 @@ std::string LockHolder::Release() {
   }
   woken_.notify_all();
   if (thread_.joinable()) thread_.join();
-  const Outcome deleted = DeleteIfOurs();
+  const Time deadline =
+      net::Now() + (fencing_token_ == 0 ? kLastLookTime : std::max(ttl_, kOneSecond));
+  CancelUnsettled(deadline);
+  const Outcome deleted = SendIfOurs(/*deletes=*/true, deadline);
+  if (std::holds_alternative<Failure>(deleted) || !unsettled_.empty()) {
+    session_.client_->locks()->Abandon(value_.text());
+  }
   const std::lock_guard lock(mutex_);
   if (const auto* failure = std::get_if<Failure>(&deleted)) {
     if (failure->kind == Failure::Kind::kHistoryLost) Lose(failure->text);
@@ -281,10 +388,15 @@ std::string LockHolder::Release() {
 // --- The public classes ---
 
 LockResult Session::Lock(std::string name, LockOptions options) {
+  return Lock(std::move(name), std::move(options), {});
+}
+
+LockResult Session::Lock(std::string name, LockOptions options, LockWait wait) {
   if (options.ttl < kMinLockTtl || options.ttl > kMaxLockTtl) {
     return Failure{Failure::Kind::kInvalid, "the ttl of a lock must be from 100 ms to ten years"};
   }
-  auto holder = std::make_unique<LockHolder>(*this, std::move(name), std::move(options));
+  auto holder =
+      std::make_unique<LockHolder>(*this, std::move(name), std::move(options), std::move(wait));
   if (std::optional<Failure> failure = holder->Acquire()) return *std::move(failure);
   return HeldLock(std::move(holder));
 }
@@ -292,7 +404,10 @@ LockResult Session::Lock(std::string name, LockOptions options) {
 HeldLock::HeldLock(std::unique_ptr<LockHolder> holder) : holder_(std::move(holder)) {}
 HeldLock::HeldLock(HeldLock&& other) noexcept = default;
 HeldLock& HeldLock::operator=(HeldLock&& other) noexcept = default;
-HeldLock::~HeldLock() = default;
+HeldLock::~HeldLock() {
+  // The child lacks the holder's thread, which the holder's destructor would wait for.
+  if (holder_ != nullptr && holder_->is_in_forked_child()) std::ignore = holder_.release();
+}
 
 uint64_t HeldLock::fencing_token() const { return holder_->fencing_token(); }
 bool HeldLock::lost() const { return holder_->lost(); }

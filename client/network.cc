@@ -22,13 +22,16 @@ absl::StatusOr<std::unique_ptr<net::Tls>> LoadTls(const std::optional<Tls>& file
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Network>> Network::Create(
-    const net::IoContext& io, const Options& options, const std::function<void(Event)>& on_event) {
+absl::StatusOr<std::unique_ptr<Network>> Network::Create(const net::IoContext& io,
+                                                         const Options& options,
+                                                         const std::function<void(Event)>& on_event,
+                                                         const std::string& token_file) {
   if (options.endpoints.empty()) return absl::InvalidArgumentError("no endpoint is given");
   absl::StatusOr<std::unique_ptr<net::Tls>> tls = LoadTls(options.tls);
   if (!tls.ok()) return tls.status();
   std::unique_ptr<Network> network(new Network(*std::move(tls)));
   ConnectionOptions each{options.token, options.max_reply_bytes};
+  each.token_file = token_file;
   each.max_unsent_bytes += std::min(options.max_request_bytes, SIZE_MAX / 2);
   network->context_ = {io, network->tls_.get(), std::move(each), on_event,
                        std::bind_front(&net::EventLoop::Resolve, io.loop)};

@@ -23,9 +23,12 @@ namespace tidemark::client {
 class Network {
  public:
   // `on_event` must not call the network. Returns InvalidArgument if an endpoint or a file in
-  // `options` cannot be used; the message says why.
-  static absl::StatusOr<std::unique_ptr<Network>> Create(
-      const net::IoContext& io, const Options& options, const std::function<void(Event)>& on_event);
+  // `options` cannot be used; the message says why. `token_file` is read whenever a node refuses
+  // the access token.
+  static absl::StatusOr<std::unique_ptr<Network>> Create(const net::IoContext& io,
+                                                         const Options& options,
+                                                         const std::function<void(Event)>& on_event,
+                                                         const std::string& token_file = "");
 
   // Adds an endpoint with this address, which leads to a Found event.
   void Add(net::Address address);

@@ -11,6 +11,7 @@
 #include "client/prefix_deletion.h"
 #include "client/request_text.h"
 #include "common/base/overloaded.h"
+#include "common/net/clock.h"
 
 namespace tidemark::client {
 namespace {
@@ -64,12 +65,14 @@ UpdateResult Session::Update(
     ReadResult read = Call(Read{.key = key, .meta = true}, timeout);
     if (auto* failure = std::get_if<Failure>(&read)) return std::move(*failure);
     auto& old = std::get<ReadOk>(read);
+    const Time read_at = net::Now();
     const std::optional<Json> value = function(std::move(old.value));
     if (!value) return UpdateOk{};
     const Meta meta = old.meta.value_or(Meta{});
     Write write{key, *value, meta.mod_index, ttl};
+    const std::chrono::milliseconds passed((net::Now() - read_at).ToMillis());
     // A key that is due still exists, and a write cannot say that.
-    if (!ttl && meta.ttl) write.ttl = std::max(*meta.ttl, std::chrono::milliseconds(1));
+    if (!ttl && meta.ttl) write.ttl = std::max(*meta.ttl - passed, std::chrono::milliseconds(1));
     WriteResult written = Call(std::move(write), timeout);
     const auto* const failure = std::get_if<Failure>(&written);
     if (failure == nullptr || failure->reason != "index_mismatch" ||

@@ -1,4 +1,7 @@
 // Tests batch reads, counters, updates, locks and stale reads with real nodes.
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -97,6 +100,60 @@ TEST_F(OperationsTest, APrefixIsDeletedAlthoughItsValuesExceedAnAnswer) {
   EXPECT_EQ(std::get<Failure>(session_.DeletePrefix("")).kind, Failure::Kind::kInvalid);
   EXPECT_EQ(Succeeded(session_.DeletePrefix("a/")).count, 1'201U);
   EXPECT_EQ(Succeeded(session_.Count({})).count, 1U);
+}
+
+TEST_F(OperationsTest, UpdateSubtractsTheTimeOfItsFunctionFromTheLifetime) {
+  Watcher clock = Succeeded(session_.Watch({.key = "clock"}));
+  Succeeded(session_.Call(Write{.key = "k", .value = 1, .ttl = hours(1)}));
+  Succeeded(session_.Update("k", [&](std::optional<Json> old) {
+    Succeeded(session_.Call(Write{.key = "clock", .value = 1, .ttl = milliseconds(300)}));
+    for (size_t seen = 0; seen < 2;) seen += Succeeded(clock.Next()).changes.size();
+    return old;
+  }));
+  EXPECT_LE(Look("k").meta->ttl, hours(1) - milliseconds(250));
+}
+
+TEST_F(OperationsTest, OneMoreWriteReleasesTheValueThatTakeHasDeleted) {
+  const auto last_index = [&] {
+    return Succeeded(session_.Call(Scan{.max_staleness = milliseconds(0)})).index;
+  };
+  for (const bool ends : {true, false}) {
+    Succeeded(session_.Call(Write{"code", 1}));
+    std::optional<Client> taker(std::in_place, Options{.endpoints = cluster_.EndpointsOf({"n1"})});
+    const uint64_t taken = Succeeded(taker->NewSession().Take("code")).commit_index;
+    while (!ends && last_index() == taken) std::this_thread::yield();
+    taker.reset();
+    EXPECT_GT(last_index(), taken);
+  }
+}
+
+TEST_F(OperationsTest, WaitersOfOneClientQueueForALock) {
+  constexpr uint64_t kWaiters = 20;
+  HeldLock first = Succeeded(session_.Lock("lock", {.ttl = hours(1)}));
+  std::atomic<uint64_t> blocked = 0;
+  InThreads(kWaiters, [&] {
+    bool is_counted = false;
+    const auto count = [&](const std::string& /*why*/) {
+      if (!std::exchange(is_counted, true) && ++blocked == kWaiters) first.Release();
+    };
+    Succeeded(client_.NewSession().Lock("lock", {.ttl = hours(1)}, {.on_blocked = count}));
+  });
+  EXPECT_LT(Succeeded(session_.Call(Write{"x", 1})).commit_index,
+            first.fencing_token() + 5 * kWaiters);
+}
+
+TEST_F(OperationsTest, AForkedChildNeitherHoldsNorReleasesALock) {
+  std::optional<HeldLock> held = Succeeded(session_.Lock("lock", {.ttl = hours(1)}));
+  const pid_t child = fork();
+  if (child == 0) {
+    const bool lost = held->lost();
+    held.reset();
+    _exit(lost ? 0 : 1);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(held->Release(), "");
 }
 
 TEST_F(OperationsTest, HoldersOfALockTakeTurnsWithRisingTokens) {

@@ -46,6 +46,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
                .max_staleness = std::chrono::milliseconds(0)};
   uint64_t deleted = 0;
   size_t batch = kKeysPerPage;
+  bool values_are_remembered = false;
   do {
     ScanResult scanned = scan(request);
     if (auto* failure = std::get_if<Failure>(&scanned)) return FailAfter(deleted, *failure);
@@ -60,6 +61,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
       const auto* const failure = std::get_if<Failure>(&written);
       if (failure == nullptr) {
         deleted += DeletedBy(std::get<WriteOk>(written));
+        values_are_remembered = count > 1;
       } else if (failure->reason == "too_large" && count > 1) {
         batch = count / 2;  // the answer has the old values
         continue;
@@ -71,6 +73,8 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
     }
     request.after = page.next;
   } while (request.after);
+  // See ReleaseCall. If this write fails, the keys are deleted all the same.
+  if (values_are_remembered) write(Txn{});
   return DeletePrefixOk{deleted};
 }
 

@@ -244,6 +244,12 @@ Call CallOf(const Scan& request, SessionState* session) {
   return ScanCall(request, /*count_only=*/false, session);
 }
 
+Call ReleaseCall() {
+  Call call = CallOf(WriteRequest(Txn{}), nullptr);
+  call.only_releases = true;
+  return call;
+}
+
 Call CountingCallOf(const Scan& request, SessionState* session) {
   return ScanCall(request, /*count_only=*/true, session);
 }

@@ -31,6 +31,12 @@ Call CallOf(const Changes& request, SessionState* session);
 // Counts the keys of a scan, or those of its first part.
 Call CountingCallOf(const Scan& request, SessionState* session);
 
+// The cluster remembers the reply of a write, with the values that it has deleted, until the same
+// client writes again. This call is such a write, and changes no key. If no deleted value is
+// remembered, it ends at once.
+Call ReleaseCall();
+inline constexpr std::chrono::milliseconds kReleaseTimeout{2'000};
+
 // Nodes ignore a session in these.
 std::string TextOf(const ListMembers& request);
 std::string TextOf(const TransferLeader& request);

@@ -41,13 +41,14 @@ void Writer::Open(uint64_t client, uint64_t key) {
 void Writer::Close(uint64_t client) {
   if (client != client_) return;
   client_ = 0;
-  last_seq_ = 0;
+  last_seq_ = deleting_seq_ = releasing_seq_ = 0;
   unanswered_.clear();
 }
 
 WriteId Writer::Begin() {
   TM_ASSERT(is_open());
   TM_ASSERT(keys_.contains(client_));
+  if (releasing_seq_ == 0 && CanReleaseValues()) releasing_seq_ = last_seq_ + 1;
   const bool is_new = unanswered_.insert(++last_seq_).second;
   TM_ASSERT(is_new);
   return *Find(client_, last_seq_);
@@ -56,6 +57,20 @@ WriteId Writer::Begin() {
 void Writer::Settle(const WriteId& id) {
   // After a restore, a later client id may have the same number.
   if (Find(client_, id.seq) == id) unanswered_.erase(id.seq);
+}
+
+void Writer::NoteSuccess(const WriteId& id, bool has_deleted) {
+  if (Find(client_, id.seq) != id) return;
+  if (has_deleted) {
+    deleting_seq_ = std::max(deleting_seq_, id.seq);
+    releasing_seq_ = 0;
+  } else if (releasing_seq_ != 0 && id.seq >= releasing_seq_) {
+    deleting_seq_ = releasing_seq_ = 0;
+  }
+}
+
+bool Writer::CanReleaseValues() const {
+  return deleting_seq_ != 0 && (unanswered_.empty() || *unanswered_.begin() > deleting_seq_);
 }
 
 void Writer::AppendOnce(const WriteId& id, std::string* out) const {

@@ -37,10 +37,17 @@ class Writer {
   // id; nullopt otherwise.
   std::optional<WriteId> Find(uint64_t writer, uint64_t seq) const;
 
+  // A write has succeeded. `has_deleted`: its outcome contains a value that it has deleted.
+  void NoteSuccess(const WriteId& id, bool has_deleted);
+  // Whether the cluster remembers deleted values that it would forget at the next write.
+  bool CanReleaseValues() const;
+
  private:
   uint64_t client_ = 0;  // 0: no client id
   uint64_t last_seq_ = 0;
   std::set<uint64_t> unanswered_;
+  uint64_t deleting_seq_ = 0;   // the last write whose outcome has deleted values, or 0
+  uint64_t releasing_seq_ = 0;  // the first write that lets the cluster forget that outcome, or 0
   std::map<uint64_t, uint64_t> keys_;  // of the last client ids
 };
 

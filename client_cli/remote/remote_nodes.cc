@@ -31,11 +31,12 @@ RemoteNodes::~RemoteNodes() {
 }
 
 absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::Options& options,
+                                                                 const std::string& token_file,
                                                                  ClusterControl* cluster) {
   std::unique_ptr<RemoteNodes> nodes(new RemoteNodes(cluster));
   absl::StatusOr<std::unique_ptr<client::Network>> network = client::Network::Create(
       nodes->thread_.io(), options,
-      [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); });
+      [self = nodes.get()](client::Event event) { self->OnEvent(std::move(event)); }, token_file);
   if (!network.ok()) return network.status();
   nodes->network_ = *std::move(network);
   return nodes;

@@ -22,6 +22,7 @@ class RemoteNodes final : public NodeLinks {
   // `cluster` is told of the endpoints that are found, and must outlive the result. Errors: as
   // client::Network::Create.
   static absl::StatusOr<std::unique_ptr<RemoteNodes>> Create(const client::Options& options,
+                                                             const std::string& token_file,
                                                              ClusterControl* cluster);
   ~RemoteNodes() override;
   RemoteNodes(const RemoteNodes&) = delete;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "client/client.h"
 #include "client/environment.h"
+#include "client/request_text.h"
 #include "client_cli/cluster_control.h"
 #include "client_cli/conversation.h"
 #include "client_cli/remote/remote_nodes.h"
@@ -56,6 +57,18 @@ bool NeedsNames(const std::vector<std::string>& command) {
          std::ranges::find(kAboutNodes, command.front()) != std::end(kAboutNodes);
 }
 
+void ReleaseDeletedValues(WaitingCaller* caller) {
+  caller->set_on_slow(nullptr);  // the shell is gone
+  const Duration timeout = Duration::Millis(client::kReleaseTimeout.count());
+  client::Call call = client::ReleaseCall();
+  call.plan = {.endpoints = {},
+               .deadline = caller->Now() + timeout,
+               .attempt_timeout = timeout,
+               .repeat = true,
+               .then_all = true};
+  caller->Run(std::move(call));
+}
+
 void Greet(const std::vector<std::string>& names) {
   std::printf(
       "Tidemark: connected to a cluster through %s.\n"
@@ -86,14 +99,17 @@ int RunRemoteSession(const Flags& flags) {
   const client::Options& options = *given;
   Signals signals;
   ClusterControl cluster({options.endpoints});
-  const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes = RemoteNodes::Create(options, &cluster);
+  const absl::StatusOr<std::unique_ptr<RemoteNodes>> nodes =
+      RemoteNodes::Create(options, flags.token_file, &cluster);
   if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
   if (NeedsNames(flags.command)) FindNames(&cluster, conversation.caller());
   if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
   const Duration timeout = Duration::Millis(options.timeout.count());
-  return conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
-                          /*resumed=*/false);
+  const int status = conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
+                                      /*resumed=*/false);
+  ReleaseDeletedValues(conversation.caller());
+  return status;
 }
 
 }  // namespace tidemark::cli

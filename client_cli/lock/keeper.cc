@@ -1,0 +1,174 @@
+#include "client_cli/lock/keeper.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <system_error>
+
+#include "client_cli/exit_status.h"
+#include "client_cli/lock/descendants.h"
+#include "client_cli/output/printer.h"
+
+namespace tidemark::cli {
+namespace {
+
+constexpr int kForwarded[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+constexpr int kForwardMark = 0x746d6c6b;  // the value of a signal from Keeper::Forward
+
+void WriteRecord(int fd, const auto& record) {
+  [[maybe_unused]] const ssize_t written = write(fd, &record, sizeof record);
+}
+
+bool ReadRecord(int fd, auto* record) { return read(fd, record, sizeof *record) == sizeof *record; }
+
+CaughtSignal CaughtFrom(const signalfd_siginfo& info) {
+  const bool is_forwarded = info.ssi_code == SI_QUEUE && info.ssi_int == kForwardMark;
+  return {static_cast<int>(info.ssi_signo),
+          is_forwarded ? CaughtSignal::Reach::kAllDescendants : CaughtSignal::Reach::kOnlyUs};
+}
+
+// Returns a descriptor from which each process reads its own signals. A signal that is ignored, as
+// under `nohup`, stays ignored.
+int TakeSignals(sigset_t* before) {
+  signal(SIGCHLD, SIG_DFL);  // otherwise the command's status would be discarded
+  sigset_t taken;
+  sigemptyset(&taken);
+  sigaddset(&taken, SIGCHLD);
+  for (const int number : kForwarded) {
+    struct sigaction action = {};
+    sigaction(number, nullptr, &action);
+    if (action.sa_handler != SIG_IGN) sigaddset(&taken, number);
+  }
+  sigset_t blocked = taken;
+  sigaddset(&blocked, SIGPIPE);
+  sigprocmask(SIG_BLOCK, &blocked, before);
+  return OrThrow(signalfd(-1, &taken, SFD_CLOEXEC), "cannot wait for signals");
+}
+
+sigset_t SignalSetOf(int number) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, number);
+  return set;
+}
+
+// Linux signals the newest member of a group first, so the relay has the signal before its parent.
+[[noreturn]] void RunRelay(int from_parent, int to_keeper) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  for (const int number : {SIGTSTP, SIGTTIN, SIGTTOU}) signal(number, SIG_IGN);
+  for (signalfd_siginfo info; ReadRecord(from_parent, &info);) {
+    CaughtSignal caught = CaughtFrom(info);
+    const sigset_t same = SignalSetOf(caught.number);
+    const timespec at_once = {};
+    siginfo_t own;
+    if (sigtimedwait(&same, &own, &at_once) > 0 && own.si_code != SI_QUEUE &&
+        own.si_pid == static_cast<pid_t>(info.ssi_pid)) {
+      caught.reach = CaughtSignal::Reach::kProcessGroup;
+    }
+    WriteRecord(to_keeper, caught);
+  }
+  _exit(0);
+}
+
+// Process 1 has to reap the orphans of others too.
+void PassSignalsOnUntilEndOf(pid_t keeper, int signals, int to_relay) {
+  while (true) {
+    signalfd_siginfo info;
+    if (ReadRecord(signals, &info) && info.ssi_signo != SIGCHLD) WriteRecord(to_relay, info);
+    for (pid_t child = 0; (child = waitpid(-1, nullptr, WNOHANG)) > 0;) {
+      if (child == keeper) return;
+    }
+  }
+}
+
+}  // namespace
+
+int OrThrow(int result, const char* what) {
+  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
+  return result;
+}
+
+Pipe::Pipe() {
+  int ends[2];
+  OrThrow(pipe2(ends, O_CLOEXEC), "cannot create a pipe");
+  read_end = ends[0];
+  write_end = ends[1];
+}
+
+int Keeper::Run(const std::function<LockExit(const Keeper&)>& body) {
+  Keeper keeper;
+  keeper.own_signals_ = TakeSignals(&keeper.original_mask_);
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  std::fflush(nullptr);
+  const Pipe to_relay;
+  const Pipe to_keeper;
+  const pid_t relay = OrThrow(fork(), "cannot start a process");
+  if (relay == 0) {
+    close(to_relay.write_end);
+    RunRelay(to_relay.read_end, to_keeper.write_end);
+  }
+  close(to_relay.read_end);
+  close(to_keeper.write_end);
+  const Pipe result;
+  const pid_t pid = OrThrow(fork(), "cannot start a process");
+  if (pid == 0) {
+    close(to_relay.write_end);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    keeper.from_relay_ = to_keeper.read_end;
+    keeper.to_parent_ = result.write_end;
+    keeper.Exit(body(keeper));
+  }
+  close(result.write_end);
+  PassSignalsOnUntilEndOf(pid, keeper.own_signals_, to_relay.write_end);
+  if (waitpid(relay, nullptr, WNOHANG) == 0) {
+    kill(relay, SIGKILL);
+    waitpid(relay, nullptr, 0);
+  }
+  LockExit exit;
+  if (!ReadRecord(result.read_end, &exit)) {
+    KillDescendants();
+    PrintError("the process that keeps the lock has died; the command does not run any more");
+    return kUnknown;
+  }
+  if (exit.signal != 0) {
+    const sigset_t fatal = SignalSetOf(exit.signal);
+    sigprocmask(SIG_UNBLOCK, &fatal, nullptr);
+    raise(exit.signal);  // has no effect on process 1
+  }
+  return exit.status;
+}
+
+std::optional<CaughtSignal> Keeper::Wait(int timeout_ms) const {
+  pollfd fds[] = {{from_relay_, POLLIN, 0}, {own_signals_, POLLIN, 0}};
+  poll(fds, 2, timeout_ms);
+  if (fds[0].revents != 0) {
+    CaughtSignal caught;
+    return ReadRecord(from_relay_, &caught) ? caught : CaughtSignal{SIGKILL};
+  }
+  signalfd_siginfo info;
+  if (fds[1].revents == 0 || !ReadRecord(own_signals_, &info) || info.ssi_signo == SIGCHLD) {
+    return std::nullopt;
+  }
+  return CaughtFrom(info);
+}
+
+void Keeper::Wake() { kill(getpid(), SIGCHLD); }
+
+void Keeper::Exit(LockExit exit) const {
+  std::fflush(stdout);
+  WriteRecord(to_parent_, exit);
+  _exit(0);
+}
+
+void Keeper::Forward(pid_t descendant, int number) {
+  sigqueue(descendant, number, {.sival_int = kForwardMark});
+  kill(descendant, SIGCONT);  // a stopped process would not act on it
+}
+
+}  // namespace tidemark::cli
