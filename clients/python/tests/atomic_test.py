@@ -5,6 +5,7 @@ import concurrent.futures
 import datetime
 import json
 import unittest
+from unittest import mock
 
 import tidemark
 from support import CUT, HOUR, Case, bare, problem, run_example, then
@@ -123,6 +124,12 @@ class Atomic(Case):
             self.db.update(self.key, str, ttl=ttl)
             self.assertEqual(self.hours(self.key), hours)
 
+    def test_update_subtracts_the_time_of_its_function_from_the_lifetime(self):
+        self.db.put(self.key, 1, ttl=3 * HOUR)
+        with mock.patch("tidemark._operations.time", monotonic=(clock := mock.Mock(return_value=0))):
+            self.db.update(self.key, lambda _: clock.configure_mock(return_value=HOUR))
+        self.assertEqual(self.hours(self.key), 2)
+
     def test_update_shows_its_function_no_old_value_and_writes_nothing_if_that_raises(self):
         self.db.put(self.key, 1)
         self.hold_n3()
@@ -159,10 +166,16 @@ class Atomic(Case):
         self.assertRaises(ValueError, self.db.delete_prefix, "")
         self.assertRaises(TypeError, self.db.delete_prefix, None)
 
+    def test_delete_prefix_finds_a_key_that_a_lagging_node_lacks(self):
+        self.hold_n3()
+        self.db.put(self.key, 1)
+        late = self.client(self.cluster.endpoints[::-1], max_staleness=HOUR, timeout=10)
+        self.assertEqual(late.delete_prefix(self.prefix, session=Session("new")), 1)
+
     def test_delete_prefix_does_not_claim_to_have_had_no_effect_after_its_first_page(self):
         self.through.txn([("w", f"{self.prefix}{i}", i) for i in range(1001)])
         denied = problem(403, 10, "access_denied")
-        self.faults.script("POST", denied, lambda request: request.forward(), denied)
+        self.faults.script("POST", denied, lambda request: request.forward(), denied, denied)
         self.assertRaises(tidemark.NoEffect, self.through.delete_prefix, self.prefix)
         self.assertRaisesRegex(tidemark.MayHaveHappened, "only 1000 keys", self.through.delete_prefix, self.prefix)
         self.assertEqual(self.db.count(self.prefix), 1)

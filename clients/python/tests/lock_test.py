@@ -68,7 +68,7 @@ class Lock(LockCase):
                 self.assertEqual((held.fencing_token, held.lost, held.wait_lost(0)), (change.index, False, False))
                 self.assertTrue(self.faults.seen[-1].path.endswith(f"ttl_ms={ttl}"))
                 held.check()
-            self.assertEqual((self.db.read(self.key), held.lost), (None, True))
+            self.assertEqual((self.db.read(self.key), held.lost, held.wait_lost()), (None, False, False))
             self.assertRaisesRegex(tidemark.LockLost, "released", held.check)
             values.add(change.value)
             tokens.append(held.fencing_token)
@@ -279,6 +279,31 @@ class Lock(LockCase):
             self.waiter().result()
         self.assertIn("will expire", logs.output[0])
 
+    def test_a_key_that_an_earlier_call_has_left_is_not_taken_for_another_holder(self):
+        for timeout in 0, TIMEOUT:
+            self.faults.script("DELETE", DENIED)
+            with self.assertLogs("tidemark"):
+                first = self.waiter().result()
+            self.assertGreater(self.waiter(timeout=timeout).result(), first)
+
+    def test_a_timeout_and_close_also_end_the_wait_in_the_queue(self):
+        self.db.put(self.key, "theirs")
+        first = self.waiter()
+        wait_for(self.polls)
+        second = self.waiter(timeout=None)
+        wait_for(lambda: self.through._locks.get().queues[self.key].turn._waiters)
+        self.assertRaises(tidemark.LockTimeout, self.waiter(timeout=0.1).result)
+        self.through.close()
+        for waiter in first, second:
+            self.assertRaisesRegex(tidemark.NoEffect, "closed", waiter.result, TIMEOUT)
+
+    def test_wait_lost_notices_a_suspension_during_the_wait(self):
+        with self.assertRaises(tidemark.LockLost), self.db.lock(self.key, ttl=HOUR) as held:
+            loss = self.threads.submit(held.wait_lost)
+            wait_for(lambda: held._lease._watchers)
+            self.skipped = HOUR
+            self.assertTrue(loss.result(TIMEOUT))
+
 
 class AsyncLock(Lock):
     is_async = True
@@ -311,15 +336,18 @@ class Interruptions(LockCase):
     def test_a_cancelled_release_still_releases(self):
         self.cancel_at("DELETE", lambda request, hold: (hold(), request.forward())[1])
 
-    def test_the_child_of_a_fork_does_not_release_the_lock_of_its_parent(self):
+    def test_the_child_of_a_fork_neither_holds_nor_releases_the_lock_of_its_parent(self):
         with contextlib.ExitStack() as stack:
-            stack.enter_context(self.client(self.cluster.endpoints, timeout=HOUR).lock(self.key, ttl=HOUR))
+            held = stack.enter_context(self.client(self.cluster.endpoints, timeout=HOUR).lock(self.key, ttl=HOUR))
             if (child := os.fork()) == 0:
                 try:
+                    self.assertTrue(held.lost and held.wait_lost())
+                    self.assertRaisesRegex(tidemark.LockLost, "parent", held.check)
                     stack.close()
-                finally:
                     os._exit(0)
-            os.waitpid(child, 0)
+                finally:
+                    os._exit(1)
+            self.assertEqual((os.waitpid(child, 0)[1], held.lost), (0, False))
             self.assertIsNotNone(self.db.read(self.key))
 
 

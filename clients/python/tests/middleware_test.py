@@ -31,6 +31,23 @@ class Signing(unittest.TestCase):
         self.assertRaises(ValueError, tidemark.verify_token, None, [])
         self.assertRaises(TypeError, tidemark.sign_token, "new", "secret")
 
+    def test_the_first_wrong_signature_is_a_warning(self):
+        cookie = Cookie("secret")
+        with self.assertNoLogs("tidemark"):
+            for header in "", "tidemark=", "tidemark=none", SIGNED:
+                cookie.session(header, None)
+        with self.assertLogs("tidemark") as logs:
+            for _ in range(2):
+                cookie.session(SIGNED[:-1], None)
+        self.assertEqual(["wrong signature" in line for line in logs.output], [True])
+
+    def test_a_user_whose_write_is_in_doubt_is_not_assumed_to_be_new(self):
+        cookie = Cookie("secret", assume_new=True)
+        (session := cookie.session("", None))._doubt()
+        header = dict(cookie.add_to([], session, False))["Set-Cookie"]
+        self.assertNotIn("Max-Age=0", header)
+        self.assertIsNone(cookie.session(header.partition(";")[0], None).token)
+
 
 class Wsgi(Case):
     def setUp(self):
@@ -64,6 +81,10 @@ class Wsgi(Case):
 
     def sent(self):
         return self.faults.seen[-1].headers["Tidemark-Session"]
+
+    def test_assume_new_applies_only_to_a_visitor_without_the_cookie(self):
+        for cookie, token in ("other=1", "new"), (SIGNED[:-1], None):
+            self.assertEqual((self.request(False, cookie, assume_new=True), self.sent()), ([], token))
 
     def test_only_a_write_sets_the_cookie_and_the_next_request_sends_its_token(self):
         self.assertEqual((self.request(False), self.sent()), ([], None))

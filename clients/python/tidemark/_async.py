@@ -71,7 +71,7 @@ class AsyncMirror(BaseMirror):
 
 class AsyncHeldLock(BaseHeldLock):
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
-        """Waits until `lost` is true or the timeout is over, and returns `lost`."""
+        """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return await run_async(self._lease.wait_lost(timeout))
 
 
@@ -170,7 +170,7 @@ class AsyncClient(BaseClient):
     async def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
                    session: Session | None = None) -> AsyncIterator[AsyncHeldLock]:
         """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
-        lease = Lease(self._operations, name, ttl)
+        lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             await run_async(lease.acquire(timeout, chosen(session)))
             yield AsyncHeldLock(lease)
@@ -186,7 +186,10 @@ class AsyncClient(BaseClient):
 
     async def close(self) -> None:
         """Ends the mirrors and the iterators of `changes`, and closes the kept connections."""
-        self._close()
+        try:
+            await run_async(self._operations.caller.forget_deletions())
+        finally:
+            self._close()
 
     async def __aenter__(self) -> "AsyncClient":  # noqa: PYI034 (Python 3.10 has no Self)
         return self

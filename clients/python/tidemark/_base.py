@@ -5,27 +5,32 @@ import ssl
 from collections.abc import Iterable
 
 from . import _environment
+from ._access import Access
 from ._calls import Caller, Duration
-from ._lock import Lease
+from ._lock import Lease, Locks
 from ._mirror import Follower
 from ._operations import Operations
 from ._session import Session, chosen
+from ._steps import PerProcess
 
 
 class BaseClient:
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, access_token: str | None = None,
                  ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: Duration = 10,
-                 max_staleness: Duration | None = None, max_connections: int = 64) -> None:
+                 max_staleness: Duration | None = None, max_connections: int = 64,
+                 token_file: str | os.PathLike | None = None) -> None:
         """Connects only when it is used. Name the nearest endpoint first. All times are in seconds.
 
         Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
         """
+        access = Access(access_token, token_file)
         if endpoints is None:
             endpoints = _environment.endpoints()
-            access_token = _environment.access_token() if access_token is None else access_token
+            access = access if access.header else _environment.access()
             tls = tls if ca or tls else _environment.tls()
-        self._operations = Operations(Caller(endpoints, access_token, ca, tls, timeout, max_connections), max_staleness)
+        self._operations = Operations(Caller(endpoints, access, ca, tls, timeout, max_connections), max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
+        self._locks = PerProcess(Locks)
 
     def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
         bound = self._operations.bound(max_staleness)
@@ -57,11 +62,11 @@ class BaseHeldLock:
 
     @property
     def lost(self) -> bool:
-        """Whether somebody else may hold the lock by now. Once it is true, it stays true."""
+        """Whether the lock may have been lost before its release. Once it is true, it stays true."""
         return self._lease.lost
 
     def check(self) -> None:
-        """Raises LockLost if `lost` is true."""
+        """Raises LockLost if `lost` is true, or if the lock has been released."""
         self._lease.check()
 
 

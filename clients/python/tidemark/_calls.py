@@ -1,5 +1,6 @@
 """One call: its session token, its write id, and its tries at the endpoints."""
 
+import contextlib
 import dataclasses
 import datetime
 import decimal
@@ -16,12 +17,14 @@ import urllib.parse
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
+from ._access import Access
 from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps
+from ._steps import Pause, PerProcess, Steps, run
 from ._waiting import Semaphore
+from ._writer import Writer
 
 Duration = float | datetime.timedelta  # a number is in seconds
 MaxAge = Duration | Literal["any"] | None
@@ -30,6 +33,8 @@ _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
 _KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
+_FORGET_AFTER_SECONDS = 0.1  # in a busy client, another write comes first
+_FORGET_SECONDS = 2
 _PERCENT_ENCODED = [urllib.parse.quote(bytes([byte]), safe="") for byte in range(256)]  # faster than quote itself
 _JSON = json.JSONDecoder()
 
@@ -75,29 +80,9 @@ class _Forgotten(NoEffect):
     """The cluster does not know the write's id, and no try of it is open."""
 
 
-class _Writer:
-    """The ids under which writes happen once."""
-
-    def __init__(self, client: int, key: str) -> None:
-        self._client, self._key = client, key
-        self._lock = threading.Lock()
-        self._last = 0
-        self._open: dict[int, None] = {}  # in ascending order
-
-    def begin(self) -> tuple[int, str]:
-        with self._lock:
-            self._last += 1
-            self._open[self._last] = None
-            return self._last, f"{self._client}:{self._last}:{self._key}:{next(iter(self._open))}"
-
-    def end(self, seq: int) -> None:
-        with self._lock:
-            del self._open[seq]
-
-
 class _Ids:
     def __init__(self) -> None:
-        self.writer: _Writer | None = None
+        self.writer: Writer | None = None
         self.opening_until = 0.0
 
 
@@ -159,10 +144,14 @@ def _is_unknown_route(response: Response, answer: Reply | dict[str, Any] | None)
     return response.status == 404 and not isinstance(answer, Reply)
 
 
+def _has_deleted_value(reply: Reply) -> bool:
+    return any(result[0] == "delete" and len(result) > 2 for result in reply.body.get("txn", ()))
+
+
 class Caller:
     """The part of a client that is the same for threads and asyncio."""
 
-    def __init__(self, endpoints: str | Iterable[str], access_token: str | None, ca: str | os.PathLike | None,
+    def __init__(self, endpoints: str | Iterable[str], access: Access, ca: str | os.PathLike | None,
                  tls: ssl.SSLContext | None, timeout: Duration, max_connections: int) -> None:
         texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not texts:
@@ -173,11 +162,9 @@ class Caller:
             raise ValueError("timeout must not be 0")
         if isinstance(max_connections, bool) or not isinstance(max_connections, int) or max_connections < 1:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
-        if access_token is not None and not re.fullmatch(r"[!-~]+", access_token.strip()):
-            raise ValueError("access_token must be one word of ASCII")
         context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
         self._endpoints = [Endpoint(text, bool(ca or tls), context, max_connections) for text in texts]
-        self._headers = {"Authorization": f"Bearer {access_token.strip()}"} if access_token else {}
+        self._access = access
         self._timeout = milliseconds(timeout, "timeout") / 1000
         self._preferred = (0, 0.0)  # an endpoint, and until when
         # Two processes with one id would get the outcomes of each other's writes.
@@ -225,6 +212,44 @@ class Caller:
             reply.judged = held
             return reply
 
+    def forget_writes(self, timeout: float, up_to: int | None = None) -> Steps[None]:
+        """Has the cluster forget the writes so far. Their results leave its state, and none can take effect later."""
+        if not (writer := self._ids.get().writer):
+            return
+        seq, deadline = up_to or writer.last, time.monotonic() + self._timeout
+        while not writer.has_ended_up_to(seq):
+            if time.monotonic() >= deadline:
+                raise Unavailable("an earlier write of this client has not ended")
+            yield Pause(0.01)
+        if writer.forgotten < seq:
+            nothing = Request("POST", "/v1/txn", b'{"txn":[]}', writes=True, timeout=timeout, is_urgent=True)
+            yield from self.call(nothing, Session())
+
+    def forget_deletions(self, up_to: int | None = None) -> Steps[None]:
+        """Otherwise deleted values would be in each backup until this client writes again."""
+        if (writer := self._ids.get().writer) and writer.last_deletion > writer.forgotten:
+            with contextlib.suppress(Error):  # the keys are deleted all the same
+                yield from self.forget_writes(_FORGET_SECONDS, min(up_to or writer.last, writer.last_deletion))
+
+    def _forget_deletions_soon(self, writer: Writer, may_delay_exit: bool) -> None:
+        """The exit waits for the thread, but daemon threads that go on deleting must not keep the process alive."""
+        seq, main_is_alive = writer.last_deletion, threading.main_thread().is_alive()
+        is_daemon = not (main_is_alive or may_delay_exit)
+
+        def clean() -> None:
+            threading.Event().wait(_FORGET_AFTER_SECONDS)
+            # Python 3.12 starts no further thread during the exit.
+            run(self.forget_deletions(seq if threading.main_thread().is_alive() else None))
+            writer.cleaning.release()
+            if writer.last_deletion > seq:
+                self._forget_deletions_soon(writer, main_is_alive)
+
+        if writer.cleaning.acquire(blocking=False):
+            try:
+                threading.Thread(target=clean, name="tidemark-forget", daemon=is_daemon).start()
+            except RuntimeError:  # the deletion has succeeded all the same
+                writer.cleaning.release()
+
     def _judge(self, held: list[Token], deadline: float) -> Steps[Token]:
         """Returns one token that proves all. A linearizable read exchanges each for one of the present term."""
         # The session itself takes none of these answers, which may come from a backup that is restored by mistake.
@@ -243,7 +268,7 @@ class Caller:
             raise NoEffect("the answer lacks the header Tidemark-Session")
         return reply.token
 
-    def _writer(self, ids: _Ids, deadline: float) -> Steps[_Writer]:
+    def _writer(self, ids: _Ids, deadline: float) -> Steps[Writer]:
         # Each id is a log entry and takes a place in the cluster, so the first writes of a process share one.
         while (writer := ids.writer) is None:
             if time.monotonic() < min(ids.opening_until, deadline):
@@ -255,7 +280,7 @@ class Caller:
                 name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
                 if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
                     raise NoEffect("the answer to POST /v1/clients is not a node's")
-                ids.writer = ids.writer or _Writer(body["client"], body["key"])
+                ids.writer = ids.writer or Writer(body["client"], body["key"])
             finally:
                 ids.opening_until = 0
         return writer
@@ -265,15 +290,20 @@ class Caller:
         while True:
             writer = yield from self._writer(ids, deadline)
             seq, once = writer.begin()
+            has_succeeded = has_deleted = False
             try:
-                return (yield from self._try(request, {**headers, "Tidemark-Once": once}, deadline))
+                reply = yield from self._try(request, {**headers, "Tidemark-Once": once}, deadline)
+                has_succeeded, has_deleted = reply.found, _has_deleted_value(reply)
+                return reply
             except Error as error:
                 if error.reason == "outcome_forgotten" and ids.writer is writer:
                     ids.writer = None
                 if not isinstance(error, _Forgotten):
                     raise
             finally:
-                writer.end(seq)
+                writer.end(seq, has_succeeded, has_deleted)
+                if has_deleted:
+                    self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
     def _first_choice(self) -> int:
         at, until = self._preferred
@@ -303,7 +333,7 @@ class Caller:
         timeout, failures, untrusted = min(self._timeout, request.timeout) / 5, 0, set()
         lacks_key_route = None  # the endpoint that has just said so
         why, problem = "the time was over", None
-        headers = self._headers | headers | (request.condition or {})
+        headers = self._access.header | headers | (request.condition or {})
         while time.monotonic() < deadline:
             permits = None
             # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
@@ -359,6 +389,9 @@ class Caller:
                 if request.writes and answer.get("reason") == "outcome_forgotten":
                     raise (MayHaveHappened if is_open else _Forgotten)(why, problem)
                 is_open |= request.writes and answer["effect"] != "none"
+                if answer.get("reason") == "access_denied" and self._access.renew(headers):
+                    headers |= self._access.header
+                    continue
                 if answer.get("code") not in _BUSY and result.status != 408:
                     if is_open and answer.get("code") not in _OUTCOMES:
                         break

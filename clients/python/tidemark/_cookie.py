@@ -14,6 +14,8 @@ from ._session import Session
 
 Secret = str | bytes | Sequence[str | bytes]
 Hook = Callable[[Any, HistoryLost], object]
+# With `assume_new`, the cookie of a user who has written and has no token. Without one, that user would count as new.
+_NO_TOKEN = "none"
 _log = logging.getLogger("tidemark")
 
 
@@ -29,12 +31,16 @@ def _secrets(secret: Secret) -> list[bytes]:
     return [one.encode() if isinstance(one, str) else one for one in secrets]
 
 
-def _verified(signed: Iterable[str], secrets: list[bytes], on_lost: Callable[[HistoryLost], object] | None) -> Session:
+def _verified(signed: Iterable[str], secrets: list[bytes]) -> set[str]:
     tokens = set()
     for value in signed:
         token, _, signature = value.partition(".")
         if value.isascii() and any(hmac.compare_digest(signature, _signature(secret, token)) for secret in secrets):
             tokens.add(token)
+    return tokens
+
+
+def _session_of(tokens: set[str], on_lost: Callable[[HistoryLost], object] | None) -> Session:
     # Of a cookie for the host and one for its domain, either may be the older.
     if len(tokens) == 1:
         with contextlib.suppress(ValueError):
@@ -53,7 +59,7 @@ def sign_token(session: Session | None, secret: Secret) -> str:
 def verify_token(signed: str | None, secret: Secret, *,
                  on_lost: Callable[[HistoryLost], object] | None = None) -> Session:
     """Continues the session of `sign_token`. Without a valid signature it has no token, and so reads linearizably."""
-    return _verified([signed] if isinstance(signed, str) else [], _secrets(secret), on_lost)
+    return _session_of(_verified([signed] if isinstance(signed, str) else [], _secrets(secret)), on_lost)
 
 
 def is_cache_header(name: str) -> bool:
@@ -73,19 +79,22 @@ class Cookie:
 
     def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
                  secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
-                 on_lost: Hook | None = None) -> None:
+                 on_lost: Hook | None = None, assume_new: bool = False) -> None:
         self._secrets = _secrets(secret)
         if not re.fullmatch(r"[\w.-]+", cookie_name + (domain or ""), re.ASCII) or not cookie_name:
             raise ValueError("cookie_name and domain may have letters, digits, '.', '-' and '_'")
         if same_site not in ("Lax", "Strict", "None"):
             raise ValueError('same_site must be "Lax", "Strict" or "None"')
+        if not isinstance(assume_new, bool):
+            raise TypeError("assume_new must be True or False")
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("on_lost must be a plain function; it can start a task")
         self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
-        self._secure, self._on_lost = secure, on_lost
+        self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
+        self._has_warned = False
 
     def session(self, header: str, request: Any) -> Session:
-        """Returns the session of a request with this Cookie header. Without a valid cookie it has no token."""
+        """Returns the session of a request with this Cookie header. With an invalid cookie it has no token."""
 
         def on_lost(error: HistoryLost) -> None:
             _log.warning("a user's session begins anew, because the cluster lacks what it has seen: %s", error)
@@ -93,11 +102,19 @@ class Cookie:
                 self._on_lost(request, error)
 
         pairs = (pair.strip().partition("=") for pair in header.split(";"))
-        return _verified((value for name, _, value in pairs if name == self.name), self._secrets, on_lost)
+        values = {value for name, _, value in pairs if name == self.name}
+        if self._assume_new and not values:
+            return Session("new", on_lost=on_lost)
+        tokens = _verified(values, self._secrets)
+        if not tokens and values - {"", '""', _NO_TOKEN} and not self._has_warned:
+            self._has_warned = True
+            _log.warning("the cookie %s has a wrong signature, so its user's reads go to the leader: check that all "
+                         "web servers have the same secret", self.name)
+        return _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
 
     def value(self, session: Session) -> str:
         """Is empty if the cookie is to be removed."""
-        return sign_token(session, self._secrets)
+        return sign_token(session, self._secrets) or (_NO_TOKEN if self._assume_new else "")
 
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure

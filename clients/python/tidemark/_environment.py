@@ -2,8 +2,9 @@
 
 import logging
 import os
-import pathlib
 import ssl
+
+from ._access import Access
 
 LOCAL = "127.0.0.1:7410"
 _LOCAL_LINE_PORTS = {"127.0.0.1", "127.0.0.1:7411", "localhost", "localhost:7411"}
@@ -23,13 +24,8 @@ def endpoints() -> str:
     return LOCAL
 
 
-def access_token() -> str | None:
-    if not (path := os.environ.get("TIDEMARK_TOKEN_FILE")):
-        return None
-    try:
-        return pathlib.Path(path).read_text("latin-1")
-    except OSError as error:
-        raise ValueError(f"cannot read TIDEMARK_TOKEN_FILE: {error}") from error
+def access() -> Access:
+    return Access(None, os.environ.get("TIDEMARK_TOKEN_FILE") or None, "TIDEMARK_TOKEN_FILE")
 
 
 def tls() -> ssl.SSLContext | None:

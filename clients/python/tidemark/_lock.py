@@ -1,5 +1,7 @@
-"""A lock is a key with a lifetime, as in docs/store.md. A thread renews and releases it, also for asyncio."""
+"""A lock is a key with a lifetime, as in docs/locks.md. A thread renews and releases it, also for asyncio."""
 
+import atexit
+import collections
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -11,6 +13,7 @@ import socket
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Callable
 
 from ._calls import Duration, Reply, Request, milliseconds
@@ -34,33 +37,59 @@ from ._operations import (
     text,
 )
 from ._session import Session
-from ._steps import Pause, Steps, Wait, run
-from ._waiting import Stop, Stopped
+from ._steps import Pause, PerProcess, Steps, Wait, run
+from ._waiting import Semaphore, Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 _TRUSTED_SHARE = 0.9  # of the lifetime, because this machine's clock may be slower than the leader's
 _RETRY_SECONDS = 0.05
 _MAX_STALENESS = 1  # of the node at which a waiter waits
+_GRACE_SECONDS = 3  # for the last read of a wait that is over, and for the deletions that are due at the exit
+_LATE_ATTEMPTS = 3
+_OUTAGE = (Unavailable, MayHaveHappened)
+
+_releases = PerProcess(set[concurrent.futures.Future[None]])  # that are under way
+atexit.register(lambda: concurrent.futures.wait(_releases.get().copy(), _GRACE_SECONDS))
 
 
 def _now() -> float:
-    # Unlike time.monotonic() on Linux, this clock goes on while the machine is suspended.
-    return time.clock_gettime(time.CLOCK_BOOTTIME) if sys.platform == "linux" else time.monotonic()
+    # Unlike time.monotonic() on Linux and macOS, these clocks go on while the machine is suspended.
+    clock = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
+    return time.monotonic() if clock is None else time.clock_gettime(clock)
 
 
 def _deadline(timeout: Duration | None) -> float:
     return math.inf if timeout is None else _now() + milliseconds(timeout, "timeout") / 1000
 
 
+class _Queue:
+    """Of a client's waiters for one lock, only the first asks the cluster. Otherwise each would write at a release."""
+
+    def __init__(self) -> None:
+        self.turn = Semaphore(1)
+        self.has_answer = False  # before the first, the endpoints may be wrong, and waiting would hide that
+        self.outage: Error | None = None  # which has kept that answer from coming
+
+
+class Locks:
+    """What the locks of one client share."""
+
+    def __init__(self) -> None:
+        self.queues: weakref.WeakValueDictionary[str, _Queue] = weakref.WeakValueDictionary()
+        # The names and values of keys that may exist although nobody holds them. A waiter may delete those.
+        self.abandoned: collections.deque[tuple[str, str]] = collections.deque(maxlen=1000)
+
+
 class Lease:
     """One acquisition of a lock: the part that is the same for threads and asyncio."""
 
-    def __init__(self, operations: Operations, name: str, ttl: Duration) -> None:
+    def __init__(self, operations: Operations, locks: Locks, name: str, ttl: Duration) -> None:
         self.name, self.fencing_token = text(name, "a lock's name"), 0
         self._operations, self._ttl = operations, milliseconds(ttl, "ttl") / 1000
         if self._ttl < 0.1:
             raise ValueError("the ttl of a lock must be at least 0.1 seconds")
-        self._pid = os.getpid()
+        self._locks, self._pid = locks, os.getpid()
+        self._has_thread = False
         self._value = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(12)}"
         self._session = Session()
         self._version: str | None = None  # of the key, when it was last known to be ours
@@ -76,10 +105,12 @@ class Lease:
     def lost(self) -> bool:
         if not self._stop.is_set and _now() >= self._trusted_until():
             self._lose("it was not renewed in time")
-        return self._stop.is_set or self._loss is not None
+        return self._loss is not None or os.getpid() != self._pid
 
     def check(self) -> None:
-        if self.lost:
+        if os.getpid() != self._pid:
+            raise LockLost(f"the lock {self.name!r} belongs to the parent of this process")
+        if self.lost or self._stop.is_set:
             self.raise_if_it_was_lost()
             raise LockLost(f"the lock {self.name!r} has been released")
 
@@ -90,14 +121,16 @@ class Lease:
     def wait_lost(self, timeout: Duration | None) -> Steps[bool]:
         """Goes by the clock itself, so it does not depend on the thread, which may hang."""
         deadline = _deadline(timeout)
-        woken: concurrent.futures.Future[None] = concurrent.futures.Future()
-        self._watchers.add(woken)
-        try:
-            while not self.lost and _now() < deadline:
-                yield Wait(woken, min(deadline, self._trusted_until()) - _now())
-            return self.lost
-        finally:
-            self._watchers.discard(woken)
+        while True:
+            woken: concurrent.futures.Future[None] = concurrent.futures.Future()
+            self._watchers.add(woken)
+            try:
+                if self.lost or self._stop.is_set or _now() >= deadline:
+                    return self.lost
+                # Only for a second, because timers stand still while the machine is suspended.
+                yield Wait(woken, min(min(deadline, self._trusted_until()) - _now(), 1))
+            finally:
+                self._watchers.discard(woken)
 
     def acquire(self, timeout: Duration | None, session: Session) -> Steps[None]:
         """`release` must follow, also after an error or a cancellation, which may have left the key."""
@@ -108,6 +141,7 @@ class Lease:
         finally:
             if self._version or self._in_doubt:
                 threading.Thread(target=self._keep, name="tidemark-lock", daemon=True).start()
+                self._has_thread = True
 
     def release(self) -> Steps[None]:
         """The thread does the work, so a cancellation ends only the waiting."""
@@ -115,10 +149,17 @@ class Lease:
             return  # the lock belongs to the parent of this fork
         was_lost = self.lost
         self._stop.set()
+        if self._has_thread:
+            _releases.get().add(self._released)
+            self._released.add_done_callback(_releases.get().discard)
         self._ended.set_result(None)
         self._wake_watchers()
-        if self.fencing_token and not was_lost and not sys.is_finalizing():
-            yield Wait(self._released, self._operations.caller.timeout)
+        try:
+            if self._has_thread and self.fencing_token and not was_lost and not sys.is_finalizing():
+                yield Wait(self._released, self._operations.caller.timeout)
+        finally:
+            if self._version or self._in_doubt:
+                self._locks.abandoned.append((self.name, self._value))
 
     def _trusted_until(self) -> float:
         return self._sent_at + self._ttl * _TRUSTED_SHARE if self.fencing_token else math.inf
@@ -133,26 +174,76 @@ class Lease:
                 self._watchers.pop().set_result(None)
 
     def _acquire(self, deadline: float, session: Session) -> Steps[None]:
-        has_waited = False
-        while True:
-            sent_at = _now()
+        queue = self._locks.queues.setdefault(self.name, _Queue())
+        if _now() >= deadline:
+            yield from self._attempt(deadline, session)
+        elif (yield from self._take_turn(queue, deadline)):
             try:
-                # In the caller's session, whose reads then show what the previous holder has written.
-                reply = yield from self._write(put_request(self.name, self._value, self._ttl, 0), session)
-                # A retry can report a success of long ago. Such a lock is given up and acquired again.
-                if _now() < sent_at + self._ttl / 2:
-                    self._session = Session(reply.token.text if reply.token else None)
-                    self._sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
-                    return
-            except ConditionFailed:
-                pass
-            except (Unavailable, MayHaveHappened):
-                if not has_waited:  # then the endpoints may be wrong, and waiting would hide that
+                yield from self._contend(queue, deadline, session)
+            finally:
+                queue.turn.release()
+        # The time is over. Only a new answer from the cluster says that the lock is held.
+        for _ in range(_LATE_ATTEMPTS):
+            if self.fencing_token:
+                return
+            if not (yield from self._is_free(Session(), _now() + _GRACE_SECONDS)):
+                raise self._timeout()
+            yield from self._attempt(deadline, session)
+        if not self.fencing_token:
+            raise Unavailable(f"the cluster answers too slowly for the ttl of the lock {self.name!r}")
+
+    def _timeout(self) -> LockTimeout:
+        return LockTimeout(f"the lock {self.name!r} could not be acquired in time: another client holds it")
+
+    def _take_turn(self, queue: _Queue, deadline: float) -> Steps[bool]:
+        if queue.turn.try_acquire():
+            queue.has_answer = False
+            return True
+        earlier_outage = queue.outage
+        if not (yield from queue.turn.acquire(time.monotonic() + deadline - _now())):
+            return False
+        if (outage := queue.outage) and outage is not earlier_outage and not queue.has_answer:
+            queue.turn.release()
+            raise Unavailable(f"no node has answered a request for the lock {self.name!r}", outage.problem) from outage
+        return True
+
+    def _contend(self, queue: _Queue, deadline: float, session: Session) -> Steps[None]:
+        """Returns when it has the lock, or the time is over."""
+        may_be_free = True
+        while not self.fencing_token and _now() < deadline:
+            try:
+                if may_be_free or (yield from self._becomes_free(deadline)):
+                    yield from self._attempt(deadline, session)
+                    queue.has_answer = True
+            except _OUTAGE as error:
+                if not queue.has_answer:
+                    queue.outage = error
                     raise
-            has_waited = True
-            while not (yield from self._becomes_free(deadline)):
-                if _now() >= deadline:
-                    raise LockTimeout(f"the lock {self.name!r} could not be acquired in time")
+            may_be_free = False
+
+    def _attempt(self, deadline: float, session: Session) -> Steps[None]:
+        sent_at = _now()
+        try:
+            # In the caller's session, whose reads then show what the previous holder has written.
+            reply = yield from self._write(put_request(self.name, self._value, self._ttl, 0), session)
+        except ConditionFailed:
+            may_be_ours = self._in_doubt or self.name in dict(self._locks.abandoned.copy())
+            if _now() >= deadline and not may_be_ours:
+                raise self._timeout() from None
+            return
+        # A retry can report a success of long ago. Such a lock is given up and acquired again.
+        if _now() < sent_at + self._ttl / 2:
+            self._session = Session(reply.token.text if reply.token else None)
+            self._sent_at, self.fencing_token = sent_at, reply.body["commit_index"]
+
+    def _is_free(self, session: Session, deadline: float) -> Steps[bool]:
+        """Deletes a key that this client has left behind."""
+        if not (yield from self._look(session, deadline)):
+            return True
+        if not self._version:
+            return False
+        yield from self._delete(session)
+        return True
 
     def _becomes_free(self, deadline: float) -> Steps[bool]:
         """Returns False if the time is over, or if a release may have been missed."""
@@ -160,18 +251,13 @@ class Lease:
 
         def changes(since: str | None, max_staleness: float, waits: float) -> Steps[Reply]:
             return self._operations.page(
-                "/v1/changes", session, max_staleness, waits, max(deadline - _now(), 1), key=self.name, since=since,
-                keys_only=True, max_wait_ms=math.ceil(waits * 1000))
+                "/v1/changes", session, max_staleness, waits, max(deadline - _now() - waits, 1), key=self.name,
+                since=since, keys_only=True, max_wait_ms=math.ceil(waits * 1000))
 
-        if _now() >= deadline:
-            return False
         try:
             # The position comes before the read, so no release can fall between the two.
             page = (yield from changes(None, 0, 0)).body
-            if not (yield from self._look(session, max(deadline, _now() + 1))):
-                return True
-            if self._version:
-                yield from self._delete(session)
+            if (yield from self._is_free(session, max(deadline, _now() + 1))):
                 return True
             while (left := deadline - _now()) > 0:
                 page = (yield from changes(page["since"], _MAX_STALENESS, min(left, POLL_SECONDS))).body
@@ -183,9 +269,12 @@ class Lease:
 
     def _look(self, session: Session, deadline: float) -> Steps[bool]:
         """Returns whether the key exists, and learns its version if it is ours."""
-        request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(), is_urgent=True)
+        request = Request("GET", "?max_staleness_ms=0", key=self.name, timeout=deadline - _now(),
+                          is_urgent=bool(self.fencing_token))
         entry = entry_of(self.name, (yield from self._operations.caller.call(request, session)))
-        self._version = entry.version if entry and entry.value == self._value else None
+        # A holder must not renew an abandoned key, which would hide that it has lost its own.
+        ours = [(self.name, self._value), *(() if self.fencing_token else self._locks.abandoned.copy())]
+        self._version = entry.version if entry and (self.name, entry.value) in ours else None
         return entry is not None
 
     def _write(self, request: Request, session: Session) -> Steps[Reply]:
@@ -215,6 +304,15 @@ class Lease:
         deadline = _now() + max(self._ttl, 1)
         return self._write_if_ours(lambda version: delete_request(self.name, version), session, deadline)
 
+    def _clean_up(self) -> Steps[bool]:
+        """Returns whether the key was ours."""
+        was_ours = yield from self._delete(self._session)
+        if was_ours or self.fencing_token:
+            return was_ours
+        # The write that creates the key may still be on its way.
+        yield from self._operations.caller.forget_writes(math.inf)
+        return (yield from self._delete(self._session))
+
     def _keep(self) -> None:
         try:
             if self.fencing_token:
@@ -222,7 +320,7 @@ class Lease:
                     run(self._stop.guard(self._renew()))
             # Even a lock that may have been lost keeps others out for as long as it can.
             self._ended.result()
-            if not run(self._delete(self._session)) and _now() < self._trusted_until():
+            if not run(self._clean_up()) and _now() < self._trusted_until():
                 self._lose("its key was changed or deleted")
         except HistoryLost as error:
             self._lose(str(error))
@@ -235,7 +333,7 @@ class Lease:
         while True:
             yield Wait(self._ended, self._sent_at + self._ttl / 3 - _now())
             sent_at = _now()
-            if self.lost:
+            if self.lost or self._stop.is_set:
                 return
             try:
                 if (yield from self._write_if_ours(

@@ -249,11 +249,13 @@ class Operations:
         while True:
             # Linearizable, because the function may give up on what it sees, and then no write checks the version.
             entry = entry_of(key, (yield from self.read(key, 0, session)))
+            read_at = time.monotonic()
             # A copy, so that a function that changes its argument finds the same default in each attempt.
             value = function(entry.value if entry else _copy_of(default))
             if inspect.isawaitable(value):
                 value = yield Await(value)
-            remaining = None if entry is None or entry.ttl is None else max(entry.ttl, 0.001)
+            passed = time.monotonic() - read_at
+            remaining = None if entry is None or entry.ttl is None else max(entry.ttl - passed, 0.001)
             try:
                 yield from self.put(key, value, remaining if ttl is None else ttl, version_of(key, entry), False,
                                     session)
@@ -275,7 +277,7 @@ class Operations:
                 while len(keys) < size and (entry := (yield from scanner.next())):
                     keys.append(entry.key)
                 if not (batch := keys[:size]):
-                    return deleted
+                    break
                 try:
                     results = yield from self.txn([("delete", key) for key in batch], session)
                 except NoEffect as error:
@@ -291,6 +293,8 @@ class Operations:
             if deleted:
                 raise MayHaveHappened(f"only {deleted} keys were deleted: {error}", error.problem) from error
             raise
+        yield from self.caller.forget_deletions()
+        return deleted
 
     def describe(self, what: str) -> Steps[dict[str, Any]]:
         return (yield from self.caller.call(Request("GET", f"/v1/{what}"), Session())).body

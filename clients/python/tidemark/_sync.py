@@ -66,7 +66,7 @@ class Mirror(BaseMirror):
 
 class HeldLock(BaseHeldLock):
     def wait_lost(self, timeout: Duration | None = None) -> bool:
-        """Waits until `lost` is true or the timeout is over, and returns `lost`."""
+        """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return run(self._lease.wait_lost(timeout))
 
 
@@ -165,7 +165,7 @@ class Client(BaseClient):
     def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
              session: Session | None = None) -> Iterator[HeldLock]:
         """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
-        lease = Lease(self._operations, name, ttl)
+        lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             run(lease.acquire(timeout, chosen(session)))
             yield HeldLock(lease)
@@ -181,7 +181,10 @@ class Client(BaseClient):
 
     def close(self) -> None:
         """Ends the mirrors and the iterators of `changes`, and closes the kept connections."""
-        self._close()
+        try:
+            run(self._operations.caller.forget_deletions())
+        finally:
+            self._close()
 
     def __enter__(self) -> "Client":  # noqa: PYI034 (Python 3.10 has no Self)
         return self

@@ -37,7 +37,7 @@ class Semaphore:
             self._waiters.append(waiter)
         # A waiter that can no longer be cancelled has been given a permit.
         try:
-            yield Wait(waiter, deadline - time.monotonic())
+            yield Wait(waiter, min(deadline - time.monotonic(), threading.TIMEOUT_MAX / 2))
         except BaseException:
             if not waiter.cancel():
                 self.release()

@@ -175,7 +175,8 @@ class SessionStore(base.SessionBase):
         return prefix + hashlib.sha256(session_key.encode(errors="replace")).hexdigest()
 
     def _fetch(self, key: str, **options: Any) -> _Stored | None:
-        entry = client().read(key, **options)
+        # Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
+        entry = client().read(key, stale_if_error=0, **options)
         # A key outlives its time while the cluster has no leader.
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
@@ -187,7 +188,7 @@ class SessionStore(base.SessionBase):
         if token := chosen(None).token:
             # In a session of its own. Otherwise every request would be ahead of the mirrors.
             with contextlib.suppress(HistoryLost):
-                if (stored := self._fetch(key, session=Session(token))) or token == "new":
+                if stored := self._fetch(key, session=Session(token)):
                     return stored
         # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
         return self._fetch(key, max_staleness=0)
