@@ -112,6 +112,7 @@ DATA = [
                 "js/tests/express.test.js",
                 "js/tests/middleware.test.js",
                 "js/tests/store.test.js",
+                "js/tests/visitors.test.js",
             ],
         ),
         (
@@ -142,6 +143,35 @@ DATA = [
                 "haproxy",
             ],
             ["testing/logins_test.py"],
+        ),
+    ]
+]
+
+# The same behaviour of both packages and the command line.
+[
+    sh_test(
+        name = name,
+        size = "medium",
+        srcs = ["testing/run"],
+        args = [
+            "--with node",
+            "clients/testing/%s.py" % name,
+        ],
+        data = DATA + [
+            "//client_cli:without_harness",
+            "//docs:locks.md",
+            "//docs:operations.md",
+        ],
+        tags = ["external"] + tags,
+    )
+    for name, tags in [
+        (
+            "locks_test",
+            ["long"],
+        ),
+        (
+            "secrets_test",
+            [],
         ),
     ]
 ]

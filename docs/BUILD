@@ -22,7 +22,11 @@ exports_files(
 )
 
 exports_files(
-    ["python.md"],
+    [
+        "locks.md",
+        "operations.md",
+        "python.md",
+    ],
     visibility = ["//clients:__pkg__"],
 )
 

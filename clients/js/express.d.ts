@@ -17,6 +17,8 @@ export interface MiddlewareOptions {
   secure?: boolean;
   sameSite?: "Lax" | "Strict" | "None" | "lax" | "strict" | "none";
   maxAgeMs?: number;
+  /** Treats a visitor without the cookie as `new Session("new")`, whose reads need no trip to the leader. */
+  assumeNew?: boolean;
   /** Is called when the cluster refuses a user's token. The request goes on in a new session, unless this throws. */
   onLost?: (req: any, error: HistoryLost) => unknown;
 }

@@ -6,6 +6,8 @@ declare global {
 
 export interface ClientOptions {
   accessToken?: string;
+  /** A file with the access token. It is read again whenever a node refuses the token. */
+  tokenFile?: string;
   /** The certificate, in PEM, of the CA of the nodes. */
   ca?: string | Uint8Array;
   /** Options of `tls.connect`, such as `cert` and `key`. */
@@ -158,8 +160,8 @@ export function currentSession(): Session | undefined;
 /** The same for all processes. Of several, the first signs and all are accepted. */
 export type Secret = string | Uint8Array | readonly (string | Uint8Array)[];
 
-/** Returns the session's token with a signature, as in the middleware's cookie, or "" if it has no token. */
-export function signToken(session: Session, secret: Secret): string;
+/** Returns the session's token with a signature, as in the middleware's cookie, or "" if there is no token. */
+export function signToken(session: Session | null | undefined, secret: Secret): string;
 
 /** Returns the session of a signed token. If the text is missing or invalid, the session has no token. */
 export function verifyToken(
@@ -197,7 +199,7 @@ export interface Mirror<T = any> {
 export interface LockOptions extends SessionOption {
   /** How long the lock outlives a holder that has crashed: 10,000 by default, at least 100. */
   ttlMs?: number;
-  /** How long to wait for the lock: by default for ever. With 0 there is one attempt. */
+  /** How long to wait for another holder: by default for ever. With 0 there is one attempt. */
   timeoutMs?: number;
   /** Ends the wait. It has no effect on a lock that is held. */
   signal?: AbortSignal;

@@ -1,7 +1,47 @@
 "use strict";
 // A provider for OpenFeature's server SDK. A flag is the key with the mirror's prefix and the flag's name.
 
+const { EventEmitter } = require("node:events");
 const { Mirror } = require("./lib/mirror.js");
+
+const STATUS_POLL_MS = 100;
+
+/** Has the methods of the SDK's own emitter, on which this package does not depend. */
+class Events {
+  #emitter = new EventEmitter().setMaxListeners(0);
+
+  /** @param {string} type @param {object} [details] */
+  emit(type, details) {
+    // A handler that fails must not end the process.
+    for (const handler of this.getHandlers(type)) {
+      (async () => handler(details))().catch((error) => process.emitWarning(String(error), "TidemarkWarning"));
+    }
+  }
+
+  /** @param {string} type @param {(details?: any) => unknown} handler */
+  addHandler(type, handler) {
+    this.#emitter.on(type, handler);
+  }
+
+  /** @param {string} type @param {(details?: any) => unknown} handler */
+  removeHandler(type, handler) {
+    this.#emitter.off(type, handler);
+  }
+
+  /** @param {string} [type] */
+  removeAllHandlers(type) {
+    for (const one of type ? [type] : this.#emitter.eventNames()) this.#emitter.removeAllListeners(one);
+  }
+
+  /** @param {string} type @returns {any[]} */
+  getHandlers(type) {
+    return this.#emitter.listeners(type);
+  }
+
+  setLogger() {
+    return this;
+  }
+}
 
 /** @param {unknown} value */
 const typeOf = (value) => (value === null ? "null" : typeof value);
@@ -10,7 +50,7 @@ const typeOf = (value) => (value === null ? "null" : typeof value);
 function openFeatureProvider(mirror) {
   if (!(mirror instanceof Mirror)) throw new TypeError("call openFeatureProvider(client.mirror(prefix))");
 
-  /** @param {string} type @returns {(flag: string, fallback: unknown) => Promise<object>} */
+  /** @param {string} type @returns {(flag: string, fallback: unknown) => Promise<any>} */
   const resolverOf = (type) => async (flag, fallback) => {
     /** @param {string} errorCode @param {string} errorMessage */
     const failure = (errorCode, errorMessage) => ({ value: fallback, reason: "ERROR", errorCode, errorMessage });
@@ -26,11 +66,32 @@ function openFeatureProvider(mirror) {
     }
   };
 
+  const events = new Events();
+  /** As the SDK knows it; nothing until the initialization has ended. @type {string | undefined} */
+  let status;
+  /** @type {NodeJS.Timeout | undefined} */
+  let timer;
+
+  function reportChange() {
+    const present = mirror._status();
+    if (!status || !present || present === status) return;
+    status = present;
+    const details = status === "READY" ? {} : { message: `no node updates the mirror of ${mirror.prefix}` };
+    events.emit(`PROVIDER_${status}`, details);
+  }
+
   return {
     metadata: { name: "Tidemark" },
-    runsOn: "server",
+    runsOn: /** @type {const} */ ("server"),
+    events,
     async initialize() {
-      if (!(await mirror.wait())) throw new Error(`the mirror of ${mirror.prefix} was not loaded in time`);
+      timer ??= setInterval(reportChange, STATUS_POLL_MS).unref();
+      status = (await mirror.wait()) ? "READY" : "ERROR";
+      if (status === "ERROR") throw new Error(`the mirror of ${mirror.prefix} was not loaded in time`);
+    },
+    async onClose() {
+      clearInterval(timer);
+      timer = status = undefined;
     },
     resolveBooleanEvaluation: resolverOf("boolean"),
     resolveStringEvaluation: resolverOf("string"),

@@ -3,6 +3,7 @@
 //
 // A batch has one try. A read that it has not answered is sent alone if there is time left, and gets its own error.
 
+const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
 const { NoEffect, Unavailable } = require("./errors.js");
 const { Session } = require("./session.js");
@@ -24,6 +25,7 @@ const { Session } = require("./session.js");
 
 const MAX_KEYS = 100;
 const MAX_KEY_LENGTH = 1000; // so that a batch fits into a request
+const MAX_PREFIXES = 16;
 const PAUSE_MS = 60_000; // the cluster may be upgraded meanwhile
 
 /** Whether the cluster, or a proxy, takes no batch reads. @param {unknown} error */
@@ -45,6 +47,11 @@ class Batches {
   #pausedUntil = 0;
   /** That of the last reply. @type {string | undefined} */
   #line;
+  /**
+   * Those of the replicas that have answered. Such a replica forwards a whole batch if one key lacks its prefix.
+   * @type {string[]}
+   */
+  #prefixes = [];
 
   /** @param {import("./reads.js").Reads["batch"]} send */
   constructor(send) {
@@ -54,6 +61,12 @@ class Batches {
   /** @param {Token} [token] of a reply */
   notePosition(token) {
     this.#line = token?.line ?? this.#line;
+  }
+
+  /** @param {string} [header] Tidemark-Prefix of a reply */
+  notePrefix(header) {
+    const prefix = header && unescape(header);
+    if (prefix && !this.#prefixes.includes(prefix)) this.#prefixes = [prefix, ...this.#prefixes].slice(0, MAX_PREFIXES);
   }
 
   /**
@@ -68,7 +81,8 @@ class Batches {
     const isPlain = held.length < 2 && token?.index !== 0 && !session._isUnsure() && key.length <= MAX_KEY_LENGTH;
     if (!isPlain || signal?.aborted || performance.now() < this.#pausedUntil) return undefined;
     const kind = token && token.line !== this.#line ? "highest" : token || session._isNew ? "new" : "none";
-    const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs}`;
+    const within = this.#prefixes.filter((prefix) => key.startsWith(prefix));
+    const name = `${kind === "highest" ? token.line : kind} ${how.maxStalenessMs} ${how.staleIfErrorMs} ${within}`;
     if (!this.#groups.size) setImmediate(() => this.#flush());
     const group = this.#groups.get(name) ?? { kind, reads: [] };
     this.#groups.set(name, group);

@@ -2,6 +2,7 @@
 // One call: its session token, its write id, and its tries at the endpoints.
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const { Access } = require("./access.js");
 const { Endpoint } = require("./endpoint.js");
 const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refusal } = require("./errors.js");
 const { parse } = require("./json.js");
@@ -30,8 +31,14 @@ const { Session, parseToken } = require("./session.js");
  * `judged` are the session's tokens, which `token` proves.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
  *
- * The ids under which writes happen once. `open` is in ascending order.
- * @typedef {{client: number, key: string, last: number, open: Set<number>}} Writer
+ * @typedef {object} Writer the ids under which writes happen once
+ * @property {number} client
+ * @property {string} key
+ * @property {number} last
+ * @property {Set<number>} open in ascending order
+ * @property {number} forgotten up to this write, the cluster has no outcomes, and refuses copies that arrive late
+ * @property {number} lastDeletion the last write whose outcome contains deleted values
+ * @property {boolean} [isCleaning]
  */
 
 const LOCAL_ENDPOINT = "127.0.0.1:7410";
@@ -42,6 +49,11 @@ const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
 const BUSY = [11, 13];
 const OLDER_NODE_MS = 60_000; // how long an endpoint is taken to lack something; it may be upgraded meanwhile
+const EMPTY_WRITE = { method: "POST", target: "/v1/txn", body: '{"txn":[]}', writes: true, urgentMs: 2000 };
+const FORGET_AFTER_MS = 100; // in a busy client, another write comes first
+
+/** @param {unknown[]} result of an operation */
+const hasDeletedValue = (result) => result[0] === "delete" && result.length > 2;
 
 /** The cluster does not know the write's id, and no try of it is open. */
 class Forgotten extends NoEffect {}
@@ -74,8 +86,7 @@ function wrongPortIn(answer) {
 
 class Caller {
   #endpoints;
-  /** @type {Headers} */
-  #headers = {};
+  #access;
   #timeoutMs;
   #preferred = { at: 0, until: 0 };
   /** @type {Writer | undefined} */
@@ -84,7 +95,7 @@ class Caller {
   #opening;
 
   /** @param {string | readonly string[]} endpoints @param {import("../index.js").ClientOptions} options */
-  constructor(endpoints, { accessToken, ca, tls, timeoutMs = 10_000, maxConnections = 64 }) {
+  constructor(endpoints, { accessToken, tokenFile, ca, tls, timeoutMs = 10_000, maxConnections = 64 }) {
     const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
     if (!Array.isArray(texts) || !texts.length) throw new TypeError("endpoints must be a string or a list of strings");
     if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
@@ -93,10 +104,7 @@ class Caller {
     if (!Number.isInteger(maxConnections) || maxConnections < 1) {
       throw new TypeError("maxConnections must be a positive integer");
     }
-    if (accessToken !== undefined) {
-      if (!/^[!-~]+$/.test(accessToken.trim())) throw new TypeError("accessToken must be one word of ASCII");
-      this.#headers.Authorization = `Bearer ${accessToken.trim()}`;
-    }
+    this.#access = new Access(accessToken, tokenFile);
     this.#endpoints = texts.map((text) => new Endpoint(text.trim(), maxConnections, ca ? { ...tls, ca } : tls));
     this.#timeoutMs = timeoutMs;
   }
@@ -142,6 +150,32 @@ class Caller {
     }
   }
 
+  /**
+   * Tries to have the cluster forget the writes so far. Their results leave its state, and none can take effect later.
+   * Any write does that for those before the first that is still open.
+   */
+  async forgetWrites(writer = this.#writer, upTo = writer?.last ?? 0) {
+    if (!writer) return;
+    while ((writer.open.values().next().value ?? Infinity) <= upTo) await sleep(10);
+    if (writer === this.#writer && writer.forgotten < upTo) await this.call(EMPTY_WRITE, new Session()).catch(() => {});
+  }
+
+  /**
+   * Otherwise the deleted values would be in each backup until this client writes again. The process stays alive.
+   * @param {Writer} writer @param {number} seq
+   */
+  async #forgetDeletionSoon(writer, seq) {
+    writer.lastDeletion = Math.max(writer.lastDeletion, seq);
+    if (writer.isCleaning) return;
+    writer.isCleaning = true;
+    for (let upTo = 0; upTo < writer.lastDeletion;) {
+      upTo = writer.lastDeletion;
+      await sleep(FORGET_AFTER_MS);
+      await this.forgetWrites(writer, upTo);
+    }
+    writer.isCleaning = false;
+  }
+
   /** Of a call that begins now. @param {Partial<Request>} [request] */
   deadlineOf(request = {}) {
     return performance.now() + this.#timeoutOf(request) + (request.waitsMs ?? 0);
@@ -184,7 +218,7 @@ class Caller {
     if (!Number.isInteger(body?.client) || !/^\w+$/.test(body.key ?? "")) {
       throw new NoEffect("the answer to POST /v1/clients is not a node's");
     }
-    this.#writer = { client: body.client, key: body.key, last: 0, open: new Set() };
+    this.#writer = { client: body.client, key: body.key, last: 0, open: new Set(), forgotten: 0, lastDeletion: 0 };
   }
 
   /** @param {Request} request @param {Headers} headers @param {number} deadline */
@@ -202,7 +236,10 @@ class Caller {
       const [firstOpen] = writer.open.add(seq);
       const once = `${writer.client}:${seq}:${writer.key}:${firstOpen}`;
       try {
-        return await this.#try(request, { ...headers, "Tidemark-Once": once }, deadline);
+        const reply = await this.#try(request, { ...headers, "Tidemark-Once": once }, deadline);
+        if (reply.found) writer.forgotten = Math.max(writer.forgotten, firstOpen - 1);
+        if (reply.body.txn?.some(hasDeletedValue)) this.#forgetDeletionSoon(writer, seq);
+        return reply;
       } catch (error) {
         const isForgotten = error instanceof TidemarkError && error.reason === "outcome_forgotten";
         if (isForgotten && this.#writer === writer) this.#writer = undefined;
@@ -219,7 +256,7 @@ class Caller {
    */
   async #try(request, own, deadline) {
     const { writes = false, waitsMs = 0, urgentMs, signal } = request;
-    const headers = { ...this.#headers, ...own, ...request.condition };
+    const headers = { ...this.#access.header, ...own, ...request.condition };
     const count = this.#endpoints.length;
     const untrusted = new Set();
     const lackKeyRoute = new Set();
@@ -306,6 +343,10 @@ class Caller {
             throw new (isOpen ? MayHaveHappened : Forgotten)(why, problem);
           }
           isOpen ||= writes && problem.effect !== "none";
+          if (problem.reason === "access_denied" && this.#access.renew(headers)) {
+            Object.assign(headers, this.#access.header);
+            continue;
+          }
           // Neither is a reason for other requests to leave this endpoint.
           if (request.hasFallback && ["level_too_low", "behind"].includes(problem.reason)) throw refusal(problem);
           if (!BUSY.includes(problem.code) && result.status !== 408) {

@@ -77,10 +77,12 @@ class Client {
 
   /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
   constructor(endpoints, options = {}) {
-    const { accessToken, ca, tls, timeoutMs, maxConnections, maxStalenessMs, batchReads = true, ...rest } = options;
+    const { accessToken, tokenFile, ca, tls, timeoutMs, maxConnections, maxStalenessMs, batchReads = true, ...rest } =
+      options;
     noOthers(rest);
+    if (accessToken && tokenFile) throw new TypeError("give accessToken or tokenFile, not both");
     if (typeof batchReads !== "boolean") throw new TypeError("batchReads must be true or false");
-    const connection = { accessToken, ca, tls, timeoutMs, maxConnections };
+    const connection = { accessToken, tokenFile, ca, tls, timeoutMs, maxConnections };
     this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
     this.#reads = new Reads(this.#caller, { maxStalenessMs, batchReads });
     this.#locks = new Locks(this.#caller, this.#reads);
@@ -170,7 +172,9 @@ class Client {
   async deletePrefix(prefix, { session, signal, ...rest } = {}) {
     noOthers(rest);
     if (!text(prefix, "prefix")) throw new RangeError("the prefix is empty, which would delete all keys");
-    return deletePrefix(this, prefix, { session: chosen(session), signal });
+    const deleted = await deletePrefix(this, prefix, { session: chosen(session), signal });
+    if (deleted) await this.#caller.forgetWrites();
+    return deleted;
   }
 
   /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */

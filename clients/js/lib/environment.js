@@ -2,6 +2,7 @@
 // What a client without endpoints takes from the environment. The files have the variables of the command line.
 
 const { readFileSync } = require("node:fs");
+const { tokenIn } = require("./access.js");
 const { Caller, LOCAL_ENDPOINT } = require("./caller.js");
 
 const LOCAL_LINE_PORT = /^(127\.0\.0\.1|localhost)(:7411)?$/;
@@ -31,10 +32,11 @@ function callerFromEnvironment(options) {
     if (!linePorts.split(",").some((one) => LOCAL_LINE_PORT.test(one.trim()))) throw new Error(advice);
     process.emitWarning(`${advice}; using ${LOCAL_ENDPOINT}`, "TidemarkWarning");
   }
-  const accessToken = options.accessToken ?? fileOf("TIDEMARK_TOKEN_FILE");
+  const text = (options.accessToken ?? options.tokenFile) === undefined && fileOf("TIDEMARK_TOKEN_FILE");
+  const access = text ? { accessToken: tokenIn(text), tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
   const ca = options.ca ?? /** @type {any} */ (options.tls)?.ca ?? fileOf("TIDEMARK_CA");
   try {
-    return new Caller(urls || LOCAL_ENDPOINT, { ...options, accessToken, ca });
+    return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...access, ca });
   } catch (error) {
     const used = ["TIDEMARK_URL", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"].filter((variable) => process.env[variable]);
     if (!used.length) throw error;

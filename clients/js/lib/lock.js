@@ -1,7 +1,9 @@
 "use strict";
-// A lock that is held: its renewals, its deadline and its release. docs/store.md has the recipe.
+// A lock that is held: its renewals, its deadline and its release. docs/locks.md has the recipe.
 
 const { randomUUID } = require("node:crypto");
+const { hostname } = require("node:os");
+const { msSince, now } = require("./clock.js");
 const { ConditionFailed, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { targetsOf } = require("./reads.js");
@@ -15,6 +17,8 @@ const { Session } = require("./session.js");
 
 // The share of the lifetime on which a holder relies. Clocks may differ in speed by a tenth.
 const SAFE_SHARE = 0.9;
+// Timers stand still while the machine is suspended, so a holder also looks at the clock this often.
+const CHECK_MS = 250;
 // Node.js 18.17 and older lack the symbol.
 const ASYNC_DISPOSE = Symbol.asyncDispose ?? Symbol.for("nodejs.asyncDispose");
 
@@ -35,14 +39,14 @@ class Lock {
   modIndex = 0;
   #caller;
   #ttlMs;
-  #value = randomUUID();
+  #value = `${hostname()}:${process.pid}:${randomUUID()}`;
   #etag = "";
   /** Of renewals and the release, which thus neither delay the holder's response nor begin anew after a verdict. */
   #session = new Session();
   #holder;
-  #onEnd;
+  #owner;
   /** When the last successful write was first sent. */
-  #sentAt = 0;
+  #sentAt = now();
   #lost = new AbortController();
   /** It is aborted when the lock is lost or released. */
   #renewals = new AbortController();
@@ -50,27 +54,29 @@ class Lock {
   #renewalTimer;
   /** @type {NodeJS.Timeout | undefined} */
   #deadlineTimer;
+  /** @type {NodeJS.Timeout | undefined} */
+  #checkTimer;
   /** @type {Promise<boolean> | undefined} */
   #released;
 
   /**
    * @param {Caller} caller @param {string} name @param {number} ttlMs @param {Session} holder
-   * @param {() => void} onEnd
+   * @param {{onEnd: () => void, onAbandon: (value: string) => void}} owner
    */
-  constructor(caller, name, ttlMs, holder, onEnd) {
+  constructor(caller, name, ttlMs, holder, owner) {
     this.#caller = caller;
     this.name = name;
     this.#ttlMs = ttlMs;
     this.#holder = holder;
-    this.#onEnd = onEnd;
+    this.#owner = owner;
     this.signal = this.#lost.signal;
     // After the event loop was blocked, the holder runs before the timer does.
     checkOnAccess(this.signal, () => this.#checkDeadline());
   }
 
-  /** Rejects with ConditionFailed if another client holds the lock. */
+  /** Rejects with ConditionFailed if the key exists, or has expired before the answer came. */
   async _acquire() {
-    const sentAt = performance.now();
+    const sentAt = now();
     const request = { ...this.#put(), writes: true, condition: { "If-None-Match": "*" } };
     // In the holder's session, which then includes all that the previous holder has written.
     const reply = await this.#holder._track(this.#caller.call(request, this.#holder));
@@ -79,7 +85,13 @@ class Lock {
     this.#noteWrite(reply, sentAt);
     // A retry can report a success that happened long ago.
     if (this.#ageMs() > this.#ttlMs / 3) await this.#extend();
+    this.#checkTimer = setInterval(() => this.#checkDeadline(), CHECK_MS).unref();
     this.#schedule();
+  }
+
+  /** Its key may exist, but nobody works under it. */
+  _abandon() {
+    this.#owner.onAbandon(this.#value);
   }
 
   release() {
@@ -98,7 +110,7 @@ class Lock {
   }
 
   #ageMs() {
-    return performance.now() - this.#sentAt;
+    return msSince(this.#sentAt);
   }
 
   #remainingMs() {
@@ -129,8 +141,9 @@ class Lock {
   #stop() {
     clearTimeout(this.#renewalTimer);
     clearTimeout(this.#deadlineTimer);
+    clearInterval(this.#checkTimer);
     this.#renewals.abort();
-    this.#onEnd();
+    this.#owner.onEnd();
   }
 
   async #renew() {
@@ -149,7 +162,7 @@ class Lock {
 
   /** @param {Pick<Request, "signal" | "inBackground">} [how] */
   async #extend(how) {
-    const sentAt = performance.now();
+    const sentAt = now();
     const reply = await this.#writeIfOwn(this.#put(), how);
     if (how) this.#checkDeadline(); // a late success does not take a loss back
     this.#noteWrite(reply, sentAt);
@@ -164,6 +177,7 @@ class Lock {
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       if (!(error instanceof ConditionFailed)) {
+        this._abandon();
         const what = `the lock ${stringify(this.name)} was not released, and will expire`;
         process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
       } else if (this.#remainingMs() > 0) {
@@ -177,7 +191,7 @@ class Lock {
     return { method: "PUT", ...targetsOf(this.name, { ttl_ms: this.#ttlMs }), body: stringify(this.#value) };
   }
 
-  /** @param {Reply} reply @param {number} sentAt */
+  /** @param {Reply} reply @param {number[]} sentAt */
   #noteWrite({ headers, body }, sentAt) {
     this.#etag = headers.etag;
     this.modIndex = body.commit_index;

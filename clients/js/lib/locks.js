@@ -1,19 +1,26 @@
 "use strict";
-// The locks of one client, and the wait for them. docs/store.md has the recipe.
+// The locks of one client, and the wait for them. docs/locks.md has the recipe.
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Compacted, ConditionFailed, HistoryLost, LockTimeout, MayHaveHappened, NoEffect, Unavailable } =
   require("./errors.js");
 const { stringify } = require("./json.js");
 const { Lock } = require("./lock.js");
-const { POLL_MS } = require("./reads.js");
+const { POLL_MS, targetsOf } = require("./reads.js");
 const { Session } = require("./session.js");
 
-/** @typedef {{name: string, ttlMs: number, timeoutMs: number, session: Session, signal?: AbortSignal}} Wanted */
+/**
+ * @typedef {{name: string, ttlMs: number, timeoutMs: number, session: Session, signal?: AbortSignal}} Options
+ * @typedef {Options & {attempt?: Lock, ended: AbortSignal}} Wanted
+ */
 
 // With a bound, a node that is cut off ends the wait, instead of hiding a release.
 const MAX_STALENESS_MS = 1000;
 const RETRY_MS = 100;
+// When the wait is over, so much more time may pass until the cluster has said whether the lock is held.
+const GRACE_MS = 3000;
+const MAX_ATTEMPTS = 3; // at a lock that nobody else holds
+const MAX_ABANDONED = 1000;
 
 /** @param {unknown} error */
 const isOutage = (error) => error instanceof Unavailable || error instanceof MayHaveHappened;
@@ -30,6 +37,10 @@ class Locks {
   #held = new Set();
   /** For each name, when its last waiter is done. @type {Map<string, Promise<unknown>>} */
   #queues = new Map();
+  /** Keys that may exist although nobody holds them. A waiter may delete those. @type {[string, string][]} */
+  #abandoned = [];
+  /** Waiters whose time ends together share the last read. @type {Map<string, Promise<boolean>>} */
+  #lastLooks = new Map();
 
   /** @param {import("./caller.js").Caller} caller @param {import("./reads.js").Reads} reads */
   constructor(caller, reads) {
@@ -43,31 +54,53 @@ class Locks {
     for (const lock of this.#held) lock._lose("the client was closed");
   }
 
-  /** @param {Wanted} wanted */
-  async acquire(wanted) {
-    const { name, timeoutMs, signal } = wanted;
+  /** @param {Options} options */
+  async acquire(options) {
+    const { name, timeoutMs, signal } = options;
     signal?.throwIfAborted();
-    const wait = new AbortController();
-    const abort = () => wait.abort(signal?.reason);
-    const timeout = () => new LockTimeout(`the lock ${stringify(name)} was not acquired within ${timeoutMs} ms`);
-    const timer = timeoutMs && timeoutMs < Infinity ? setTimeout(() => wait.abort(timeout()), timeoutMs) : undefined;
+    const [call, wait] = [new AbortController(), new AbortController()];
+    const abort = () => call.abort(signal?.reason);
+    const giveUp = () => call.abort(new Unavailable(`no node served the lock ${stringify(name)} in time`));
+    const endWait = () => {
+      wait.abort();
+      timer = setTimeout(giveUp, GRACE_MS);
+    };
+    let timer = timeoutMs && timeoutMs < Infinity ? setTimeout(endWait, timeoutMs) : undefined;
     signal?.addEventListener("abort", abort);
-    this.#waits.add(wait);
-    const work = timeoutMs ? this.#waitInTurn(wanted, wait.signal) : this.#try(wanted);
+    this.#waits.add(call);
+    /** @type {Wanted} */
+    const wanted = { ...options, ended: call.signal };
+    const work = timeoutMs ? this.#waitThenLook(wanted, wait.signal) : this.#try(wanted);
     try {
-      const lock = await Promise.race([work, rejectOnAbort(wait.signal)]);
-      wait.signal.throwIfAborted();
-      if (!lock) throw timeout();
-      return lock;
+      const lock = await Promise.race([work, rejectOnAbort(call.signal)]);
+      call.signal.throwIfAborted();
+      if (lock) return lock;
+      throw new LockTimeout(`the lock ${stringify(name)} was not acquired within ${timeoutMs} ms: it is held`);
     } catch (error) {
+      wait.abort();
       // A write that is in flight may still succeed.
-      work.then((lock) => lock?.release()).catch(() => {});
+      wanted.attempt?._abandon();
+      work.then((lock) => lock?.release(), () => this.#cleanUp(name)).catch(() => {});
       throw error;
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
-      this.#waits.delete(wait);
+      this.#waits.delete(call);
     }
+  }
+
+  /** @param {Wanted} wanted @param {AbortSignal} signal ends the wait */
+  async #waitThenLook(wanted, signal) {
+    try {
+      return await this.#waitInTurn(wanted, signal);
+    } catch (error) {
+      if (error !== signal.reason || wanted.ended.aborted) throw error;
+    }
+    // Only a new answer from the cluster says that the lock is held.
+    const { name } = wanted;
+    const look = this.#lastLooks.get(name) ?? this.#isFree(name, GRACE_MS).finally(() => this.#lastLooks.delete(name));
+    this.#lastLooks.set(name, look);
+    return (await look) ? this.#try(wanted) : undefined;
   }
 
   /**
@@ -84,6 +117,8 @@ class Locks {
     /** @type {Promise<unknown>} */
     const done = work.then(leave, leave);
     this.#queues.set(name, done);
+    signal.throwIfAborted();
+    if (previous) await Promise.race([previous, rejectOnAbort(signal)]);
     return work;
   }
 
@@ -106,22 +141,63 @@ class Locks {
     }
   }
 
-  /** Returns nothing if the lock is not free. @param {Wanted} wanted */
-  async #try({ name, ttlMs, session }) {
+  /** Returns nothing if another holds the lock. @param {Wanted} wanted */
+  async #try(wanted) {
+    const { name } = wanted;
+    for (let attempts = 1; attempts <= MAX_ATTEMPTS; ++attempts) {
+      wanted.ended.throwIfAborted();
+      const lock = (wanted.attempt = this.#newLock(wanted));
+      try {
+        await lock._acquire();
+        if (!lock.signal.aborted) {
+          this.#held.add(lock);
+          return lock;
+        }
+        await lock.release();
+      } catch (error) {
+        wanted.attempt = undefined;
+        if (!(error instanceof ConditionFailed)) {
+          if (lock.fencingToken || error instanceof MayHaveHappened) lock._abandon();
+          throw error;
+        }
+        if (lock.fencingToken) continue; // it has expired before the answer came
+        if (attempts === MAX_ATTEMPTS || !this.#hasAbandoned(name) || !(await this.#isFree(name))) return undefined;
+      }
+    }
+    throw new Unavailable(`the cluster answers too slowly for the ttlMs of the lock ${stringify(name)}`);
+  }
+
+  /** @param {Wanted} wanted */
+  #newLock({ name, ttlMs, session }) {
     /** @type {Lock} */
-    const lock = new Lock(this.#caller, name, ttlMs, session, () => this.#held.delete(lock));
-    try {
-      await lock._acquire();
-    } catch (error) {
-      if (error instanceof ConditionFailed) return undefined;
-      throw error;
-    }
-    if (lock.signal.aborted) {
-      await lock.release();
-      throw new Unavailable(`the lock ${stringify(name)} has expired before the cluster's answer came`);
-    }
-    this.#held.add(lock);
+    const lock = new Lock(this.#caller, name, ttlMs, session, {
+      onEnd: () => this.#held.delete(lock),
+      onAbandon: (value) => this.#abandoned.push([name, value]) > MAX_ABANDONED && this.#abandoned.shift(),
+    });
     return lock;
+  }
+
+  /** @param {string} name */
+  #hasAbandoned(name) {
+    return this.#abandoned.some(([one]) => one === name);
+  }
+
+  /** Deletes a key that this client has left behind. @param {string} name @param {number} [urgentMs] */
+  async #isFree(name, urgentMs) {
+    const read = { method: "GET", ...targetsOf(name, { max_staleness_ms: 0 }), urgentMs };
+    const { found, body, headers } = await this.#caller.call(read, new Session());
+    if (!found || !this.#abandoned.some(([, value]) => value === body)) return !found;
+    const condition = { "If-Match": headers.etag };
+    await this.#caller.call({ method: "DELETE", ...targetsOf(name), writes: true, condition, urgentMs }, new Session())
+      .catch((error) => error instanceof ConditionFailed || Promise.reject(error));
+    return true;
+  }
+
+  /** @param {string} name */
+  async #cleanUp(name) {
+    if (!this.#hasAbandoned(name)) return;
+    await this.#caller.forgetWrites(); // the write that creates the key may still be on its way
+    await this.#isFree(name);
   }
 
   /**

@@ -2,6 +2,7 @@
 // A prefix in the memory of this process, which answers a session only if it provably covers it.
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const { msSince, now } = require("./clock.js");
 const { Copy } = require("./copy.js");
 const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
@@ -14,9 +15,6 @@ const { Session, chosen, parseToken } = require("./session.js");
  * @typedef {import("./reads.js").How} How
  * @typedef {import("../index.js").MirrorReadOptions} Options
  */
-
-// The first clock may stand still while the machine is suspended, and the second may be set back.
-const now = () => [performance.now(), Date.now()];
 
 // How long a read waits for the copy to catch up. A node proves a new token at once, while changes wait for the leader.
 const MAX_CATCH_UP_MS = 25;
@@ -122,6 +120,13 @@ class Mirror {
     this.#closed();
   }
 
+  /** Returns nothing while the copy is old, but no outage is known. */
+  _status() {
+    if (this.#fresh()) return "READY";
+    if (!this.#outage.hasBegun || this.#stop.signal.aborted) return undefined;
+    return this.#stale() ? "STALE" : "ERROR";
+  }
+
   /** @param {unknown} given */
   #sessionOf(given) {
     const session = chosen(given);
@@ -164,7 +169,7 @@ class Mirror {
   /** @param {Copy | undefined} copy */
   #ageOf(copy) {
     const askedAt = this.#stop.signal.aborted ? undefined : copy?.askedAt;
-    return askedAt ? Math.max(...now().map((time, i) => time - askedAt[i])) + this.#quarterMs : Infinity;
+    return askedAt ? msSince(askedAt) + this.#quarterMs : Infinity;
   }
 
   #fresh() {

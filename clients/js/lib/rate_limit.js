@@ -1,20 +1,18 @@
 "use strict";
 // A store for express-rate-limit: one counter for each client, which expires with its window.
 
+const { RateWindows } = require("./rate_windows.js");
 const { noOthers, text } = require("./reads.js");
 const { Session } = require("./session.js");
 
 // Not the user's session. Otherwise every response would set the cookie, and every request be ahead of the mirrors.
 const apart = () => ({ session: new Session() });
 
-/** @param {number} totalHits @param {number} [ttlMs] */
-const infoOf = (totalHits, ttlMs) =>
-  ({ totalHits, resetTime: ttlMs === undefined ? ttlMs : new Date(Date.now() + ttlMs) });
-
 class TidemarkRateLimitStore {
   localKeys = false;
   #db;
   #windowMs = 60_000;
+  #windows = new RateWindows();
 
   /** @param {import("./client.js").Client} db @param {string} prefix */
   constructor(db, prefix) {
@@ -29,37 +27,48 @@ class TidemarkRateLimitStore {
 
   /** @param {string} key */
   async get(key) {
-    const entry = await this.#db.read(this.prefix + key, apart());
-    return entry && infoOf(Number(entry.value), entry.ttlMs);
+    const count = await this.#read(key);
+    return count && { totalHits: count.hits, resetTime: this.#windows.endOf(key, count) };
   }
 
   /** @param {string} key */
   async increment(key) {
-    const { totalHits, resetTime } = await this.#add(key, 1);
-    return { totalHits: Math.max(totalHits, 1), resetTime };
+    const count = await this.#add(key, 1);
+    return { totalHits: Math.max(count.hits, 1), resetTime: this.#windows.noteHit(key, count) };
   }
 
   /** A counter below 0 would allow more than the limit. @param {string} key */
   async decrement(key) {
-    if (!(((await this.get(key))?.totalHits ?? 0) > 0)) return;
+    const count = await this.#read(key);
+    if (!count || !(count.hits > 0) || this.#windows.mayBeOfEarlierWindow(key, count)) return;
     // The window may have ended since that read. A condition on the version would mostly fail for a busy client.
-    if ((await this.#add(key, -1)).totalHits < 0) await this.#add(key, 1);
+    if ((await this.#add(key, -1)).hits < 0) await this.#add(key, 1);
   }
 
   /** @param {string} key */
   async resetKey(key) {
     await this.#db.delete(this.prefix + key, apart());
+    this.#windows.end(key);
   }
 
   async resetAll() {
     await this.#db.deletePrefix(this.prefix, apart());
+    this.#windows.endAll();
+  }
+
+  /** @param {string} key */
+  async #read(key) {
+    const sentAt = Date.now();
+    const entry = await this.#db.read(this.prefix + key, apart());
+    return entry && { hits: Number(entry.value), ttlMs: entry.ttlMs ?? this.#windowMs, sentAt };
   }
 
   /** @param {string} key @param {number} hits */
   async #add(key, hits) {
+    const sentAt = Date.now();
     const operations = [["add", this.prefix + key, hits], ["set_ttl_if_none", this.prefix + key, this.#windowMs]];
     const [[, , totalHits], [, , ttlMs]] = await this.#db.txn(operations, apart());
-    return infoOf(totalHits, ttlMs);
+    return { hits: totalHits, ttlMs, sentAt };
   }
 }
 

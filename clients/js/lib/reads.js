@@ -206,6 +206,7 @@ class Reads {
   /** @param {Request} request @param {How} how */
   async #call(request, { session, signal, inBackground, hasFallback, staleIfErrorMs, onStale }) {
     const reply = await this.#caller.call({ ...request, signal, inBackground, hasFallback, staleIfErrorMs }, session);
+    this.#batches?.notePrefix(reply.headers["tidemark-prefix"]);
     const mark = markOf(reply);
     if (mark) onStale?.(mark.ageMs);
     return { ...reply, mark };

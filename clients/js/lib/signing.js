@@ -21,8 +21,9 @@ function signatureOf(secret, token) {
   return createHmac("sha256", secret).update(`tidemark-session:${token}`).digest("base64url");
 }
 
-/** @param {Session} session @param {Secret} secret */
+/** @param {Session | null | undefined} session @param {Secret} secret */
 function signToken(session, secret) {
+  session ??= new Session();
   if (!(session instanceof Session)) throw new TypeError("session must be a Session; new Session(token) makes one");
   const [[first], { token }] = [secretsOf(secret), session];
   return token ? `${token}.${signatureOf(first, token)}` : "";

@@ -100,9 +100,13 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
   /** Who may list keys does not learn the ids. @param {string} sid */
   const keyOf = (sid) => prefix + createHash("sha256").update(sid).digest("hex");
 
-  /** @param {string} sid @param {object} how @returns {Promise<Stored | undefined>} */
+  /**
+   * @param {string} sid @param {{session: Session, maxStalenessMs?: 0}} how
+   * @returns {Promise<Stored | undefined>}
+   */
   async function fetch(sid, how) {
-    const entry = await db.read(keyOf(sid), how);
+    // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
+    const entry = await db.read(keyOf(sid), how.maxStalenessMs === 0 ? how : { ...how, staleIfErrorMs: 0 });
     // A key outlives its time while the cluster has no leader.
     return entry?.value.expires > Date.now() ? { ...decode(entry.value), version: entry.version ?? "*" } : undefined;
   }
@@ -159,7 +163,7 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     try {
       // In a session of its own. Otherwise every request would be ahead of the mirrors.
       const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
-      if (stored || token === "new") return stored;
+      if (stored) return stored;
     } catch (error) {
       if (!(error instanceof HistoryLost)) throw error;
     }

@@ -64,6 +64,29 @@ test("a decrement leaves no counter below 0 or without a lifetime, and resetAll 
   assert.throws(() => rateLimitStore(db, { prefix: "" }), RangeError);
 });
 
+test("later hits move neither a window's expiry nor its resetTime", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const store = rateLimitStore(db, { prefix });
+  store.init({ windowMs: 3 * HOUR });
+  await db.put(`${prefix}ada`, 1, { ttlMs: HOUR });
+  let now = Date.now();
+  t.mock.method(Date, "now", () => now);
+  const { resetTime } = await store.increment("ada");
+  now += 900;
+  assert.deepEqual([await store.increment("ada"), await store.get("ada")],
+    times(2, () => ({ totalHits: 3, resetTime })));
+  assert.ok((await db.read(`${prefix}ada`)).ttlMs < 2 * HOUR);
+});
+
+test("a hit is not taken back from the next window, which another web server has begun", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const store = rateLimitStore(db, { prefix });
+  await store.increment("ada");
+  await db.put(`${prefix}ada`, 3, { ttlMs: HOUR });
+  await store.decrement("ada");
+  assert.equal(await db.get(`${prefix}ada`), 3);
+});
+
 async function flagsOf(t, mirror) {
   const { OpenFeature } = require("@openfeature/server-sdk");
   await OpenFeature.setProviderAndWait(mirror.prefix, openFeatureProvider(mirror));
@@ -113,4 +136,22 @@ test("OpenFeature gets flags in an outage, marked as stale", { skip: withoutOpen
     details = await flags.getBooleanDetails("key", false);
   } while (details.reason === "STATIC");
   assert.deepEqual([details.value, details.reason], [true, "STALE"]);
+});
+
+test("OpenFeature's status follows an outage, also after a failed start", { skip: withoutOpenFeature }, async (t) => {
+  const { OpenFeature } = require("@openfeature/server-sdk");
+  const { through, proxy, prefix } = await fixture(t);
+  t.after(() => OpenFeature.clearProviders());
+  await Promise.all([[undefined, "ERROR"], ["any", "STALE"]].map(async ([staleIfErrorMs, domain]) => {
+    const mirror = through.mirror(prefix, { staleIfErrorMs });
+    t.mock.method(mirror, "wait", async () => false);
+    await assert.rejects(OpenFeature.setProviderAndWait(domain, openFeatureProvider(mirror)), /not loaded/);
+  }));
+  const reach = (status) => Promise.all(["ERROR", "STALE"].map((domain) =>
+    new Promise((resolve) => OpenFeature.getClient(domain).addHandler(`PROVIDER_${status ?? domain}`, resolve))));
+  await reach("READY");
+  proxy.meddle = () => problem(503, 11);
+  await reach();
+  proxy.script("GET");
+  await reach("READY");
 });

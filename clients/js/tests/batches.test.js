@@ -167,3 +167,13 @@ test("each read of a stale batch gets the mark", async (t) => {
   assert.deepEqual([entry.stale, entry.ageMs, missing, ages], [true, 7000, undefined, [7000, 7000]]);
   assert.match(proxy.seen[0].url, /stale_if_error_ms=any/);
 });
+
+test("the keys of a replica's prefix get a batch of their own", async (t) => {
+  const { through, proxy, prefix } = await fixture(t);
+  const header = { "tidemark-prefix": encodeURIComponent(`${prefix}é`) };
+  proxy.meddle = (request) => request.forward().then((one) => ({ ...one, headers: { ...one.headers, ...header } }));
+  await through.get(prefix);
+  const [own, others] = ["é", "e"].map((name) => times(2, (i) => prefix + name + i));
+  await Promise.all([...own, ...others].map((key) => through.get(key, inSession("new"))));
+  assert.deepEqual(proxy.seen.slice(1).map(({ body }) => JSON.parse(body).keys).sort(), [others, own]);
+});

@@ -164,15 +164,15 @@ test("a lock that arrives after an abort is released", async (t) => {
   assert.deepEqual((await all(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
 });
 
-test("an attempt with an unknown outcome is not renewed, and the next one succeeds", async (t) => {
+test("an attempt with an unknown outcome is taken back, and the next one succeeds", async (t) => {
   const { db, through, proxy, key } = await fixture(t);
   const changes = db.changes(key);
   await changes.ready;
   monotonicClock(t);
   proxy.script("PUT", ...inDoubt());
-  const held = await through.lock(key, { ttlMs: 1000 });
+  const held = await through.lock(key, LONG);
   const seen = await all(changes, 3);
-  assert.deepEqual([seen.map(({ kind }) => kind), seen[2].index], [["write", "expire", "write"], held.fencingToken]);
+  assert.deepEqual([seen.map(({ kind }) => kind), seen[2].index], [["write", "delete", "write"], held.fencingToken]);
   await held.release();
 });
 
@@ -275,4 +275,32 @@ test("a lock that is held does not keep the process alive", async (t) => {
     .then((held) => console.log(held.name))`;
   const words = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
   assert.equal((await promisify(execFile)(process.execPath, words, { timeout: 50_000 })).stdout.trim(), key);
+});
+
+test("a holder is told of a suspension, during which the monotonic clock stands still", async (t) => {
+  const { db, key } = await fixture(t);
+  const [asked, told, later] = [await db.lock(key, LONG), await db.lock(`${key}2`, LONG), Date.now() + 3 * HOUR];
+  const abort = once(told.signal, "abort");
+  t.mock.method(Date, "now", () => later);
+  assert.ok(asked.signal.aborted);
+  await abort;
+});
+
+test("a key that an earlier call has left is not taken for another holder", async (t) => {
+  const { through, proxy, key } = await fixture(t);
+  t.mock.method(process, "emitWarning", () => {});
+  for (const timeoutMs of [0, 50_000]) {
+    proxy.script("DELETE", problem(401, 10, "access_denied"));
+    await through.lock(key, LONG, () => {});
+    assert.equal(await through.lock(key, { ...LONG, timeoutMs }, () => "done"), "done");
+  }
+});
+
+test("a single attempt with an unknown outcome leaves no key", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  const changes = db.changes(key);
+  await changes.ready;
+  proxy.script("PUT", ...inDoubt());
+  await assert.rejects(through.lock(key, { ...LONG, timeoutMs: 0 }), { name: "MayHaveHappened" });
+  assert.deepEqual((await all(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
 });

@@ -52,8 +52,9 @@ test("a job reads in the session of its sender", async (t) => {
   const [session, jobs] = [new Session(), []];
   await db.put("orders/7", "pen", { session });
   const { token } = session;
-  const queue = { add: (_, data) => jobs.push({ data }) };
-  const work = await session.run(() => run("queue.add", { db, queue }, "work"));
+  let work;
+  const queue = { add: (_, data) => jobs.push({ data }), process: (_, given) => (work = given) };
+  await session.run(() => run("queue.add", { db, queue }));
   assert.equal(await work(JSON.parse(JSON.stringify(jobs[0]))), "pen");
   assert.deepEqual(proxy.headers("GET", "tidemark-session"), [token]);
 });
@@ -79,8 +80,8 @@ test("the rate limit", async (t) => {
   const { db } = await fixture(t);
   const app = express();
   await run("rateLimit(", { db, app });
-  const { headers } = await send(await listen(t, app), { url: "/" });
-  assert.deepEqual([headers["x-ratelimit-remaining"], await db.count("rate-limits/")], ["99", 1]);
+  const { headers } = await send(await listen(t, app), { method: "POST", url: "/login" });
+  assert.deepEqual([headers["x-ratelimit-remaining"], await db.count("rate-limits/")], ["9", 1]);
 });
 
 test("OpenFeature", { skip: withoutOpenFeature }, async (t) => {

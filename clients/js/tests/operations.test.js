@@ -132,7 +132,15 @@ test("a deletePrefix that stops halfway does not claim that it had no effect", a
   const { through, proxy, prefix } = await fixture(t);
   await through.txn(times(1001, (i) => ["w", prefix + i, i]));
   const denied = problem(401, 10, "access_denied");
-  proxy.script("POST", denied, undefined, denied);
+  proxy.script("POST", denied, undefined, denied, denied);
   await assert.rejects(through.deletePrefix(prefix), NoEffect);
   await assert.rejects(through.deletePrefix(prefix), /^MayHaveHappened: 1000 keys were deleted/);
+});
+
+test("each page that deletePrefix scans is linearizable", async (t) => {
+  const { db, client, proxy, prefix } = await fixture(t);
+  await db.txn(times(1001, (i) => ["w", prefix + i, i]));
+  await client(proxy.endpoint, { maxStalenessMs: HOUR }).deletePrefix(prefix);
+  const scans = proxy.seen.filter(({ method }) => method === "GET");
+  assert.deepEqual(scans.map(({ url }) => new URLSearchParams(url).get("max_staleness_ms")), ["0", "0"]);
 });
