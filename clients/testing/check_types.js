@@ -72,7 +72,7 @@ const compared = new Set();
 function compare(where, given, wanted) {
   const pair = `${given.id} ${wanted.id}`;
   if (compared.has(pair) || [given, wanted].flatMap(partsOf).some(isOpen)) return;
-  compared.add(pair);
+  if (isOurs(wanted.getNonNullableType().symbol)) compared.add(pair);
   const differ = () =>
     problems.push(`${where}: ${checker.typeToString(given)} does not fit ${checker.typeToString(wanted)}`);
   const [from, to] = [given.getNonNullableType(), wanted.getNonNullableType()];
@@ -108,8 +108,8 @@ function compareSignatures(where, actual, promised) {
   if (!isOurs(promised.declaration?.symbol) || (actual.declaration && ts.hasRestParameter(actual.declaration))) return;
   for (const [i, { name }] of promised.parameters.entries()) {
     const [given, wanted] = [promised, actual].map((one) => one.getTypeParameterAtPosition(i));
-    // An instance of a declared class is one of the code's class, with which it is compared elsewhere.
-    const isInstance = given.isClass() && given.symbol.name === wanted.symbol?.name;
+    // An instance of a declared type is one of the code's class, with which it is compared elsewhere.
+    const isInstance = wanted.isClass() && given.symbol?.name === wanted.symbol.name;
     if (i >= actual.parameters.length) problems.push(`${where} has no parameter ${name}`);
     else if (!isInstance) compare(`${where}(${name})`, given, wanted);
   }
@@ -119,12 +119,15 @@ const exportsOf = (file) =>
   checker.getTypeOfSymbol(checker.resolveExternalModuleSymbol(program.getSourceFile(file).symbol));
 for (const { name, types, code } of entryPoints) compareMembers(name, exportsOf(code), exportsOf(types));
 
-// The code takes the types of its options from the .d.ts files, so the two always agree. An option that the code never
-// names is wrong all the same.
 for (const { name, types } of entryPoints) {
   const sources = program.getSourceFiles()
     .filter((file) => !file.isDeclarationFile && file.fileName.startsWith(path.dirname(types)));
   for (const declared of program.getSourceFile(types).statements.filter(ts.isInterfaceDeclaration)) {
+    // A function with overloads, such as lock(), hides the class of its result.
+    const actual = sources.flatMap((file) => file.statements.filter(ts.isClassDeclaration))
+      .find((one) => one.name.text === declared.name.text);
+    if (actual) compare(`${name}.${actual.name.text}`, ...[actual, declared].map(checker.getTypeAtLocation));
+    // The code takes the types of its options from the .d.ts file, so they agree even about one that does not exist.
     for (const word of declared.members.map((member) => member.name?.text).filter(Boolean)) {
       if (!sources.some((file) => file.identifiers.has(word))) problems.push(`${name}: the code never uses ${word}`);
     }

@@ -11,7 +11,7 @@ const { Session } = require("./session.js");
 
 /**
  * @typedef {{name: string, ttlMs: number, timeoutMs: number, session: Session, signal?: AbortSignal}} Options
- * @typedef {Options & {attempt?: Lock, ended: AbortSignal}} Wanted
+ * @typedef {Options & {attempt?: Lock, mayHaveKey?: boolean, ended: AbortSignal}} Wanted
  */
 
 // With a bound, a node that is cut off ends the wait, instead of hiding a release.
@@ -80,7 +80,7 @@ class Locks {
       wait.abort();
       // A write that is in flight may still succeed.
       wanted.attempt?._abandon();
-      work.then((lock) => lock?.release(), () => this.#cleanUp(name)).catch(() => {});
+      work.then((lock) => lock?.release(), () => this.#cleanUp(wanted)).catch(() => {});
       throw error;
     } finally {
       clearTimeout(timer);
@@ -157,7 +157,10 @@ class Locks {
       } catch (error) {
         wanted.attempt = undefined;
         if (!(error instanceof ConditionFailed)) {
-          if (lock.fencingToken || error instanceof MayHaveHappened) lock._abandon();
+          if (lock.fencingToken || error instanceof MayHaveHappened) {
+            wanted.mayHaveKey = true;
+            lock._abandon();
+          }
           throw error;
         }
         if (lock.fencingToken) continue; // it has expired before the answer came
@@ -193,9 +196,9 @@ class Locks {
     return true;
   }
 
-  /** @param {string} name */
-  async #cleanUp(name) {
-    if (!this.#hasAbandoned(name)) return;
+  /** @param {Wanted} wanted */
+  async #cleanUp({ name, mayHaveKey }) {
+    if (!mayHaveKey) return;
     await this.#caller.forgetWrites(); // the write that creates the key may still be on its way
     await this.#isFree(name);
   }
