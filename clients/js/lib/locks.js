@@ -200,7 +200,7 @@ class Locks {
   async #cleanUp({ name, mayHaveKey }) {
     if (!mayHaveKey) return;
     await this.#caller.forgetWrites(); // the write that creates the key may still be on its way
-    await this.#isFree(name);
+    await this.#isFree(name, GRACE_MS); // briefly, because it keeps the process alive
   }
 
   /**
