@@ -90,11 +90,12 @@ void RequireAddressSpace(size_t bytes) {
 
 void ReportAllocatorCrashes() {
   struct sigaction action = {};
-  action.sa_flags = static_cast<int>(SA_SIGINFO | SA_RESETHAND);
+  action.sa_flags = SA_SIGINFO;  // the handler stays, because several threads may crash at once
   action.sa_sigaction = [](int number, siginfo_t* fault, void* /*context*/) {
     constexpr intptr_t kNearNull = intptr_t{1} << 20;  // MAP_FAILED is just below
     const auto address = reinterpret_cast<intptr_t>(fault->si_addr);
     if (errno == ENOMEM && address > -kNearNull && address < kNearNull) NoMemory();
+    std::signal(number, SIG_DFL);
     std::raise(number);
   };
   sigaction(SIGSEGV, &action, nullptr);

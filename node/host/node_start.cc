@@ -31,20 +31,30 @@ bool IsOnlyVoter(const NodeId& node_id, const raft::Configuration& configuration
                       });
 }
 
+// Whether the disk or a limit has hidden what is in a directory. That is not so for something that
+// is no node's directory, such as lost+found.
+bool IsSystemFailure(const absl::Status& status) {
+  return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
+}
+
 // Returns which other directory has a backup while `node` has none, or an empty string. Probably
 // the node was restored under another name, and would found an empty cluster.
-std::string SignOfARestore(const storage::FileSystem& files, const std::string& directory,
-                           const NodeId& node) {
+absl::StatusOr<std::string> SignOfARestore(const storage::FileSystem& files,
+                                           const std::string& directory, const NodeId& node) {
+  absl::Status failure;
   const auto has_backup = [&](const std::string& name) {
     // Exists would also be true for a directory that may not be read, such as lost+found.
     const absl::StatusOr<std::vector<std::string>> names = files.List(Concat(directory, "/", name));
+    if (IsSystemFailure(names.status())) failure = names.status();
     return names.ok() && std::ranges::count(*names, storage::kRestoredName) > 0;
   };
   const absl::StatusOr<std::vector<std::string>> names = files.List(directory);
+  if (IsSystemFailure(names.status())) return names.status();
   if (!names.ok())
     return absl::IsNotFound(names.status()) ? "" : std::string(names.status().message());
   if (has_backup(storage::DirectoryName(node))) return "";
   const auto found = std::ranges::find_if(*names, has_backup);
+  if (!failure.ok()) return failure;
   if (found == names->end()) return "";
   return Concat(directory, "/", *found, " has a backup that was restored for another --id");
 }
@@ -68,12 +78,14 @@ std::string ProblemWithLearners(const std::vector<NodeId>& learners,
   return "";
 }
 
-std::string SignOfACluster(storage::FileSystem* files, const std::string& directory,
-                           const storage::Owner& owner) {
+absl::StatusOr<std::string> SignOfACluster(storage::FileSystem* files, const std::string& directory,
+                                           const storage::Owner& owner) {
   if (directory.empty()) return "";
-  const auto cluster_in = [files](const std::string& node_dir) {
+  absl::Status failure;
+  const auto cluster_in = [&](const std::string& node_dir) {
     const absl::StatusOr<std::optional<storage::Identity>> identity =
         storage::ReadIdentity(files, node_dir);
+    if (IsSystemFailure(identity.status())) failure = identity.status();
     return identity.ok() && identity->has_value() ? (*identity)->cluster : ClusterId();
   };
   std::string sign;
@@ -85,7 +97,9 @@ std::string SignOfACluster(storage::FileSystem* files, const std::string& direct
     sign = Concat(node_dir, " has data of cluster ");
     AppendHex(cluster.value(), 8, &sign);
   }
-  return sign.empty() ? SignOfARestore(*files, directory, owner.node_id) : sign;
+  if (!failure.ok()) return failure;
+  if (!sign.empty()) return sign;
+  return SignOfARestore(*files, directory, owner.node_id);
 }
 
 NodeStart::NodeStart(storage::FileSystem* files, StartOptions options, storage::Owner owner,

@@ -52,8 +52,8 @@ std::string ProblemWithLearners(const std::vector<NodeId>& learners,
 // Returns which data shows that the owner's cluster exists already, or an empty string. Several
 // nodes may share a directory. So if the owner has none of its own there and another one has,
 // perhaps a volume is not mounted, or is attached to the wrong machine.
-std::string SignOfACluster(storage::FileSystem* files, const std::string& directory,
-                           const storage::Owner& owner);
+absl::StatusOr<std::string> SignOfACluster(storage::FileSystem* files, const std::string& directory,
+                                           const storage::Owner& owner);
 
 class NodeStart {
  public:

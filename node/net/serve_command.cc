@@ -25,20 +25,21 @@ namespace tidemark::net {
 namespace {
 
 // Otherwise a new and empty cluster would take the clients' writes.
-void ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
-  if (!options->server.raft.may_bootstrap) return;
+absl::Status ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
+  if (!options->server.raft.may_bootstrap) return absl::OkStatus();
   storage::Owner owner{options->id, {}, /*may_differ=*/true};
   for (const auto& [name, address] : options->cluster) owner.node_ids.push_back(name);
-  const std::string sign =
+  const absl::StatusOr<std::string> sign =
       host::SignOfACluster(storage::PosixFileSystem(), options->start.directory, owner);
-  if (sign.empty()) return;
+  if (!sign.ok() || sign->empty()) return sign.status();
   options->server.raft.may_bootstrap = false;
   options->server.bootstrap_after.reset();
   log->Emit(Now(), {logging::Level::kWarning,
-                    Concat(options->id, " does not bootstrap a cluster, because ", sign, ", and ",
+                    Concat(options->id, " does not bootstrap a cluster, because ", *sign, ", and ",
                            options->id,
                            " has none. Is its volume mounted, and is it the right one? If its data "
                            "is lost, it gets all of it from the leader")});
+  return absl::OkStatus();
 }
 
 int RunNode(const ServeFlags& flags) {
@@ -52,7 +53,8 @@ int RunNode(const ServeFlags& flags) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
   // The nodes of --dev share their directory and start together, so no volume can be missing.
-  if (!flags.dev) ForbidSecondBootstrap(&options, &log);
+  const absl::Status checked = flags.dev ? absl::OkStatus() : ForbidSecondBootstrap(&options, &log);
+  if (!checked.ok()) return FailToStart(std::string(checked.message()), host::kExitStorage);
   options.peers.max_incoming = FitConnectionsToOpenFiles(
       options.io_threads, options.http_listen.has_value(), &options.clients, &log);
   return NetworkDriver(std::move(options), &signals, &log).Run();
