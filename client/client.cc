@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <future>
-#include <mutex>
 #include <utility>
 
 #include "client/client_impl.h"
@@ -14,6 +13,7 @@
 #include "client/signals_blocked.h"
 #include "client/token.h"
 #include "common/base/assert.h"
+#include "common/base/mutex.h"
 
 namespace tidemark::client {
 
@@ -24,20 +24,20 @@ class StaleReads {
 
   std::chrono::milliseconds max_age() const { return max_age_; }
   std::optional<std::chrono::milliseconds> greatest_age() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return greatest_age_;
   }
   void Note(const std::optional<protocol::Staleness>& mark) {
     if (!mark) return;
     const auto age = mark->age ? std::chrono::milliseconds(mark->age->ToMillis()) : kAnyAge;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     greatest_age_ = std::max(greatest_age_.value_or(age), age);
   }
 
  private:
   const std::chrono::milliseconds max_age_;
-  mutable std::mutex mutex_;
-  std::optional<std::chrono::milliseconds> greatest_age_;
+  mutable Mutex mutex_;
+  std::optional<std::chrono::milliseconds> greatest_age_ TM_GUARDED_BY(mutex_);
 };
 
 namespace {

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <future>
-#include <mutex>
 #include <random>
 #include <thread>
 #include <tuple>
@@ -19,6 +18,7 @@
 #include "client/request_text.h"
 #include "client/signals_blocked.h"
 #include "common/base/concat.h"
+#include "common/base/mutex.h"
 #include "common/base/time.h"
 #include "common/json/excerpt.h"
 #include "common/net/clock.h"
@@ -75,7 +75,7 @@ class LockHolder {
   bool is_in_forked_child() const { return getpid() != pid_; }
   bool lost() {
     if (is_in_forked_child()) return true;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return IsOver();
   }
 
@@ -106,12 +106,11 @@ class LockHolder {
 
   void KeepRenewing();
   // Returns false if the lock is released or lost before this time.
-  bool SleepUntil(Time time);
+  bool SleepUntil(Time time, MutexLock* lock) TM_REQUIRES(mutex_);
   // Only nine tenths count, because this machine's clock may be slower than the leader's.
-  Time TrustedUntil() const { return sent_at_ + Duration{ttl_.us / 10 * 9}; }
-  // These two require the mutex.
-  bool IsOver();
-  void Lose(const std::string& why) {
+  Time TrustedUntil() const TM_REQUIRES(mutex_) { return sent_at_ + Duration{ttl_.us / 10 * 9}; }
+  bool IsOver() TM_REQUIRES(mutex_);
+  void Lose(const std::string& why) TM_REQUIRES(mutex_) {
     if (loss_.empty()) loss_ = why;
   }
 
@@ -128,11 +127,11 @@ class LockHolder {
   bool in_doubt_ = false;           // a write with an unknown outcome may have given it another one
   std::vector<WriteId> unsettled_;  // writes that may still take effect
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable woken_;
-  Time sent_at_;      // of the last successful write
-  std::string loss_;  // why the lock may have been lost
-  bool released_ = false;
+  Time sent_at_ TM_GUARDED_BY(mutex_);      // of the last successful write
+  std::string loss_ TM_GUARDED_BY(mutex_);  // why the lock may have been lost
+  bool released_ TM_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 
@@ -191,11 +190,15 @@ std::optional<Failure> LockHolder::Contend(Outcome is_free, Time deadline) {
 
 // True: the lock is held now.
 LockHolder::Outcome LockHolder::Create() {
-  sent_at_ = net::Now();
+  const Time sent_at = net::Now();
+  {
+    const MutexLock lock(mutex_);
+    sent_at_ = sent_at;
+  }
   Outcome sent = Send(Write{key_, value_, 0, options_.ttl}, Time::Never());
   if (std::holds_alternative<Failure>(sent) || !std::get<bool>(sent)) return sent;
   // A retry can report a success of long ago. Such a lock is given up and acquired again.
-  if (net::Now() < sent_at_ + Duration{ttl_.us / 2}) return true;
+  if (net::Now() < sent_at + Duration{ttl_.us / 2}) return true;
   ReportBlocked("the cluster answers too slowly for its ttl");
   return false;
 }
@@ -325,10 +328,13 @@ std::chrono::milliseconds LockHolder::TimeUntil(Time deadline) const {
 
 // No call lasts beyond TrustedUntil, so on_lost is not late.
 void LockHolder::KeepRenewing() {
-  for (Time next = sent_at_ + Duration{ttl_.us / 3}; SleepUntil(next);) {
+  MutexLock lock(mutex_);
+  for (Time next = sent_at_ + Duration{ttl_.us / 3}; SleepUntil(next, &lock);) {
     const Time sent_at = net::Now();
-    const Outcome renewed = SendIfOurs(/*deletes=*/false, TrustedUntil());
-    const std::lock_guard lock(mutex_);
+    const Time deadline = TrustedUntil();
+    lock.unlock();
+    const Outcome renewed = SendIfOurs(/*deletes=*/false, deadline);
+    lock.lock();
     if (const auto* failure = std::get_if<Failure>(&renewed)) {
       if (failure->kind == Failure::Kind::kHistoryLost) Lose(failure->text);
       next = std::min(net::Now() + Duration{ttl_.us / 10}, TrustedUntil());
@@ -339,17 +345,15 @@ void LockHolder::KeepRenewing() {
       Lose(kKeyWasChanged);
     }
   }
-  std::unique_lock lock(mutex_);
   const std::string why = released_ ? "" : loss_;
   lock.unlock();
   if (!why.empty() && options_.on_lost) options_.on_lost(why);
 }
 
-bool LockHolder::SleepUntil(Time time) {
-  std::unique_lock lock(mutex_);
+bool LockHolder::SleepUntil(Time time, MutexLock* lock) {
   while (!IsOver() && net::Now() < time) {
     // The clock of this wait stops while the machine is suspended.
-    woken_.wait_for(lock, std::chrono::microseconds(std::min(time - net::Now(), kOneSecond).us));
+    woken_.wait_for(*lock, std::chrono::microseconds(std::min(time - net::Now(), kOneSecond).us));
   }
   return !IsOver();
 }
@@ -363,7 +367,7 @@ bool LockHolder::IsOver() {
 std::string LockHolder::Release() {
   if (is_in_forked_child()) return "it belongs to the parent of this process";
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     IsOver();
     if (std::exchange(released_, true)) return loss_;
   }
@@ -376,7 +380,7 @@ std::string LockHolder::Release() {
   if (std::holds_alternative<Failure>(deleted) || !unsettled_.empty()) {
     session_.client_->locks()->Abandon(value_.text());
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto* failure = std::get_if<Failure>(&deleted)) {
     if (failure->kind == Failure::Kind::kHistoryLost) Lose(failure->text);
   } else if (!std::get<bool>(deleted) && net::Now() < TrustedUntil()) {

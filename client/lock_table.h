@@ -7,9 +7,10 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <mutex>
 #include <set>
 #include <string>
+
+#include "common/base/mutex.h"
 
 namespace tidemark::client {
 
@@ -19,33 +20,34 @@ class LockTable {
   // Of the waiters for a lock, only one asks the cluster. Otherwise each release would cost a write
   // for each of them. Returns whether the caller has become that one within `wait`.
   bool TakeTurn(const std::string& name, std::chrono::milliseconds wait) {
-    std::unique_lock lock(mutex_);
-    return turn_ended_.wait_for(lock, wait, [&] { return turns_.insert(name).second; });
+    MutexLock lock(mutex_);
+    return turn_ended_.wait_for(lock, wait,
+                                [&]() TM_REQUIRES(mutex_) { return turns_.insert(name).second; });
   }
   void EndTurn(const std::string& name) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     turns_.erase(name);
     turn_ended_.notify_all();
   }
 
   // A key with this value may exist although nobody holds it, so a later waiter may delete it.
   void Abandon(const std::string& value) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     abandoned_.push_back(value);
     if (abandoned_.size() > kMaxAbandoned) abandoned_.pop_front();
   }
   bool IsAbandoned(const std::string& value) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return std::find(abandoned_.begin(), abandoned_.end(), value) != abandoned_.end();
   }
 
  private:
   static constexpr size_t kMaxAbandoned = 1'000;
 
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable turn_ended_;
-  std::set<std::string> turns_;
-  std::deque<std::string> abandoned_;
+  std::set<std::string> turns_ TM_GUARDED_BY(mutex_);
+  std::deque<std::string> abandoned_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::client

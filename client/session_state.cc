@@ -43,17 +43,17 @@ void SessionState::Known::GiveUp(const Token& proved, const Token& by, bool acce
 }
 
 uint64_t SessionState::last_write_index() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return known_.last_write_index;
 }
 
 uint64_t SessionState::index() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return known_.index();
 }
 
 std::optional<Seen> SessionState::seen() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (known_.tokens.empty()) return std::nullopt;
   return Seen(known_.tokens, known_.last_write_index);
 }
@@ -62,7 +62,7 @@ void SessionState::Observe(const protocol::Reply& reply, const std::optional<Tok
                            bool accepts_restored) {
   if (!HasSeenTheState(reply)) return;
   const std::optional<Token>& token = reply.session;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   known_.last_write_index = std::max(known_.last_write_index, CommitIndexIn(reply));
   if (!token) return;
   if (sent) known_.GiveUp(*sent, *token, accepts_restored);
@@ -70,7 +70,7 @@ void SessionState::Observe(const protocol::Reply& reply, const std::optional<Tok
 }
 
 void SessionState::MergeValidated(const std::vector<Token>& tokens, bool accepts_restored) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   known_.Add(tokens);
   for (const Token& token : tokens) known_.GiveUp(token, tokens.back(), accepts_restored);
 }
@@ -95,7 +95,7 @@ void SessionState::TurnTo(const Seen& other) {
 }
 
 bool SessionState::TakeOver(const Seen& other) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   TurnTo(other);
   const Known before = known_;
   known_.Add(other);
@@ -103,7 +103,7 @@ bool SessionState::TakeOver(const Seen& other) {
 }
 
 void SessionState::Merge(const Seen& other, const std::optional<Seen>& common) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const std::vector<Token> own = known_.tokens;
   known_.Add(other);
   if (!common) return;
@@ -114,7 +114,7 @@ void SessionState::Merge(const Seen& other, const std::optional<Seen>& common) {
 }
 
 void SessionState::SetIndex(uint64_t index) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   known_ = {{}, index};
   aside_.clear();
 }

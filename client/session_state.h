@@ -4,11 +4,11 @@
 
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <vector>
 
 #include "client/token.h"
+#include "common/base/mutex.h"
 #include "common/json/json.h"
 #include "protocol/requests.h"
 
@@ -60,11 +60,11 @@ class SessionState {
     void GiveUp(const Token& proved, const Token& by, bool accepts_restored);
   };
 
-  void TurnTo(const Seen& other);
+  void TurnTo(const Seen& other) TM_REQUIRES(mutex_);
 
-  mutable std::mutex mutex_;
-  Known known_;
-  std::map<uint32_t, Known> aside_;  // by cluster
+  mutable Mutex mutex_;
+  Known known_ TM_GUARDED_BY(mutex_);
+  std::map<uint32_t, Known> aside_ TM_GUARDED_BY(mutex_);  // by cluster
 };
 
 }  // namespace tidemark::client

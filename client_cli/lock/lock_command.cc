@@ -4,7 +4,6 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -25,6 +24,7 @@
 #include "client_cli/remote/remote_session.h"
 #include "client_cli/session_file.h"
 #include "common/base/concat.h"
+#include "common/base/mutex.h"
 #include "common/base/status_text.h"
 
 namespace tidemark::cli {
@@ -49,7 +49,7 @@ class WaitMonitor {
 
   client::LockWait hooks() {
     return {[this](const std::string& why) {
-              const std::lock_guard lock(mutex_);
+              const MutexLock lock(mutex_);
               why_ = why;
             },
             [this] { return signal_ != 0; }};
@@ -90,12 +90,12 @@ class WaitMonitor {
   }
 
   std::string Why(Clock::duration waited) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return why_.empty() && waited >= kPatience ? "the cluster has not answered yet" : why_;
   }
 
-  std::mutex mutex_;
-  std::string why_;
+  Mutex mutex_;
+  std::string why_ TM_GUARDED_BY(mutex_);
   std::atomic<int> signal_ = 0;
   std::atomic<bool> stops_ = false;
   std::thread thread_;

@@ -43,7 +43,7 @@ absl::StatusOr<std::unique_ptr<RemoteNodes>> RemoteNodes::Create(const client::O
 }
 
 void RemoteNodes::OnEvent(client::Event event) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (events_.empty()) eventfd_write(wake_fd_, 1);
   events_.push_back(std::move(event));
 }
@@ -53,7 +53,7 @@ Time RemoteNodes::Now() const { return net::Now(); }
 void RemoteNodes::AddTo(std::vector<pollfd>* fds) const { fds->push_back({wake_fd_, POLLIN, 0}); }
 
 std::vector<client::Event> RemoteNodes::TakeEvents() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (events_.empty()) return {};
   eventfd_t count = 0;
   eventfd_read(wake_fd_, &count);

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -13,6 +12,7 @@
 #include "client/network.h"
 #include "client_cli/cluster_control.h"
 #include "client_cli/node_links.h"
+#include "common/base/mutex.h"
 #include "common/net/io_thread.h"
 
 namespace tidemark::cli {
@@ -44,8 +44,8 @@ class RemoteNodes final : public NodeLinks {
 
   ClusterControl* const cluster_;
   const int wake_fd_;  // readable when there are events
-  std::mutex mutex_;
-  std::vector<client::Event> events_;
+  Mutex mutex_;
+  std::vector<client::Event> events_ TM_GUARDED_BY(mutex_);
   net::IoThread thread_;
   std::unique_ptr<client::Network> network_;  // for that thread only
 };

@@ -21,16 +21,18 @@ class Visited {
     return shard.fingerprints.insert(fingerprint).second;
   }
 
-  // Must not be called while threads insert.
   size_t size() const {
     size_t size = 0;
-    for (const Shard& shard : shards_) size += shard.fingerprints.size();
+    for (const Shard& shard : shards_) {
+      const MutexLock lock(shard.mutex);
+      size += shard.fingerprints.size();
+    }
     return size;
   }
 
  private:
   struct alignas(64) Shard {
-    Mutex mutex;
+    mutable Mutex mutex;
     absl::flat_hash_set<uint64_t> fingerprints TM_GUARDED_BY(mutex);
   };
 
