@@ -49,6 +49,7 @@ struct Site {
   std::vector<std::string> hosts;
   Duration max_staleness = Duration::Millis(1'000);  // of reads in a session that name none
   std::optional<Duration> stale_if_error;            // relaxes only that bound
+  std::string prefix;                                // a replica's --prefix, or empty
 };
 
 }  // namespace tidemark::http

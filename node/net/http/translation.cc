@@ -262,6 +262,10 @@ void SetServedHeaders(const protocol::Served& served, Exchange* exchange) {
   const auto* const follower = std::get_if<protocol::ServedByFollower>(&served);
   ConcatTo(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
            "\r\n");
+  if (exchange->site().prefix.empty()) return;
+  headers->append("Tidemark-Prefix: ");
+  AppendEscaped(exchange->site().prefix, headers);
+  headers->append("\r\n");
 }
 
 void SetStaleHeader(const protocol::ReadBounds& bounds, Exchange* exchange) {
