@@ -27,6 +27,7 @@ TOP = pathlib.Path.cwd()
 PROGRAMS = pathlib.Path(os.environ.get("PROGRAMS", TOP))
 PATH = "/usr/bin:/bin:" + os.environ["PATH"]  # Debian installs pip and pytest for its own python3
 DIR = pathlib.Path()
+MISSED = r'"theme" was read with the token new .*, and missed the write at index \d'
 
 
 def setUpModule():
@@ -143,6 +144,10 @@ class Language:
         self.assertEqual(said, "kept\nthe cluster is closed\n")
         self.assertEqual(self.leftovers(), [])
 
+    def test_a_lazy_replica_shows_another_users_write_after_catching_up(self):
+        self.assertEqual(self.call(*self.RUN, self.CATCHES_UP).split(), ["missing", "there"])
+        self.assertEqual(self.leftovers(), [])
+
     def test_a_node_that_cannot_start_gives_its_message_without_the_timeout(self):
         self.assertRegex(self.call(*self.RUN, self.BAD_FLAG), r"^n\d has exited with status 2:\n.*--no-such-flag")
         self.assertEqual(self.leftovers(), [])
@@ -182,6 +187,12 @@ class Python(Language, unittest.TestCase):
     RUN = "python3", "-uc"
     IMPORTS = "import os, sys, tidemark; from tidemark_server import *\n"
     WAITS = IMPORTS + "c = Cluster(); c.nodes[2].kill(); print(*c.addresses); sys.stdin.read()"
+    CATCHES_UP = IMPORTS + """
+with Cluster(1, replicas=1, lazy_replicas=1) as c:
+    tidemark.Client(c.endpoints[0]).put("x", "there")
+    for _ in range(2):
+        print(tidemark.Client(c.endpoints[1]).get("x", session=tidemark.Session("new")) or "missing")
+        c.catch_up()"""
     BAD_FLAG = IMPORTS + """
 try: Cluster(flags=["--no-such-flag"], timeout=1e6)
 except ClusterError as error: print(error)"""
@@ -209,6 +220,8 @@ except ClusterError as error: print(error)"""
         (self.app / "test_theme.py").write_text(tests)
         self.assertRegex(self.call("bash", "-c", command), r"= 3 passed in")
         self.assertEqual([found for found in self.leftovers() if "pytest-of" not in str(found)], [])
+        (self.app / "test_theme.py").write_text(tests.replace(", session=user", ""))
+        self.assertRegex(self.call("bash", "-c", command, status=1), MISSED)
         (self.app / "test_shared.py").write_text(conftest + """
 import tidemark
 def test_write(tidemark_cluster): tidemark.Client(tidemark_cluster.endpoints).put("x", 1)
@@ -245,6 +258,16 @@ class JavaScript(Language, unittest.TestCase):
     RUN = "node", "--input-type=module", "-e"
     IMPORTS = 'import { Client } from "tidemark"; import { startCluster } from "tidemark-server";'
     WAITS = IMPORTS + "const c = await startCluster(); await c.nodes[2].kill(); console.log(...c.addresses); process.stdin.resume()"
+    CATCHES_UP = IMPORTS + """
+      import { Session } from "tidemark";
+      const c = await startCluster({ nodes: 1, replicas: 1, lazyReplicas: 1 });
+      await new Client(c.endpoints[0]).put("x", "there");
+      for (const _ of [1, 2]) {
+        console.log(await new Client(c.endpoints[1]).get("x", { session: new Session("new") }) ?? "missing");
+        await c.catchUp();
+      }
+      await c.report({ clear: true });
+      await c.close()"""
     PRINT = ".catch((error) => console.log(error.message))"
     BAD_FLAG = IMPORTS + 'await startCluster({ flags: ["--no-such-flag"], timeoutMs: 1e9 })' + PRINT
     NO_QUORUM = IMPORTS + 'await startCluster({ nodes: 2, flags: ["--cluster", "n3=127.0.0.1:1"], timeoutMs: 2000 })' + PRINT
@@ -268,6 +291,8 @@ class JavaScript(Language, unittest.TestCase):
         tests, command = self.examples
         (self.app / "theme.test.mjs").write_text(tests)
         self.assertRegex(self.call("bash", "-c", command), r"pass 1\n")
+        (self.app / "theme.test.mjs").write_text(tests.replace(", { session: user }", ""))
+        self.assertRegex(self.call("bash", "-c", command, status=1), MISSED)
         self.assertEqual(self.leftovers(), [])
 
     def test_wrong_options_are_named(self):

@@ -96,6 +96,15 @@ void ServeReplicaPage(const ReplicaParts& parts, Time started_at, http::Exchange
   });
 }
 
+void ServeLazyReport(const ReplicaParts& parts, bool clears, http::Exchange* exchange) {
+  parts.core->Put([parts, clears, resume = exchange->Suspend()] {
+    resume([text = parts.lazy_report->ToText(parts.name)](http::Exchange* resumed) {
+      resumed->Respond(200, "text/plain; charset=utf-8", text);
+    });
+    if (clears) *parts.lazy_report = {};
+  });
+}
+
 }  // namespace
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes) {
@@ -114,6 +123,13 @@ void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* route
         CollectedReports{.reports = replica->replicas(net::Now())}));
   };
   AddProbeRoutes({parts.core, parts.security, "", readiness, metrics, page, reports}, routes);
+  if (parts.lazy_report == nullptr) return;
+  for (const std::string_view method : {"GET", "DELETE"}) {
+    const auto serve = [parts, clears = method == "DELETE"](http::Exchange* exchange) {
+      ServeLazyReport(parts, clears, exchange);
+    };
+    routes->push_back({method, "/lazy-report", net::Access::kAdmin, {}, serve});
+  }
 }
 
 }  // namespace tidemark::monitoring

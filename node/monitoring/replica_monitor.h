@@ -18,7 +18,8 @@ struct ReplicaParts {
   const replica::Replica* replica = nullptr;
   const net::ClientPort* clients = nullptr;
   const net::Security* security = nullptr;
-  net::Mailbox* core = nullptr;  // for tasks
+  net::Mailbox* core = nullptr;                // for tasks
+  replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
 };
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);

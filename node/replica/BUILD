@@ -19,6 +19,7 @@ bundled_library(
         "failback.cc",
         "forwards.cc",
         "freshness.cc",
+        "lazy_copy.cc",
         "open_request.cc",
         "read_decision.cc",
         "reads.cc",
@@ -38,6 +39,7 @@ bundled_library(
         "forwards.h",
         "freshness.h",
         "io.h",
+        "lazy_copy.h",
         "open_request.h",
         "options.h",
         "read_decision.h",
@@ -50,6 +52,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
+        "//common/text",
         "//node/kv",
         "//node/raft",
         "//node/server",

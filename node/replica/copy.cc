@@ -114,6 +114,19 @@ absl::Status Copy::CheckDeltas(const FeedOk& page) const {
   return absl::OkStatus();
 }
 
+std::unique_ptr<Copy> Copy::Clone() const {
+  auto clone = std::make_unique<Copy>();
+  for (const kv::Item* const item : data_.Select({}, data_.size() + 1)) {
+    clone->data_.Put(item->key(), item->text(), item->version());
+  }
+  clone->history_ = history_;
+  clone->limits_ = limits_;
+  clone->versions_ = versions_;
+  clone->position_ = position_;
+  clone->loaded_ = true;
+  return clone;
+}
+
 bool Copy::IsLoaded(std::string_view key) const {
   return loaded_ || (!loaded_to_.empty() && !kv::KeyBefore(loaded_to_, key));
 }

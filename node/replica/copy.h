@@ -3,6 +3,7 @@
 #ifndef TIDEMARK_NODE_REPLICA_COPY_H_
 #define TIDEMARK_NODE_REPLICA_COPY_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,9 @@ class Copy : public kv::Keyspace {
   // Returns an error, and changes nothing, if no correct upstream sends such a page. DataLoss: a
   // delta does not fit this copy, which must be loaded again.
   absl::Status Apply(const protocol::FeedOk& page, server::ChangeHistory* changes);
+
+  // REQUIRES: loaded().
+  std::unique_ptr<Copy> Clone() const;
 
   // nullopt before the first page.
   const std::optional<protocol::Session>& position() const { return position_; }

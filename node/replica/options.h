@@ -28,6 +28,7 @@ struct Options {
   size_t max_waiting_changes = 16'384;
   size_t answer_bytes_per_step = size_t{1} << 20;
   size_t change_history_bytes = size_t{16} << 20;
+  bool lazy = false;  // see lazy_copy.h
 };
 
 }  // namespace tidemark::replica

@@ -82,20 +82,26 @@ protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const RywReadReques
 
 Reads::Reads(const Options* options, const server::StoreView* store,
              const server::ChangeHistory* changes, const server::ReplyPort& clients,
-             const Upstreams* upstreams, Freshness* freshness, Forwards* forwards)
+             const Upstreams* upstreams, Freshness* freshness, Forwards* forwards, LazyCopy* lazy)
     : options_(*options),
       store_(*store),
       changes_(*changes),
       clients_(clients),
       upstreams_(*upstreams),
       freshness_(*freshness),
-      forwards_(*forwards) {}
+      forwards_(*forwards),
+      lazy_(lazy) {}
 
 void Reads::Add(OpenRequest&& open) {
   if (!DemandWithin("", open.request.body)) return forwards_.Add(std::move(open));
   Read read{std::move(open), store_.now(), store_.applied(), freshness_.Arrival()};
   if (!read.was_forwarded) {
     total_ += IsProbe(read.request.body) ? 0 : 1;
+    if (lazy_ != nullptr && !IsProbe(read.request.body)) {
+      const Demand demand = *DemandWithin("", read.request.body);
+      lazy_->report().without_token +=
+          demand.watch == nullptr && !IsLazy(demand) && !NeedOf(read.request);
+    }
     if (read.PollWithoutPosition() != nullptr) NotePosition(&read);
   }
   if (const std::optional<Wait> wait = Decide(&read)) Enter(next_number_++, std::move(read), *wait);
@@ -119,6 +125,15 @@ std::optional<Reads::Wait> Reads::Decide(Read* read) {
     return Forward(read, ForwardReason::kNoCopy);
   const std::optional<Index> need = NeedIn(store_, read->request, *demand);
   if (!need) return Forward(read, ForwardReason::kOtherHistory);
+  // Otherwise the speed of the feed would decide whether the read is forwarded, or found outdated.
+  if (IsLazy(*demand)) {
+    const Time until =
+        std::min({read->arrived + options_.outage_after, freshness_.outage_at(), read->expires});
+    if (store_.now() < until &&
+        freshness_.Confirm(read->to_confirm) == server::Confirmation::kPending) {
+      return Wait{Wait::For::kConfirmation, until};
+    }
+  }
 
   const ReadBounds& bounds = *demand->bounds;
   const Deadlines deadlines = DeadlinesOf(*read, *demand);
@@ -231,14 +246,28 @@ void Reads::Explain(Decision decision, Index need, Read* read) const {
   read->explanation = {decision, applied, need, applied, applied >= need, freshness_.round_trip()};
 }
 
+bool Reads::IsLazy(const Demand& demand) const {
+  return lazy_ != nullptr && demand.watch == nullptr && demand.bounds->max_staleness != Duration();
+}
+
+const server::StoreView& Reads::StateFor(const Read& read, const Demand& demand, Index need) {
+  if (!IsLazy(demand) || (IsProbe(read.request.body) && need > lazy_->applied())) return store_;
+  std::optional<Time> oldest;
+  if (const auto& bound = demand.bounds->max_staleness)
+    oldest = read.arrived - server::OnOwnClock(*bound);
+  const server::StoreView* const state = lazy_->StateFor(read.request.body, need, oldest);
+  return state != nullptr ? *state : store_;
+}
+
 std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index need,
                                         const ReadBounds& bounds) {
   protocol::ClientRequest& request = read->request;
   server::ReplyPort port = clients_.For(ClassOf(request.body));
   if (port.output_full()) return Wait{Wait::For::kBudget, Time::Never()};
+  const server::StoreView& state = StateFor(*read, demand, need);
   const Duration waited = store_.now() - read->arrived;
   protocol::Served served =
-      protocol::ServedByFollower{options_.name, store_.applied(), waited.ToMillis()};
+      protocol::ServedByFollower{options_.name, state.applied(), waited.ToMillis()};
   if (demand.watch != nullptr) return ServeChanges(read, need, std::move(served));
   if (IsCounted(*read)) {
     ++(waited == Duration() ? counters_.at_once : counters_.waited);
@@ -250,19 +279,19 @@ std::optional<Reads::Wait> Reads::Serve(Read* read, const Demand& demand, Index 
     Explain(Decision::kServe, need, read);
   const auto body = [&] {
     if (const auto* const plain = std::get_if<protocol::ReadRequest>(&request.body))
-      return ValueReply(store_.keyspace(), *plain);
+      return ValueReply(state.keyspace(), *plain);
     const auto* const scan = std::get_if<ScanRequest>(&request.body);
     if (scan == nullptr) {
-      return ValueReply(store_.keyspace(), std::get<RywReadRequest>(request.body),
-                        std::move(served), bounds);
+      return ValueReply(state.keyspace(), std::get<RywReadRequest>(request.body), std::move(served),
+                        bounds);
     }
     size_t work = 0;
-    server::ReadServed found = server::ListKeys(store_, scan->scan, &work);
+    server::ReadServed found = server::ListKeys(state, scan->scan, &work);
     port.Spend(work);
     return server::ScanReply(scan->scan, std::move(found), std::move(served), bounds,
-                             store_.keyspace().limits());
+                             state.keyspace().limits());
   };
-  port.ReplyWith(std::move(request.from), body, store_.session(), read->explanation);
+  port.ReplyWith(std::move(request.from), body, state.session(), read->explanation);
   return std::nullopt;
 }
 

@@ -14,6 +14,7 @@
 #include "node/replica/coverage.h"
 #include "node/replica/forwards.h"
 #include "node/replica/freshness.h"
+#include "node/replica/lazy_copy.h"
 #include "node/replica/options.h"
 #include "node/replica/read_decision.h"
 #include "node/replica/upstreams.h"
@@ -27,10 +28,10 @@ namespace tidemark::replica {
 
 class Reads {
  public:
-  // All must outlive this object.
+  // All must outlive this object. `lazy` may be null.
   Reads(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const server::ReplyPort& clients,
-        const Upstreams* upstreams, Freshness* freshness, Forwards* forwards);
+        const Upstreams* upstreams, Freshness* freshness, Forwards* forwards, LazyCopy* lazy);
 
   // Answers the request, lets it wait, or forwards it.
   void Add(OpenRequest&& open);
@@ -98,6 +99,9 @@ class Reads {
   Wait Await(Wait::For what, Read* read, const Demand& demand, Index need,
              const Deadlines& deadlines);
   void Explain(protocol::Explanation::Decision decision, Index need, Read* read) const;
+  bool IsLazy(const Demand& demand) const;
+  // The state from which the read is served.
+  const server::StoreView& StateFor(const Read& read, const Demand& demand, Index need);
   void NotePosition(Read* poll) const;
   // Until when a request for changes waits for one.
   Time WatchEnds(const Read& read) const;
@@ -114,6 +118,7 @@ class Reads {
   const Upstreams& upstreams_;
   Freshness& freshness_;
   Forwards& forwards_;
+  LazyCopy* const lazy_;
 
   uint64_t next_number_ = 0;
   Table waiting_;

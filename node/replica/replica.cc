@@ -126,6 +126,7 @@ void Replica::Report() {
 }
 
 void Replica::Handle(UpstreamReply& reply) {
+  if (lazy_ != nullptr) lazy_->NoteFreshAsOf(freshness_.FreshAsOf());
   const bool is_own = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
                       failback_.Handle(reply) || reporter_.Handle(reply);
   if (!is_own) forwards_.Handle(std::move(reply));
@@ -158,7 +159,13 @@ void Replica::Handle(Stopping& /*stopping*/) {
   feeds_.EndAll("is shutting down");
 }
 
+void Replica::CopyAdvanced(const protocol::FeedOk& page) {
+  if (lazy_ != nullptr) lazy_->Queue(page);
+  reads_.CopyAdvanced(page);
+}
+
 void Replica::CopyReplaced() {
+  if (lazy_ != nullptr) lazy_->Follow(copy());
   if (copy() == nullptr) feeds_.EndAll("has dropped its copy");
   reads_.DecideAll();
 }

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -70,6 +71,8 @@ class Replica final : private Subscription::Listener {
   std::vector<protocol::ReplicaReport> replicas(Time now) const {
     return feeds_.reports().List(now);
   }
+  // Null unless the replica is lazy.
+  LazyReport* lazy_report() { return lazy_ == nullptr ? nullptr : &lazy_->report(); }
   // Those of subscribers included.
   size_t open_requests() const { return reads_.size() + forwards_.size() + feeds_.open_requests(); }
 
@@ -94,7 +97,7 @@ class Replica final : private Subscription::Listener {
   void Report();
 
   // Subscription::Listener
-  void CopyAdvanced(const protocol::FeedOk& page) override { reads_.CopyAdvanced(page); }
+  void CopyAdvanced(const protocol::FeedOk& page) override;
   void CopyReplaced() override;
 
   const Options options_;
@@ -109,11 +112,14 @@ class Replica final : private Subscription::Listener {
   server::AnswerBudget budget_;
   server::ReplyPort clients_{&budget_, server::RequestClass::kRead, &out_.replies};
 
+  const std::unique_ptr<LazyCopy> lazy_ =
+      options_.lazy ? std::make_unique<LazyCopy>(options_.change_history_bytes) : nullptr;
   Upstreams upstreams_{&options_, &store_, self_, &random_, &port_};
   Freshness freshness_{&options_, &store_, self_.incarnation};
   Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
   Forwards forwards_{&options_, &store_, clients_, &upstreams_};
-  Reads reads_{&options_, &store_, &changes_, clients_, &upstreams_, &freshness_, &forwards_};
+  Reads reads_{&options_,   &store_,     &changes_,  clients_,
+               &upstreams_, &freshness_, &forwards_, lazy_.get()};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
   Failback failback_{&options_, &upstreams_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};

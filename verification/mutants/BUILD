@@ -96,6 +96,7 @@ switched_sources(
         "//node/replica:freshness.cc",
         "//node/replica:open_request.cc",
         "//node/replica:read_decision.cc",
+        "//node/replica:lazy_copy.cc",
         "//node/replica:reads.cc",
         "//node/replica:replica.cc",
         "//node/replica:reporter.cc",

@@ -1,7 +1,10 @@
 #include "node/net/command/dev_cluster.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -18,6 +21,7 @@
 #include "node/net/dev/dev_directory.h"
 #include "node/net/dev/dev_ports.h"
 #include "node/net/dev/node_processes.h"
+#include "node/net/serve_command.h"
 
 namespace tidemark::net {
 namespace {
@@ -96,7 +100,28 @@ std::vector<ServeFlags> FlagsOfNodes(ServeFlags flags, const std::vector<DevAddr
   return nodes;
 }
 
-std::string HowToConnect(const std::vector<ServeFlags>& nodes, const std::vector<pid_t>& pids) {
+std::string ReplicaName(size_t place) { return Concat("r", place + 1); }
+
+int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevAddresses& own) {
+  // The variables and their configuration file are those of the nodes.
+  std::vector<std::string> variables;
+  for (char** at = environ; *at != nullptr; ++at) variables.emplace_back(*at);
+  for (const std::string& variable : variables) {
+    if (variable.starts_with("TIDEMARK_")) unsetenv(variable.substr(0, variable.find('=')).c_str());
+  }
+  std::string from;
+  for (const ServeFlags& node : nodes)
+    ConcatTo(&from, from.empty() ? "" : ",", node.clients.client_listen);
+  std::vector<std::string> arguments = {"--id=" + ReplicaName(place), "--from=" + from,
+                                        "--client-listen=" + ToString(own.clients),
+                                        "--http-listen=" + ToString(own.http)};
+  if (place >= nodes.front().replicas) arguments.emplace_back("--lazy");
+  return RunReplica(std::move(arguments));
+}
+
+std::string HowToConnect(const std::vector<ServeFlags>& nodes,
+                         const std::vector<DevAddresses>& replicas,
+                         const std::vector<pid_t>& pids) {
   const ServeFlags& first = nodes.front();
   const SecurityOptions& security = first.clients.security;
   const std::string scheme = security.clients.certificate.empty() ? "http://" : "https://";
@@ -110,6 +135,11 @@ std::string HowToConnect(const std::vector<ServeFlags>& nodes, const std::vector
   for (size_t i = 0; i < nodes.size(); ++i) {
     text += absl::StrFormat(kRow, nodes[i].id, nodes[i].clients.client_listen,
                             scheme + nodes[i].clients.http_listen, Concat(pids[i]));
+  }
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    text += absl::StrFormat(kRow, ReplicaName(i), ToString(replicas[i].clients),
+                            scheme + ToString(replicas[i].http),
+                            Concat(pids[nodes.size() + i], i >= first.replicas ? " (lazy)" : ""));
   }
   const bool is_guarded = !security.clients.certificate.empty() || !security.tokens.empty();
   const std::string url = Concat(scheme, nodes.back().clients.http_listen, "/v1/keys/greeting");
@@ -143,8 +173,11 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
     if (!opened.ok()) return FailWith(opened);
     if (flags.nodes == 0) flags.nodes = directory->nodes();
   }
-  const auto addresses = ChooseDevAddresses(first, std::max<size_t>(flags.nodes, 1));
+  const size_t voters = std::max<size_t>(flags.nodes, 1);
+  auto addresses = ChooseDevAddresses(first, voters + flags.replicas + flags.lazy_replicas);
   if (!addresses.ok()) return FailWith(addresses.status());
+  const std::vector<DevAddresses> replicas(addresses->begin() + voters, addresses->end());
+  addresses->resize(voters);
   const std::vector<ServeFlags> nodes = FlagsOfNodes(flags, *addresses);
   // Wrong flags are reported once, and leave no directory.
   NetworkOptions checked;
@@ -158,8 +191,11 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
   for (const ServeFlags& node : nodes) {
     processes.push_back({node.id, [&run_node, &node] { return run_node(node); }});
   }
-  return RunNodeProcesses(processes, flags.node.log, [&nodes](const std::vector<pid_t>& pids) {
-    std::fputs(HowToConnect(nodes, pids).c_str(), stdout);
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    processes.push_back({ReplicaName(i), [&, i] { return RunDevReplica(nodes, i, replicas[i]); }});
+  }
+  return RunNodeProcesses(processes, flags.node.log, [&](const std::vector<pid_t>& pids) {
+    std::fputs(HowToConnect(nodes, replicas, pids).c_str(), stdout);
     std::fflush(stdout);
   });
 }

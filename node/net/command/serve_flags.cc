@@ -41,6 +41,12 @@ void DescribeDev(CLI::App* app, ServeFlags* flags) {
          "how many nodes --dev runs; by default one. With 3, the nodes have the ports 7411, "
          "7421 and 7431, and the default directory is ./tidemark-dev-3")
       ->check(CLI::Range(size_t{1}, kMaxDevNodes));
+  app->add_option("--replicas", flags->replicas,
+                  "how many read replicas --dev runs, on the ports after the nodes'")
+      ->check(CLI::Range(size_t{0}, kMaxDevNodes));
+  app->add_option("--lazy-replicas", flags->lazy_replicas,
+                  "the same for lazy replicas, at which a lost session token always reads old data")
+      ->check(CLI::Range(size_t{0}, kMaxDevNodes));
 }
 
 void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
@@ -146,6 +152,14 @@ Problem ProblemWithPeerSecurity(const SecurityOptions& security) {
 }
 
 Problem Contradiction(const ServeFlags& flags) {
+  const SecurityOptions& security = flags.clients.security;
+  if (flags.replicas + flags.lazy_replicas > 0 &&
+      !(flags.dev && security.clients.certificate.empty() && security.tokens.empty())) {
+    return Concat(
+        "--replicas and --lazy-replicas are only for --dev without TLS and access tokens: start "
+        "other replicas with `",
+        NameOf(Program::kNode), " replica`");
+  }
   if (flags.nodes > 0 && !flags.dev) {
     return "--nodes is only for --dev: add that flag, or leave --nodes out";
   }

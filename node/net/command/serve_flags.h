@@ -22,6 +22,8 @@ struct ServeFlags {
   ClientFlags clients;
   bool dev = false;
   size_t nodes = 0;  // of --dev; zero if the flag is not given
+  size_t replicas = 0;
+  size_t lazy_replicas = 0;
   std::string id;
   std::string peer_listen = "127.0.0.1";
   std::string advertise_client;

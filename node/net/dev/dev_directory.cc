@@ -85,6 +85,11 @@ absl::Status DevDirectory::UseFor(size_t nodes) {
     if (status.ok()) status = Lock(O_CREAT);
     if (!status.ok()) return status;
   }
+  // The directory is usually inside a project. The cluster runs even if this file cannot be
+  // written.
+  const auto ignore = storage::PosixFileSystem()->Open(path_ + "/.gitignore",
+                                                       storage::FileSystem::Mode::kCreateNew);
+  if (ignore.ok()) (*ignore)->WriteAt(0, "*\n").IgnoreError();
   if (nodes_ == 0) return WriteMarker(nodes);
   if (nodes_ == nodes) return absl::OkStatus();
   return absl::FailedPreconditionError(

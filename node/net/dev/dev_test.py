@@ -72,6 +72,17 @@ class Dev(unittest.TestCase):
         self.assertIn(text, done.stderr)
         self.assertEqual((done.returncode, done.stdout), (status, ""))
 
+    def test_replicas_run_beside_the_node_and_git_ignores_the_data(self):
+        process = self.start("--replicas", "1", "--lazy-replicas", "1")
+        plain, lazy = re.findall(r"^  r\d +\S+ +(\S+)", self.said, re.MULTILINE)
+        wait_for(lambda: self.log.read_text().count("has loaded") == 2)
+        old = http(f"{lazy}/v1/keys/x", b"1")[1]["Tidemark-Session"]
+        self.assertEqual(http(f"{lazy}/v1/keys/x", session=old)[0], 1)
+        new = http(f"{plain}/v1/keys/x", b"2")[1]["Tidemark-Session"]
+        self.assertEqual([http(f"{lazy}/v1/keys/x", session=token)[0] for token in (old, new)], [1, 2])
+        self.assertEqual((self.dir / "tidemark-dev/.gitignore").read_text(), "*\n")
+        self.stop(process)
+
     def test_the_data_stays_in_the_stated_directory_and_other_ports_do_no_harm(self):
         for flags, name in ([], "tidemark-dev"), (["--nodes=3"], "tidemark-dev-3"):
             process = self.start(*flags)

@@ -20,6 +20,7 @@
 #include "node/net/command/client_flags.h"
 #include "node/net/command/open_files.h"
 #include "node/net/command/usage.h"
+#include "node/net/dev/dev_ports.h"
 #include "node/net/replica/replica_driver.h"
 #include "node/net/serve_command.h"
 
@@ -88,6 +89,9 @@ void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
   app->add_option("--id", flags->id,
                   "this replica's name in replies and logs; by default HOST-PORT")
       ->type_name("NAME");
+  app->add_flag("--lazy", flags->limits.lazy,
+                "for an application's tests: give each read the oldest answer that its session "
+                "token allows, so that a lost token shows. Only on loopback");
   DescribeClientPorts(app, &flags->clients);
   group("TLS and access at the upstreams");
   DescribeUpstreamSecurity(app, &flags->upstreams);
@@ -179,6 +183,12 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   if (problem.empty() && !flags.prefix.empty())
     problem = Quoted("--prefix", flags.prefix, &replica.prefix);
   if (problem.empty()) problem = ToClientSide(flags.clients, replica.name, {}, options);
+  if (problem.empty() && replica.lazy &&
+      !(IsLoopbackOnly(options->client_listen) &&
+        IsLoopbackOnly(options->http_listen.value_or(options->client_listen)))) {
+    problem = "--lazy serves old data on purpose, and is for tests only: listen on 127.0.0.1";
+  }
+  options->http.prefix = flags.prefix;
   replica.max_staleness = Duration::Millis(flags.clients.http_max_staleness_ms);
   replica.follower_wait = Duration::Millis(flags.follower_wait_ms);
   replica.request_timeout = Duration::Millis(flags.request_timeout_ms);
@@ -200,6 +210,10 @@ int RunReplica(std::vector<std::string> arguments) {
   ReplicaOptions options;
   if (const Problem problem = ToOptions(flags, &options); !problem.empty())
     return FailToStart(problem);
+  // A test must not depend on the clock.
+  if (options.replica.lazy && !settings.SourceOf("--http-max-staleness-ms")) {
+    options.http.max_staleness = Duration::Millis(3'600'000);
+  }
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
   logging::Log log(STDERR_FILENO, flags.log);

@@ -57,8 +57,9 @@ absl::Status ReplicaDriver::StartCore() {
   upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
-  monitoring::AddReplicaRoutes({side_.id, &replica_, clients_.get(), security_.get(), &mailbox_},
-                               &site_.routes);
+  monitoring::AddReplicaRoutes(
+      {side_.id, &replica_, clients_.get(), security_.get(), &mailbox_, replica_.lazy_report()},
+      &site_.routes);
   ServeHttp(*ports);
   return absl::OkStatus();
 }

@@ -1,6 +1,10 @@
 export interface ClusterOptions {
   /** How many nodes: 3 by default. */
   nodes?: number;
+  /** How many read replicas. If there are any, `endpoints` and `addresses` are theirs. */
+  replicas?: number;
+  /** The same for lazy replicas, at which a lost session token always reads old data. */
+  lazyReplicas?: number;
   /** Further arguments for `tidemark-node serve`. */
   flags?: readonly (string | number)[];
   /** The limit of each wait: 30,000 by default. */
@@ -24,6 +28,8 @@ export interface Node {
 
 export interface Cluster {
   readonly nodes: Node[];
+  /** r1, r2, … The lazy ones come last. */
+  readonly replicas: Node[];
   /** For a `Client` of the package `tidemark`. */
   readonly endpoints: string[];
   /** For `tidemark --connect`. */
@@ -32,6 +38,10 @@ export interface Cluster {
   leader(): Promise<Node>;
   /** Waits until each node that was not killed serves reads. */
   waitUntilReady(): Promise<void>;
+  /** Resolves when each node and replica that runs, lazy or not, shows all writes so far to any read. */
+  catchUp(): Promise<void>;
+  /** Lists the reads that got an outdated value at a lazy replica, since the start or the last `clear`. */
+  report(options?: { clear?: boolean }): Promise<string>;
   /** The logs of all nodes. */
   log(): string;
   /** Kills the nodes and removes their data. That also happens when this process ends in any way. */

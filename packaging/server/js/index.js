@@ -9,7 +9,7 @@ const net = require("node:net");
 const os = require("node:os");
 const path = require("node:path");
 const { performance } = require("node:perf_hooks");
-const { json } = require("node:stream/consumers");
+const { text } = require("node:stream/consumers");
 // Taken now, because a test may replace the timers with fake ones.
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Guard } = require("./guard.js");
@@ -18,6 +18,7 @@ const clientProgram = path.join(__dirname, "bin/tidemark");
 const nodeProgram = path.join(__dirname, "bin/tidemark-node");
 const HOST = "127.0.0.1";
 const POLL_INTERVAL_MS = 10;
+const ANY_READ = "/v1/keys?limit=1&prefix=%00&if_behind=wait";
 
 class ClusterError extends Error {
   name = "ClusterError";
@@ -44,20 +45,25 @@ async function reserveAddress(sockets) {
 }
 
 /**
- * Resolves to the JSON of a response with status 200, or else to undefined.
+ * Resolves to the body and the session token of a response with status 200, or else to undefined.
  * @param {Node} node
  * @param {string} route
- * @returns {Promise<any>}
+ * @param {http.RequestOptions} [options]
+ * @returns {Promise<{body: string, token: string} | undefined>}
  */
-function get(node, route) {
+function ask(node, route, options) {
   return new Promise((resolve) => {
     const fail = () => resolve(undefined);
-    const request = http.get(`http://${node.endpoint}${route}`, { agent: false, timeout: 1000 }, (response) => {
-      json(response).then((body) => resolve(response.statusCode === 200 ? body : undefined), fail);
+    const request = http.request(`http://${node.endpoint}${route}`, { agent: false, timeout: 1000, ...options }, (response) => {
+      const token = String(response.headers["tidemark-session"]);
+      text(response).then((body) => resolve(response.statusCode === 200 ? { body, token } : undefined), fail);
     });
-    request.on("error", fail).on("timeout", () => request.destroy());
+    request.on("error", fail).on("timeout", () => request.destroy()).end();
   });
 }
+
+/** @type {(node: Node, route: string) => Promise<any>} */
+const get = async (node, route) => JSON.parse((await ask(node, route))?.body ?? "null");
 
 class Node {
   /** @type {Guard | undefined} */
@@ -93,16 +99,24 @@ class Node {
     return fs.readFileSync(this.#log, "utf8");
   }
 
+  #command() {
+    const { nodes, replicas, _lazy, _directory, _flags } = this.#cluster;
+    const own = ["--id", this.name, "--http-listen", this.endpoint, "--client-listen", this.address];
+    if (replicas.includes(this)) {
+      const lazy = _lazy.includes(this) ? ["--lazy"] : [];
+      return ["replica", ...own, "--from", nodes.map((node) => node.address).join(","), ...lazy];
+    }
+    const members = nodes.map((node) => `${node.name}=${node._peer}`).join(",");
+    return ["serve", ...own, "--cluster", members, "--bootstrap", "--data-dir", _directory, "--peer-listen", this._peer,
+      ..._flags];
+  }
+
   _spawn() {
     const cluster = this.#cluster;
     cluster._requireOpen();
-    const members = cluster.nodes.map((node) => `${node.name}=${node._peer}`).join(",");
     const log = fs.openSync(this.#log, "a");
     try {
-      this._guard = new Guard([
-        "run", nodeProgram, "serve", "--id", this.name, "--cluster", members, "--bootstrap",
-        "--data-dir", cluster._directory, "--http-listen", this.endpoint, "--client-listen", this.address,
-        "--peer-listen", this._peer, ...cluster._flags], cluster._remover.pipe, log);
+      this._guard = new Guard(["run", nodeProgram, ...this.#command()], cluster._remover.pipe, log);
     } finally {
       fs.closeSync(log);
     }
@@ -112,6 +126,10 @@ class Node {
 class Cluster {
   /** @type {Node[]} */
   nodes = [];
+  /** @type {Node[]} */
+  replicas = [];
+  /** @type {Node[]} */
+  _lazy = [];
   /** @type {string[]} */
   endpoints = [];
   /** @type {string[]} */
@@ -134,7 +152,10 @@ class Cluster {
 
   async close() {
     this.#closed = true;
-    await Promise.all(this.nodes.map((node) => node.kill()));
+    // Test runners have no common way to say that a test has failed.
+    const report = await this.report();
+    if (/^ /m.test(report)) console.warn(report);
+    await Promise.all(this.#running().map((node) => node.kill()));
     await this._remover.close();
     for (const socket of this.#sockets) socket.destroy();
   }
@@ -154,29 +175,59 @@ class Cluster {
     });
   }
 
+  async catchUp() {
+    const { token } = await this._wait("there is no leader", async () => ask(await this.leader(), ANY_READ));
+    const read = (/** @type {Node} */ node) => ask(node, ANY_READ, { headers: { "Tidemark-Session": token } });
+    await this._wait("a replica is behind", async () => (await Promise.all(this.#running().map(read))).every(Boolean));
+  }
+
+  async report({ clear = false } = {}) {
+    const method = clear ? "DELETE" : "GET";
+    const replies = this._lazy.filter((replica) => replica._guard).map((replica) => ask(replica, "/lazy-report", { method }));
+    return (await Promise.all(replies)).map((reply) => reply?.body ?? "").join("");
+  }
+
   log() {
-    return this.nodes.map((node) => `${node.name}:\n${node.log()}`).join("");
+    return [...this.nodes, ...this.replicas].map((node) => `${node.name}:\n${node.log()}`).join("");
   }
 
   #running() {
-    return this.nodes.filter((node) => node._guard);
+    return [...this.nodes, ...this.replicas].filter((node) => node._guard);
   }
 
   _requireOpen() {
     if (this.#closed) throw new ClusterError("the cluster is closed");
   }
 
-  /** @param {number} size */
-  async _start(size) {
+  /** @param {{nodes: number, replicas: number, lazyReplicas: number}} counts */
+  async _start({ nodes, replicas, lazyReplicas }) {
     fs.mkdirSync(this._directory, { mode: 0o700 });
-    for (let i = 1; i <= size; i++) {
+    this.nodes = await this.#reserve("n", nodes);
+    await this.#run(this.nodes);
+    this.replicas = await this.#reserve("r", replicas + lazyReplicas);
+    this._lazy = this.replicas.slice(replicas);
+    if (this.replicas.length > 0) await this.#run(this.replicas);
+  }
+
+  /**
+   * @param {string} letter
+   * @param {number} count
+   */
+  async #reserve(letter, count) {
+    const group = [];
+    for (let i = 1; i <= count; i++) {
       const addresses = [];
       while (addresses.length < 3) addresses.push(await reserveAddress(this.#sockets));
-      this.nodes.push(new Node(this, `n${i}`, addresses));
+      group.push(new Node(this, `${letter}${i}`, addresses));
     }
-    this.endpoints = this.nodes.map((node) => node.endpoint);
-    this.addresses = this.nodes.map((node) => node.address);
-    for (const node of this.nodes) node._spawn();
+    return group;
+  }
+
+  /** @param {Node[]} group */
+  async #run(group) {
+    this.endpoints = group.map((node) => node.endpoint);
+    this.addresses = group.map((node) => node.address);
+    for (const node of group) node._spawn();
     await this.waitUntilReady();
   }
 
@@ -192,7 +243,7 @@ class Cluster {
       const result = await condition();
       this._requireOpen();
       if (result) return result;
-      const ended = this.nodes.find((node) => node._guard?.ending);
+      const ended = this.#running().find((node) => node._guard?.ending);
       if (ended) {
         const message = `${ended.name} ${ended._guard?.ending}:\n${ended.log()}`;
         await ended.kill();
@@ -207,14 +258,17 @@ class Cluster {
 /** @param {import("./index.js").ClusterOptions} options */
 async function startCluster(options = {}) {
   if (typeof options !== "object") throw new TypeError("the options must be an object, such as { nodes: 1 }");
-  const { nodes = 3, flags = [], timeoutMs = 30_000, ...others } = options;
+  const { nodes = 3, replicas = 0, lazyReplicas = 0, flags = [], timeoutMs = 30_000, ...others } = options;
   for (const name of Object.keys(others)) throw new TypeError(`unknown option: ${name}`);
   if (!Number.isInteger(nodes) || nodes < 1) throw new TypeError(`nodes must be an integer of at least 1, not ${nodes}`);
+  for (const [name, count] of Object.entries({ replicas, lazyReplicas })) {
+    if (!Number.isInteger(count) || count < 0) throw new TypeError(`${name} must be an integer of at least 0, not ${count}`);
+  }
   if (!Array.isArray(flags)) throw new TypeError("flags must be an array of arguments");
   if (!(timeoutMs > 0)) throw new TypeError(`timeoutMs must be above 0, not ${timeoutMs}`);
   const cluster = new Cluster(flags.map(String), timeoutMs);
   try {
-    await cluster._start(nodes);
+    await cluster._start({ nodes, replicas, lazyReplicas });
   } catch (error) {
     await cluster.close();
     throw error;

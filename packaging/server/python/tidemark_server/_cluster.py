@@ -16,6 +16,7 @@ from ._programs import NODE_PROGRAM
 
 _HOST = "127.0.0.1"
 _POLL_INTERVAL = 0.01
+_ANY_READ = "/v1/keys?limit=1&prefix=%00&if_behind=wait"
 _T = TypeVar("_T")
 
 
@@ -24,7 +25,7 @@ class ClusterError(RuntimeError):
 
 
 class Node:
-    """A node of a `Cluster`. `endpoint` is its HOST:PORT for HTTP, and `address` the one for the line protocol."""
+    """A node or replica. `endpoint` is its HOST:PORT for HTTP, and `address` the one for the line protocol."""
 
     def __init__(self, cluster: "Cluster", name: str) -> None:
         self.name = name
@@ -53,22 +54,31 @@ class Node:
         cluster = self._cluster
         if cluster._remover.pipe.closed:
             raise ClusterError("the cluster is closed")
-        members = ",".join(f"{node.name}={node._peer}" for node in cluster.nodes)
         with self._log.open("ab") as log:
-            self._guard = Guard(
-                "run", NODE_PROGRAM, "serve", "--id", self.name, "--cluster", members, "--bootstrap",
-                "--data-dir", cluster._directory, "--http-listen", self.endpoint, "--client-listen", self.address,
-                "--peer-listen", self._peer, *cluster._flags, stdout=cluster._remover.pipe, stderr=log)
+            self._guard = Guard("run", NODE_PROGRAM, *self._command(), stdout=cluster._remover.pipe, stderr=log)
 
-    def _get(self, path: str) -> Any:
-        """Returns the JSON of a response with status 200, or else None."""
+    def _command(self) -> list[str]:
+        cluster = self._cluster
+        own = ["--id", self.name, "--http-listen", self.endpoint, "--client-listen", self.address]
+        if self in cluster.replicas:
+            lazy = ["--lazy"] if self in cluster._lazy else []
+            return ["replica", *own, "--from", ",".join(node.address for node in cluster.nodes), *lazy]
+        members = ",".join(f"{node.name}={node._peer}" for node in cluster.nodes)
+        return ["serve", *own, "--cluster", members, "--bootstrap", "--data-dir", str(cluster._directory),
+                "--peer-listen", self._peer, *cluster._flags]
+
+    def _request(self, path: str, method: str = "GET", token: str = "") -> tuple[str, str]:
+        """Returns the body and the session token of a response with status 200, or else two empty texts."""
         with (contextlib.suppress(OSError, http.client.HTTPException),
               contextlib.closing(http.client.HTTPConnection(self.endpoint, timeout=1)) as connection):
-            connection.request("GET", path)
+            connection.request(method, path, headers={"Tidemark-Session": token} if token else {})
             response = connection.getresponse()
             if response.status == 200:
-                return json.load(response)
-        return None
+                return response.read().decode(), response.getheader("Tidemark-Session") or ""
+        return "", ""
+
+    def _get(self, path: str) -> Any:
+        return json.loads(self._request(path)[0] or "null")
 
 
 class Cluster:
@@ -76,9 +86,15 @@ class Cluster:
 
     `flags` are further arguments for `tidemark-node serve`. `timeout` limits each wait, in seconds. The nodes and their
     data are removed by `close`, at the end of a `with` statement, or when this process ends in any way.
+
+    With `replicas` or `lazy_replicas`, `endpoints` and `addresses` are those of the read replicas r1, r2, …
     """
 
-    def __init__(self, nodes: int = 3, *, flags: Sequence[object] = (), timeout: float = 30) -> None:
+    def __init__(self, nodes: int = 3, *, flags: Sequence[object] = (), timeout: float = 30, replicas: int = 0,
+                 lazy_replicas: int = 0) -> None:
+        for name, count in ("replicas", replicas), ("lazy_replicas", lazy_replicas):
+            if not isinstance(count, int) or count < 0:
+                raise ValueError(f"{name} must be an integer of at least 0, not {count!r}")
         if not isinstance(nodes, int) or nodes < 1:
             raise ValueError(f"nodes must be an integer of at least 1, not {nodes!r}")
         if isinstance(flags, str | bytes):
@@ -90,13 +106,16 @@ class Cluster:
             self._cleanup.callback(self._remover.close)
             self._directory.mkdir(mode=0o700)
             self.nodes = [Node(self, f"n{i + 1}") for i in range(nodes)]
-            for node in self.nodes:
-                self._cleanup.callback(node.kill)
-                node._spawn()
-            self.wait_until_ready()
+            self.replicas = [Node(self, f"r{i + 1}") for i in range(replicas + lazy_replicas)]
+            self._lazy = self.replicas[replicas:]
+            for group in filter(None, (self.nodes, self.replicas)):
+                for node in group:
+                    self._cleanup.callback(node.kill)
+                    node._spawn()
+                self.wait_until_ready()
             self._cleanup = self._cleanup.pop_all()
-        self.endpoints = [node.endpoint for node in self.nodes]
-        self.addresses = [node.address for node in self.nodes]
+        self.endpoints = [node.endpoint for node in self.replicas or self.nodes]
+        self.addresses = [node.address for node in self.replicas or self.nodes]
 
     def __enter__(self) -> "Cluster":  # noqa: PYI034 (Python 3.10 has no Self)
         return self
@@ -121,12 +140,24 @@ class Cluster:
 
         return self._wait("there is no leader", find)
 
+    def catch_up(self) -> None:
+        """Returns when each node and replica that runs, lazy or not, shows all writes so far to any read."""
+        token = self._wait("there is no leader", lambda: self.leader()._request(_ANY_READ)[1])
+        self._wait("a replica is behind",
+                   lambda: all(node._request(_ANY_READ, token=token)[0] for node in self._running()))
+
+    def report(self, *, clear: bool = False) -> str:
+        """Lists the reads that got an outdated value at a lazy replica, since the start or the last `clear`."""
+        return "".join(replica._request("/lazy-report", "DELETE" if clear else "GET")[0]
+                       for replica in self._lazy if replica._guard)
+
     def log(self) -> str:
-        """Returns the logs of all nodes."""
-        return "".join(f"{node.name}:\n{node.log()}" for node in self.nodes)
+        """Returns the logs of all nodes and replicas."""
+        started = self.nodes + [replica for replica in self.replicas if replica._log.exists()]
+        return "".join(f"{node.name}:\n{node.log()}" for node in started)
 
     def _running(self) -> list[Node]:
-        return [node for node in self.nodes if node._guard]
+        return [node for node in self.nodes + self.replicas if node._guard]
 
     def _reserve_address(self) -> str:
         """The port stays bound without listening. The node can bind it too, but the kernel gives it to nobody else."""
@@ -140,7 +171,7 @@ class Cluster:
             raise ClusterError("the cluster is closed")
         deadline = time.monotonic() + self._timeout
         while not (result := condition()):
-            for node in self.nodes:
+            for node in self._running():
                 if node._guard and (status := node._guard.process.poll()) is not None:
                     node.kill()
                     raise ClusterError(f"{node.name} has exited with status {status}:\n{node.log()}")

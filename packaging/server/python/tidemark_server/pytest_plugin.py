@@ -8,7 +8,17 @@ from ._cluster import Cluster, ClusterError
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "tidemark_cluster(nodes=3, flags=(), timeout=30): options of that fixture")
+    config.addinivalue_line(
+        "markers", "tidemark_cluster(nodes=3, flags=(), timeout=30, replicas=0, lazy_replicas=0): options of that fixture")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
+    """Adds the outdated reads to the output of a failed test, also for a cluster that tests share."""
+    yield
+    for fixture in getattr(item, "funcargs", {}).values():
+        if issubclass(type(fixture), Cluster):
+            item.add_report_section("call", "Tidemark reads", fixture.report(clear=True))
 
 
 @pytest.fixture
