@@ -15,7 +15,7 @@ constexpr uint64_t kCreditsPerBatch = 32;
 // While the window is what limits a feed, it grows by this factor in each round trip.
 constexpr uint64_t kWindowGain = 4;
 // To send a page costs an upstream about the same, however many small changes it has.
-constexpr Duration kRelaxedDelay = Duration::Millis(5);
+constexpr Duration kRelaxedDelay = Duration::Millis(10);
 
 }  // namespace
 

@@ -239,7 +239,9 @@ void Replica::Pass(ClientRequest& request) {
   if (request.time_left > Duration() &&
       std::holds_alternative<protocol::WriteRequest>(request.body))
     expires = std::min(expires, store_.now() + request.time_left);
+  const uint64_t refused = reads_.counters().behind;
   reads_.Add({std::move(request), expires});
+  if (reads_.counters().behind > refused) subscription_.Hurry();
 }
 
 void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {

@@ -64,7 +64,7 @@ TEST_F(ReplicaFeed, AWriteThroughADistantReplicaIsInItsCopyWhenTheReplyComes) {
 TEST_F(ReplicaFeed, ThePositionAdvancesPastOtherPrefixesAlongAChain) {
   StartReady({.name = "r1", .upstreams = {"n1"}, .prefix = Text("a")});
   StartReady({.name = "r2", .upstreams = {"r1"}, .prefix = Text("ab")});
-  Set("ab", "1");
+  Set("ab", "1", "r2");
   Set("ac", "2");
   const Session token = Set("b", "3");
   ASSERT_TRUE(AwaitCovered("r2", token, 10));
@@ -188,18 +188,19 @@ TEST_F(ReplicaFeed, ChangesAreCollectedUnlessSomebodyBelowWaitsForThem) {
     for (int i = 0; i < 100; ++i, fleet_.Advance(1)) Send("n1", WriteOf("x", "1"));
     return pages;
   };
-  EXPECT_LE(pages_after(12'000), 22);
+  EXPECT_LE(pages_after(12'000), 12);
   Set("x", "1", "r2");
   EXPECT_GE(pages_after(10), 95);
 }
 
 TEST_F(ReplicaFeed, CreditsAreSentInBatches) {
   StartReady({.name = "r1", .upstreams = {"n1"}});
+  Set("x", "1", "r1");
   std::set<Time> sent_at;
   fleet_.on_request = [&](const Ends&, const protocol::ClientRequest&) {
     sent_at.insert(fleet_.now());
   };
-  for (int i = 0; i < 200; ++i) ASSERT_TRUE(AwaitCovered("r1", Set("x", "1"), 10));
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(AwaitCovered("r1", Set("x", "1"), 3));
   EXPECT_LT(sent_at.size(), 20u);
 }
 
@@ -305,7 +306,7 @@ TEST_F(ReplicaFeedWithSmallAnswers, AnEntryBeyondTheLimitHasItsValuesInTheFeedOn
   const Session before = *CopyOf("r2")->position();
   protocol::Txn txn;
   for (const char* key : {"a", "b"}) {
-    Set(key, Concat("[", LongText(600), "]"));
+    Set(key, Concat("[", LongText(600), "]"), "r2");
     txn.ops.push_back({protocol::TxnOp::Kind::kAppend, Text(key), "1"});
   }
   const Session since = *Ask("n1", ReadOf("x"), before).session;

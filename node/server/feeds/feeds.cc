@@ -213,7 +213,9 @@ std::optional<Error> Feeds::Push(Subscriber* subscriber) {
   const bool has_news = subscriber->sent == 0 || wants.loads || wants.since->index < applied;
   if (!has_news || subscriber->credits.empty() || !HasRoom(*subscriber)) return std::nullopt;
   if (store_.now() >= subscriber->next_push) return SendPage(subscriber);
-  WakeAt(subscriber->next_push);
+  // While writes go on, the step of the next one sends the page, and no step is made just for that.
+  const bool has_backlog = subscriber->next_push == store_.now() + Duration{1};
+  WakeAt(subscriber->next_push + (has_backlog ? Duration() : wants.max_age));
   return std::nullopt;
 }
 
