@@ -198,7 +198,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "Run a program under a lock (not at the prompt)",
        "  It waits for the lock, which is the key NAME, and renews it until the program ends. The\n"
        "  program finds its fencing token in TIDEMARK_FENCING_TOKEN, and its exit status becomes\n"
-       "  the client's. If the lock may have been lost, the program and its descendants are ended,\n"
+       "  the client's. If the lock may have been lost, the program and its descendants are "
+       "ended,\n"
        "  and the status is 4.\n"
        "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
        "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"},

@@ -57,7 +57,7 @@ Monitor::Monitor(Parts parts)
       replicas_({.other_members = [this] { return OtherMembers(); },
                  .own_reports = [this] { return parts_.node->server().replicas(net::Now()); },
                  .send_note = std::bind_front(&Monitor::SendNote, this),
-                 .run_after = std::bind_front(&net::ClientPort::RunInCoreAfter, parts_.clients)}) {}
+                 .run_after = std::bind_front(&Monitor::RunAfter, this)}) {}
 
 void Monitor::AddRoutes(std::vector<http::Route>* routes) {
   const auto metrics = [this] { return MetricsOfCore(Exposition::Form::kFull); };
@@ -104,6 +104,11 @@ std::vector<NodeId> Monitor::OtherMembers() const {
 
 void Monitor::SendNote(const NodeId& peer, std::string note) const {
   parts_.peers->SendNote(parts_.node->server().raft().HeaderFor(peer), std::move(note));
+}
+
+void Monitor::RunAfter(Duration delay, net::Task task) const {
+  parts_.clients->RunAfter(delay,
+                           [core = parts_.core, task = std::move(task)] { core->Put(task); });
 }
 
 void Monitor::AskMembers(Time now) {

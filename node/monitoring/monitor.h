@@ -56,6 +56,7 @@ class Monitor {
   std::string MetricsOfCore(Exposition::Form form) const;
   std::vector<NodeId> OtherMembers() const;
   void SendNote(const NodeId& peer, std::string note) const;
+  void RunAfter(Duration delay, net::Task task) const;
   void AskMembers(Time now);
   std::string ClusterJson(Time now, const std::string& own) const;
 

@@ -84,6 +84,7 @@ class Listing(unittest.TestCase):
         (node,) = cluster.nodes
         token = subprocess.check_output([NODE, "token", cluster.dir / "tokens", "shop", "read:shop/"], text=True).strip()
         (cluster.dir / "shop").write_text(token)
+        (cluster.dir / "shop").chmod(0o600)
         wait_for(lambda: node.get("/v1/replicas", Authorization=f"Bearer {token}")[0] == 403)
         done = client(node, f"--token-file={cluster.dir}/shop", "replicas")
         self.assertEqual((done.returncode, done.stdout), (1, ""))

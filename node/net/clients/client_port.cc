@@ -132,11 +132,9 @@ RequestTimes::Histogram ClientPort::TimesOf(RequestType type) const {
   return all;
 }
 
-void ClientPort::RunInCoreAfter(Duration delay, std::function<void()> task) const {
+void ClientPort::RunAfter(Duration delay, std::function<void()> task) const {
   EventLoop* const loop = threads_.front()->loop();
-  loop->Post([loop, delay, core = core_, task = std::move(task)] {
-    loop->RunAfter(delay, [core, task] { core->Put(task); });
-  });
+  loop->Post([loop, delay, task = std::move(task)] { loop->RunAfter(delay, task); });
 }
 
 void ClientPort::RunInEachThread(const std::function<void(ClientConnections*)>& task) {

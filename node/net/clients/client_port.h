@@ -51,8 +51,8 @@ class ClientPort {
   void ResumeReading();
   // To be called when tokens or certificates were reloaded.
   void RecheckAccess();
-  // Gives the core a task after `delay`, for a request that must not wait for ever.
-  void RunInCoreAfter(Duration delay, std::function<void()> task) const;
+  // Runs `task` in an I/O thread after `delay`, for a request that must not wait for ever.
+  void RunAfter(Duration delay, std::function<void()> task) const;
   void StopListening();
   // See ClientConnections.
   void Finish();

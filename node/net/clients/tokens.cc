@@ -57,7 +57,7 @@ absl::Status Tokens::Reload() {
       token.requests = old->second.requests;
   }
   auto shared = std::make_shared<const Table>(*std::move(parsed));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   table_.swap(shared);
   warnings_.swap(warnings);
   return absl::OkStatus();
@@ -113,26 +113,26 @@ std::optional<Tokens::Holder> Tokens::Check(std::string_view token) const {
   const size_t dot = token.find('.');
   if (dot == std::string_view::npos) return std::nullopt;
   const std::string hash = Sha256(token.substr(dot + 1));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = table_->find(token.substr(0, dot));
   if (found == table_->end() || found->second.hash != hash) return std::nullopt;
   return Holder{found->first, hash, found->second.rights, found->second.requests};
 }
 
 Rights Tokens::RightsOf(const Holder& holder) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = table_->find(holder.id);
   const bool valid = found != table_->end() && found->second.hash == holder.hash;
   return valid ? found->second.rights : Rights();
 }
 
 std::vector<std::string> Tokens::Warnings() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return warnings_;
 }
 
 std::shared_ptr<const Tokens::Table> Tokens::table() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return table_;
 }
 

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "node/net/clients/rights.h"
 
 namespace tidemark::net {
@@ -70,9 +70,9 @@ class Tokens {
   explicit Tokens(std::string path) : path_(std::move(path)) {}
 
   const std::string path_;
-  mutable std::mutex mutex_;
-  std::shared_ptr<const Table> table_ = std::make_shared<const Table>();
-  std::vector<std::string> warnings_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const Table> table_ TM_GUARDED_BY(mutex_) = std::make_shared<const Table>();
+  std::vector<std::string> warnings_ TM_GUARDED_BY(mutex_);
 };
 
 }  // namespace tidemark::net

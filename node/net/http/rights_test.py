@@ -191,6 +191,8 @@ class WithCluster:
 class Table(WithCluster):
     """`self.token` has the rights SHOP at `self.server`."""
 
+    routes = ROUTES
+
     def outside(self):
         items = self.node.get("/v1/keys?meta", self.tokens["read"]).json["items"]
         return [item for item in items if not (isinstance(item["key"], str) and item["key"].startswith("shop/") and item["key"] != "shop/refused")]
@@ -238,7 +240,7 @@ class Table(WithCluster):
         self.assertEqual(set(served) - set(ROUTES), set())
         for session in {}, self.session:
             for route in served:
-                allowed, refused = ROUTES[route]
+                allowed, refused = self.routes[route]
                 since = {"since": self.since} if route == "GET /v1/changes" else {}
                 for fields, named in [*((one, None) for one in allowed), *refused]:
                     with self.subTest(route=route, fields=fields, session=session):
@@ -258,6 +260,9 @@ class Table(WithCluster):
         for fields in ({"type": kind, "meta": meta, "session": token, **bound} for kind in ("read", "ryw_read") for meta in (False, True)
                        for bound in ({"max_staleness_ms": 0}, {"max_staleness_ms": 0, "prefer_follower": False})):
             hidden, missing = (lines.ask(key=key, **fields) for key in ("", "shop/none"))
+            if self.server is not self.node:  # a replica may serve either read after a wait, or forward it
+                for name in "served_by", "reason", "follower_applied_index", "waited_ms":
+                    hidden[name] = missing[name] = None
             self.assertEqual(hidden, {**missing, "text": missing["text"].replace("shop/none", "")})
             self.assertEqual((hidden["code"], "session" in hidden), (20, True))
             foreign = lines.ask(key="", **{**fields, "session": "00000001:1:1:00000001"})
@@ -313,6 +318,8 @@ class AtAReplica(Table, unittest.TestCase):
 
 
 class AtAReplicaWhoseOwnTokenIsRestricted(Table, unittest.TestCase):
+    routes = ROUTES | {"GET /v1/replicas": FOR_ALL}  # all replicas below it are within its prefix
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

@@ -363,6 +363,7 @@ class Routes(unittest.TestCase):
         self.assertEqual(stream.next()["event"], "keep-alive")
 
     def test_members(self):
+        self.assertEqual(self.node.get("/v1/replicas").json["replicas"], [])
         self.assertEqual([member["node"] for member in self.node.get("/v1/members").json["members"]], ["n1", "n2", "n3"])
 
     def test_bad_input_is_named_and_writes_nothing(self):
