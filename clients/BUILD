@@ -136,6 +136,14 @@ DATA = [
             ["testing/install_test.py"],
         ),
         (
+            "mistakes_test",
+            [
+                "django",
+                "express",
+            ],
+            ["testing/mistakes_test.py"],
+        ),
+        (
             "logins_test",
             [
                 "django",
