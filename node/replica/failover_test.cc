@@ -73,6 +73,18 @@ TEST_F(ReplicaFailover, AnUpstreamThatLagsStillForwardsAndIsKept) {
   EXPECT_EQ(StatisticsOf("r2").upstream_changes, 0u) << fleet_.log("r2");
 }
 
+TEST_F(ReplicaFailover, ReadsOfALargeValueOnAFullLinkAreAnsweredOnceTheFeedHasBroughtIt) {
+  StartReady({.name = "r1", .upstreams = {"n2"}});
+  StartReady({.name = "r2", .upstreams = {"r1", "n3"}});
+  fleet_.bytes_per_ms = 100;
+  const protocol::Session token = Set("large", LongText(300'000));
+  std::vector<int64_t> reads(10);
+  for (int64_t& read : reads) read = Send("r1", ReadOf("large", Within(1'000)), token);
+  fleet_.Advance(3'600);
+  for (const int64_t read : reads) EXPECT_TRUE(Is<protocol::RywReadOk>(Await(read, 0)));
+  EXPECT_EQ(StatisticsOf("r2").upstream_changes, 0u) << fleet_.log("r2");
+}
+
 TEST_F(ReplicaFailover, OneSilentConnectionIsReplaced) {
   StartReady({.name = "r1", .upstreams = {"n2", "n3"}, .prefix = Text("a")});
   Ask("r1", protocol::ReadRequest{Text("x")});

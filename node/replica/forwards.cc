@@ -142,7 +142,7 @@ int64_t Forwards::Send(Forward* forward) {
   // It gets its position first. Otherwise "now" would be later at the next upstream.
   if (forward->PollWithoutPosition() != nullptr)
     std::get<protocol::ChangesRequest>(onward.body).max_wait = Duration();
-  Lane lane = Lane::kReads;
+  Lane lane = IsProbe(onward.body) ? Lane::kControl : Lane::kReads;
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
     // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
@@ -207,10 +207,13 @@ void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
   returned_.push_back(std::move(forward));
 }
 
-std::vector<OpenRequest> Forwards::TakeWatches() {
-  std::vector<OpenRequest> watches;
-  while (!watches_.empty()) watches.push_back(Remove(open_.find(watches_.begin()->second)));
-  return watches;
+std::vector<OpenRequest> Forwards::TakeIf(const std::function<bool(const OpenRequest&)>& selects) {
+  std::vector<OpenRequest> taken;
+  for (auto at = open_.begin(); at != open_.end();) {
+    const auto here = at++;
+    if (selects(here->second)) taken.push_back(Remove(here));
+  }
+  return taken;
 }
 
 void Forwards::EndWatchesOf(const std::string& client) {

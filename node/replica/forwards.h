@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -31,9 +32,9 @@ class Forwards {
   void RouteChanged();
   // Returns the requests that are to be decided again. Call it after each of the other functions.
   std::vector<OpenRequest> TakeReturned() { return std::exchange(returned_, {}); }
-  // Returns the requests for changes, whose replies are ignored from now on.
-  std::vector<OpenRequest> TakeWatches();
-  // Refuses those of this client.
+  // Returns the selected reads, whose replies are ignored from now on.
+  std::vector<OpenRequest> TakeIf(const std::function<bool(const OpenRequest&)>& selects);
+  // Refuses the requests for changes of this client.
   void EndWatchesOf(const std::string& client);
   void Handle(UpstreamReply&& input);
   void Handle(const ConnectionLost& lost);

@@ -1,8 +1,18 @@
 #include "node/replica/open_request.h"
 
+#include <string_view>
 #include <variant>
 
+#include "node/replica/upstream.h"
+
 namespace tidemark::replica {
+
+bool IsProbe(const protocol::RequestBody& request) {
+  if (const auto* const read = std::get_if<protocol::RywReadRequest>(&request))
+    return std::string_view(read->key) == kProbedKey;
+  const auto* const read = std::get_if<protocol::ReadRequest>(&request);
+  return read != nullptr && read->key == kProbedKey;
+}
 
 protocol::ChangesRequest* OpenRequest::PollWithoutPosition() {
   auto* const poll = std::get_if<protocol::ChangesRequest>(&request.body);

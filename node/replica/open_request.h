@@ -5,15 +5,22 @@
 #include <cstdint>
 #include <optional>
 
+#include "node/server/reads/staleness.h"
 #include "protocol/requests.h"
 
 namespace tidemark::replica {
 
+// Health checks, the judging of tokens and the checks of upstreams read the key "".
+bool IsProbe(const protocol::RequestBody& request);
+
 struct OpenRequest {
   protocol::ClientRequest request;
   Time expires;  // it gets an error then
+  Time arrived;  // or was repeated; for a request for changes: when it last stopped waiting for one
+  server::Moment to_confirm;  // if it is linearizable
   bool was_forwarded = false;
-  uint32_t repeats = 0;  // how often it has come back without an answer
+  bool copy_may_catch_up = false;  // with the read, while that is forwarded
+  uint32_t repeats = 0;            // how often it has come back without an answer
   std::optional<protocol::Explanation> explanation;
 
   // Of a long poll without a position: that of the copy at its arrival, if the copy was fresh and

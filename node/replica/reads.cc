@@ -34,6 +34,7 @@ constexpr Duration kFreshnessMargin = Duration::Millis(500);
 // Forwarded watchers fetch each value once each, so they wait longer for a confirmation.
 constexpr Duration kWatchAwaitsConfirmation = Duration::Millis(2'000);
 constexpr Duration kLongestWaitForPosition = Duration::Millis(1'000);
+constexpr Duration kRecallAfter = Duration::Millis(100);
 // In bytes of the AnswerBudget.
 constexpr size_t kWorkPerWatch = 256;
 constexpr size_t kWorkPerVisit = 16;
@@ -46,14 +47,6 @@ RequestClass ClassOf(const protocol::RequestBody& request) {
 
 const protocol::Watch& WatchOf(const OpenRequest& open) {
   return std::get<ChangesRequest>(open.request.body).watch;
-}
-
-// Health checks and the judging of tokens read the key "".
-bool IsProbe(const protocol::RequestBody& request) {
-  if (const auto* const read = std::get_if<RywReadRequest>(&request))
-    return std::string_view(read->key) == kProbedKey;
-  const auto* const read = std::get_if<protocol::ReadRequest>(&request);
-  return read != nullptr && read->key == kProbedKey;
 }
 
 protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const protocol::ReadRequest& read) {
@@ -93,12 +86,38 @@ Reads::Reads(const Options* options, const server::StoreView* store,
 
 void Reads::Add(OpenRequest&& open) {
   if (!DemandWithin("", open.request.body)) return forwards_.Add(std::move(open));
-  Read read{std::move(open), store_.now(), store_.applied(), freshness_.Arrival()};
+  open.arrived = store_.now();
+  open.to_confirm = freshness_.Arrival();
+  Read read{std::move(open), store_.applied()};
   if (!read.was_forwarded) {
     total_ += IsProbe(read.request.body) ? 0 : 1;
     if (read.PollWithoutPosition() != nullptr) NotePosition(&read);
   }
   if (const std::optional<Wait> wait = Decide(&read)) Enter(next_number_++, std::move(read), *wait);
+}
+
+bool Reads::HasCopyFor(const Demand& demand) const {
+  return store_.has_versions() &&
+         (!demand.is_batch || freshness_.level() >= server::kBatchLevel.value());
+}
+
+// On a full link, the feed can bring a value long before all the replies that contain it.
+void Reads::RecallForwarded() {
+  if (forwards_.size() == 0 || store_.now() < next_recall_) return;
+  next_recall_ = store_.now() + kRecallAfter;
+  const auto can_serve = [this](const OpenRequest& open) {
+    if (!open.copy_may_catch_up || store_.now() < open.arrived + kRecallAfter) return false;
+    const Demand demand = *DemandWithin("", open.request.body);
+    const std::optional<Index> need =
+        HasCopyFor(demand) ? NeedIn(store_, open.request, demand) : std::nullopt;
+    return need && DecideRead(SituationOf(open, demand, *need, DeadlinesOf(open, demand))).action ==
+                       ReadDecision::Action::kServe;
+  };
+  for (OpenRequest& open : forwards_.TakeIf(can_serve)) {
+    Read read{std::move(open), store_.applied()};
+    if (const std::optional<Wait> wait = Decide(&read))
+      Enter(next_number_++, std::move(read), *wait);
+  }
 }
 
 void Reads::NotePosition(Read* poll) const {
@@ -114,9 +133,7 @@ std::optional<Reads::Wait> Reads::Decide(Read* read) {
   read->TakePositionIfOverdue(store_.now());
   const std::optional<Demand> demand = DemandWithin(options_.prefix, read->request.body);
   if (!demand) return Forward(read, ForwardReason::kOtherPrefix);
-  if (!store_.has_versions() ||
-      (demand->is_batch && freshness_.level() < server::kBatchLevel.value()))
-    return Forward(read, ForwardReason::kNoCopy);
+  if (!HasCopyFor(*demand)) return Forward(read, ForwardReason::kNoCopy);
   const std::optional<Index> need = NeedIn(store_, read->request, *demand);
   if (!need) return Forward(read, ForwardReason::kOtherHistory);
 
@@ -151,12 +168,14 @@ std::optional<Reads::Wait> Reads::Decide(Read* read) {
   return Forward(read, decision.reason);
 }
 
-Reads::Deadlines Reads::DeadlinesOf(const Read& read, const Demand& demand) const {
+Reads::Deadlines Reads::DeadlinesOf(const OpenRequest& read, const Demand& demand) const {
   const ReadBounds& bounds = *demand.bounds;
   Duration wait = std::min(demand.max_wait.value_or(options_.follower_wait),
                            Duration{freshness_.round_trip().us * 4 + kWaitMargin.us});
   if (bounds.max_staleness == Duration()) {
-    wait = freshness_.renews() ? freshness_.late_after() : Duration();
+    // A replica below sends a probe to learn quickly whether this one can forward.
+    wait =
+        freshness_.renews() && !IsProbe(read.request.body) ? freshness_.late_after() : Duration();
     if (demand.watch != nullptr && store_.now() < freshness_.unrenewed_since() + kFailoverTime)
       wait = kWatchAwaitsConfirmation;
     // The upstream needs time too.
@@ -177,7 +196,7 @@ Reads::Deadlines Reads::DeadlinesOf(const Read& read, const Demand& demand) cons
           std::min(expired, read.expires)};
 }
 
-ReadSituation Reads::SituationOf(const Read& read, const Demand& demand, Index need,
+ReadSituation Reads::SituationOf(const OpenRequest& read, const Demand& demand, Index need,
                                  const Deadlines& deadlines) {
   const Time now = store_.now();
   const ReadBounds& bounds = *demand.bounds;
@@ -313,7 +332,11 @@ std::optional<Reads::Wait> Reads::Forward(Read* read, ForwardReason reason) {
     // Whole milliseconds are sent. Less would end the wait early.
     changes->max_wait = Duration::Millis((changes->max_wait.us + 999) / 1000);
   }
-  if (DemandWithin("", read->request.body)->explain) {
+  const Demand demand = *DemandWithin("", read->request.body);
+  read->copy_may_catch_up = reason != ForwardReason::kOtherPrefix &&
+                            reason != ForwardReason::kCompacted && demand.prefer_follower &&
+                            demand.bounds->if_behind != protocol::IfBehind::kRedirect;
+  if (demand.explain) {
     const Decision decision = reason == ForwardReason::kLeaderPreferred ? Decision::kLeaderPreferred
                                                                         : Decision::kRedirect;
     Explain(upstreams_.route() != nullptr ? decision : Decision::kNoLeader, NeedOf(read->request),
@@ -432,6 +455,7 @@ void Reads::RouteChanged() {
 }
 
 void Reads::Advance() {
+  RecallForwarded();
   if (waiting_.empty()) return;
   for (const RequestClass kind : server::kRequestClasses) {
     while (!postponed_[kind].empty() && !clients_.For(kind).output_full())
@@ -460,7 +484,9 @@ void Reads::EndWatchesOf(const std::string& client) {
 
 void Reads::Drain() {
   if (std::exchange(draining_, true)) return;
-  std::vector<OpenRequest> forwarded = forwards_.TakeWatches();
+  std::vector<OpenRequest> forwarded = forwards_.TakeIf([](const OpenRequest& open) {
+    return std::holds_alternative<ChangesRequest>(open.request.body);
+  });
   DecideAll();
   for (OpenRequest& open : forwarded) Add(std::move(open));
 }

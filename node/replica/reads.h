@@ -69,9 +69,7 @@ class Reads {
     Time fresh_as_of;
   };
   struct Read : OpenRequest {
-    Time arrived;  // for a request for changes: when it last stopped waiting for one
     Index applied_at_first;
-    server::Moment to_confirm;  // if it is linearizable
     // Of a request for changes: nothing that it selects has changed from its `since` to here.
     protocol::LogIndex quiet_to = 0;
     Wait wait{};
@@ -92,12 +90,14 @@ class Reads {
   std::optional<Wait> Forward(Read* read, ForwardReason reason);
   std::optional<Wait> Refuse(Read* read, protocol::Reason reason, const std::string& why,
                              std::optional<Index> need = {});
-  Deadlines DeadlinesOf(const Read& read, const Demand& demand) const;
-  ReadSituation SituationOf(const Read& read, const Demand& demand, Index need,
+  Deadlines DeadlinesOf(const OpenRequest& read, const Demand& demand) const;
+  ReadSituation SituationOf(const OpenRequest& read, const Demand& demand, Index need,
                             const Deadlines& deadlines);
   Wait Await(Wait::For what, Read* read, const Demand& demand, Index need,
              const Deadlines& deadlines);
   void Explain(protocol::Explanation::Decision decision, Index need, Read* read) const;
+  bool HasCopyFor(const Demand& demand) const;
+  void RecallForwarded();
   void NotePosition(Read* poll) const;
   // Until when a request for changes waits for one.
   Time WatchEnds(const Read& read) const;
@@ -127,6 +127,7 @@ class Reads {
   protocol::LogIndex watched_to_ = 0;
   size_t bytes_ = 0;
   std::set<std::pair<std::string, uint64_t>> watches_;  // by client
+  Time next_recall_;
   bool draining_ = false;
   server::ReadCounters counters_;
   uint64_t total_ = 0;

@@ -46,6 +46,7 @@ void Subscription::UpstreamChanged() {
   probe_ = 0;
   credits_ = {};
   too_old_ = false;
+  reached_leader_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   const Upstream* const feeder = upstreams_.feeder();
   // The trial of Failback has shown that it has the position.
@@ -222,6 +223,7 @@ void Subscription::Drop(const std::string& why) {
 
 void Subscription::Advance() {
   if (copy_ != nullptr && copy_->untidy()) copy_->Defragment();
+  if (feed_ != 0 && upstreams_.FeederReachesLeader()) reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
     const char* const why =
         probe_ != 0 ? "does not answer"
@@ -251,7 +253,7 @@ Time Subscription::GiveUpAt() const {
       receives() ? std::max(freshness_.unrenewed_since(), progress_at_) : progress_at_;
   const Time usual =
       since + timeout + std::max(freshness_.round_trip(), upstreams_.feeder()->round_trip()) * 4;
-  const bool lags = receives() && upstreams_.FeederReachesLeader();
+  const bool lags = receives() && reached_leader_at_ > freshness_.unrenewed_since();
   return lags ? std::max(usual, since + kLagTimeout) : usual;
 }
 

@@ -93,6 +93,7 @@ class Subscription {
   ConnectionId feed_ = 0;
   Credits credits_;
   bool too_old_ = false;  // its last answer about freshness was
+  Time reached_leader_at_;
   Time progress_at_;
 };
 

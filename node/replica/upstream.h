@@ -16,7 +16,7 @@ namespace tidemark::replica {
 
 // Each has a connection of its own, so that nothing small waits for something large.
 enum class Lane {
-  kControl,  // the replica's own requests, and small writes
+  kControl,  // the replica's own requests, probes, and small writes
   kFeed,
   kReads,
   kLargeWrites,  // also those whose replies may be large

@@ -32,6 +32,7 @@ void Upstreams::Handle(const Resolved& resolved) {
     CloseAll(&known, "its name was resolved");
     if (phase_ == Phase::kAsking || &known == at_) {
       at_ = nullptr;
+      has_worked_ = false;
       phase_ = Phase::kPausing;
       phase_ends_ = store_.now();
       feeder_changed_ = true;
@@ -153,6 +154,8 @@ void Upstreams::UpdateRoute() {
   bool can_forward = true;
   if (route != nullptr && renews_) {
     route->ClearSuspicion();
+  } else if (has_worked_ && reaches(*at_)) {
+    route = at_;
   } else if (route_ != nullptr && reaches(*route_)) {
     route = route_;
   } else if (const auto best = std::ranges::find_if(all_, reaches); best != all_.end()) {
