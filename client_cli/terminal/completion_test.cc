@@ -18,7 +18,7 @@ const Texts& Nodes() {
 TEST(Completions, OfCommands) {
   EXPECT_EQ(Completions("wri", Nodes()), Texts{"write"});
   EXPECT_EQ(Completions("  wri", Nodes()), Texts{"write"});
-  EXPECT_EQ(Completions("re", Nodes()), (Texts{"read", "restart", "record"}));
+  EXPECT_EQ(Completions("re", Nodes()), (Texts{"read", "replicas", "restart", "record"}));
   EXPECT_EQ(Completions("xyz", Nodes()), Texts{});
   EXPECT_EQ(Completions("help par", Nodes()), Texts{"partition"});
   EXPECT_GT(Completions("", Nodes()).size(), 10u);
