@@ -110,6 +110,32 @@ TEST_F(ReplicaFailover, ALongPollMissesNoChange) {
   for (const int64_t one : polls) EXPECT_EQ(Listed(Await(one).body), R"("x"=1 )");
 }
 
+TEST_F(ReplicaFailover, ALongPollAfterItsOwnWriteMissesNoChange) {
+  StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
+  fleet_.frozen = {"n2"};
+  const int64_t poll =
+      Send("r1", ChangesOf("x", std::nullopt, 8'000, Within(1'000)), Set("y", "1"));
+  Set("x", "1");
+  EXPECT_EQ(Listed(Await(poll).body), R"("x"=1 )");
+}
+
+TEST_F(ReplicaFailover, AnAbandonedPollSoonFreesItsPlaceUpstream) {
+  StartReady({.name = "r1", .upstreams = {"n2"}, .prefix = Text("a")});
+  const int64_t poll = Send("r1", ChangesOf("x", std::nullopt, 60'000));
+  fleet_.Advance(12'000);
+  ASSERT_EQ(fleet_.Answer(poll), nullptr);
+  fleet_.Give("r1", server::ClientLeft{"c1"});
+  fleet_.Advance(5'100);
+  EXPECT_EQ(cluster_.node("n2").open_requests().watches, 0u);
+}
+
+TEST_F(ReplicaFailover, ARefusedFurtherConnectionEndsNeitherTheFeedNorARead) {
+  StartReady({.name = "r1", .upstreams = {"n2"}, .prefix = Text("a")});
+  fleet_.full = {"n2"};
+  EXPECT_EQ(Listed(Ask("r1", ReadOf("x")).body), "0");
+  EXPECT_EQ(StatisticsOf("r1").upstream, "n2");
+}
+
 TEST_F(ReplicaFailover, APausedReplicaKeepsItsUpstream) {
   StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
   for (const int64_t ms : {4'000, 8'000}) {

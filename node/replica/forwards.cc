@@ -20,6 +20,8 @@ namespace {
 constexpr uint64_t kMaxHops = 16;
 constexpr uint32_t kMaxRepeats = 4;
 constexpr Duration kFirstRepeatAfter = Duration::Millis(50);
+// The upstream does not learn that a client has left, so its places must become free by themselves.
+constexpr Duration kLongestForwardedWait = Duration::Millis(5'000);
 constexpr size_t kLargeWriteBytes = size_t{16} << 10;
 // Beside two round trips, for the upstream's refusal of a write to arrive.
 constexpr Duration kReplyMargin = Duration::Millis(200);
@@ -142,11 +144,15 @@ int64_t Forwards::Send(Forward* forward) {
   // It gets its position first. Otherwise "now" would be later at the next upstream.
   if (forward->PollWithoutPosition() != nullptr)
     std::get<protocol::ChangesRequest>(onward.body).max_wait = Duration();
+  if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
+    poll->max_wait = std::min(poll->max_wait, kLongestForwardedWait);
+  }
   Lane lane = IsProbe(onward.body) ? Lane::kControl : Lane::kReads;
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
     // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
-    if (writes.count++ == 0) writes.lane = IsLarge(*write) ? Lane::kLargeWrites : Lane::kControl;
+    if (writes.count++ == 0)
+      writes.lane = IsLarge(*write) ? upstream.Usable(Lane::kLargeWrites) : Lane::kControl;
     lane = writes.lane;
     const int64_t left_ms = (forward->expires - store_.now()).ToMillis();
     const int64_t margin_ms = kReplyMargin.ToMillis() + 2 * upstream.round_trip().ToMillis();
@@ -248,7 +254,15 @@ void Forwards::Handle(UpstreamReply&& input) {
 bool Forwards::TakePosition(Forward* forward, const ReplyBody& reply) const {
   protocol::ChangesRequest* const poll = forward->PollWithoutPosition();
   const auto* const ok = std::get_if<protocol::ChangesOk>(&reply);
-  if (poll == nullptr || ok == nullptr) return false;
+  if (ok == nullptr) return false;
+  if (poll == nullptr) {
+    auto& sliced = std::get<protocol::ChangesRequest>(forward->request.body);
+    if (sliced.max_wait <= kLongestForwardedWait || !ok->page.changes.empty() || !ok->page.complete)
+      return false;
+    sliced.watch.since = ok->page.since;
+    sliced.watch.from_start = false;
+    return true;
+  }
   if (forward->TakePositionIfOverdue(store_.now())) return true;
   poll->watch.since = ok->page.since;
   return ok->page.changes.empty();

@@ -23,8 +23,9 @@ struct OpenRequest {
   uint32_t repeats = 0;            // how often it has come back without an answer
   std::optional<protocol::Explanation> explanation;
 
-  // Of a long poll without a position: that of the copy at its arrival, if the copy was fresh and
-  // covered the session. The poll begins there if it has got no other position by `position_due`.
+  // Of a long poll without a position: that of the copy at its arrival, if the copy was fresh, or
+  // its session if that was ahead. The poll begins there if it has got no other position by
+  // `position_due`.
   std::optional<protocol::Session> position_at_arrival;
   Time position_due;
 

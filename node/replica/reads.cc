@@ -130,8 +130,10 @@ void Reads::NotePosition(Read* poll) const {
   if (!freshness_.IsFreshAsOf(store_.now() - kFailoverTime)) return;
   const std::optional<Index> need =
       NeedIn(store_, poll->request, *DemandWithin("", poll->request.body));
-  if (!need || *need > store_.applied()) return;
-  poll->position_at_arrival = store_.session();
+  if (!need) return;
+  const std::optional<protocol::Session>& session = poll->request.session;
+  const bool is_ahead = session && session->index > store_.applied().value();
+  poll->position_at_arrival = is_ahead ? session : store_.session();
   poll->position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
 }
 

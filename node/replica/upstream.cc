@@ -54,6 +54,7 @@ void Upstream::Close(Lane lane) {
   port_.Close(&At(lane).id);
   At(lane) = {};
   if (lane != Lane::kControl) return;
+  shares_until_ = Time();
   status_request_ = 0;
   status_.reset();
   ForgetChecks();

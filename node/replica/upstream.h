@@ -43,6 +43,13 @@ class Upstream {
   bool HasAnswered(Lane lane) const { return At(lane).heard_at.has_value(); }
   void Close(Lane lane);
 
+  // The upstream has refused a further connection. For a while, Usable returns kControl in place of
+  // a lane that is not open.
+  void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
+  Lane Usable(Lane lane) const {
+    return At(lane).id == 0 && port_.now() < shares_until_ ? Lane::kControl : lane;
+  }
+
   // Bytes have arrived.
   void Heard(Lane lane);
   // Returns false unless it is the reply to a ping, to AskStatus or to CheckLeader.
@@ -98,6 +105,7 @@ class Upstream {
   OutputPort& port_;
   std::array<Connection, kLanes.size()> connections_;
   Time heard_at_;  // on any of them
+  Time shares_until_;
   raft::Timeouts timeouts_;
 
   int64_t status_request_ = 0;

@@ -79,6 +79,11 @@ void Upstreams::Handle(const ConnectionLost& lost) {
   if (from == nullptr) return;
   const Then then = from->HasAnswered(lane) ? Then::kRetry : Then::kNext;
   Close(from, lane, lost.why);
+  const bool is_optional = lane == Lane::kReads || lane == Lane::kLargeWrites;
+  if (is_optional && then == Then::kNext && !lost.access_denied &&
+      from->HasAnswered(Lane::kControl)) {
+    return from->NoteRefused();
+  }
   from->ForgetChecks();
   if (from != at_ || (phase_ == Phase::kAsking && lane != Lane::kControl)) return UpdateRoute();
   if (lost.access_denied) return Denied(lost.why);

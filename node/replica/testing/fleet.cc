@@ -183,7 +183,7 @@ void Fleet::Open(const NodeId& name, const Connect& connect) {
   const NodeId& upstream =
       connect.address.empty() ? running.upstreams[connect.upstream] : connect.address;
   const bool denies = denying.contains(upstream);
-  if (IsUp(upstream) && !denies) {
+  if (IsUp(upstream) && !denies && !full.contains(upstream)) {
     links_[next_link_++] = {{name, upstream}, connect.connection};
   } else {
     running.inbox.emplace_back(ConnectionLost{

@@ -58,6 +58,7 @@ class Fleet {
   int64_t bytes_per_ms = 0;  // of the replies on each connection; zero if there is no limit
   // These take no request and send no reply, but their connections stay open.
   std::set<NodeId> frozen;
+  std::set<NodeId> full;     // upstreams that accept no further connection
   std::set<NodeId> denying;  // upstreams that refuse the access token of new connections
   // Called for each request that a replica sends.
   std::function<void(const Ends&, const protocol::ClientRequest&)> on_request;
