@@ -106,5 +106,20 @@ TEST_F(Costs, FreedSpaceGoesToTheSnapshotAndToDeletionsFirst) {
   EXPECT_NE(IndexOf(cluster_.Write("n1", "x", "2")), 0u);
 }
 
+TEST_F(Costs, FollowersWithoutRoomForASnapshotStillCommitDeletions) {
+  Set("a", Long(500'000));
+  for (const uint64_t room : {0, 1'000'000}) {
+    for (const char* node : {"n2", "n3"}) {
+      cluster_.disk(node).room = room;
+      cluster_.disk(node).scarce = true;
+      cluster_.disk(node).snapshots_fit = false;
+    }
+    cluster_.Advance(500);
+    cluster_.Send("n1", Put("1"));
+  }
+  EXPECT_TRUE(std::holds_alternative<protocol::DeleteOk>(
+      cluster_.Ask("n1", protocol::WriteRequest{protocol::Delete{Text("a")}})));
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/kv/command_bytes.h"
 
 namespace tidemark::server {
 
@@ -262,6 +263,20 @@ Error OfThisTry(Error error, bool has_clients_id) {
         " (an earlier try under the same id may have happened: send it again, or ask for its fate)";
   }
   return error;
+}
+
+bool StoresNoValue(const raft::Payload& payload) {
+  const protocol::Operation outline = kv::OutlineOf(payload).operation;
+  if (!std::holds_alternative<protocol::Txn>(outline)) {
+    return !std::holds_alternative<protocol::Write>(outline) &&
+           !std::holds_alternative<protocol::Cas>(outline);
+  }
+  const protocol::Command command = kv::CommandIn(payload);
+  return std::ranges::none_of(
+      std::get<protocol::Txn>(command.operation).ops, [](const protocol::TxnOp& op) {
+        using Kind = protocol::TxnOp::Kind;
+        return op.kind == Kind::kWrite || op.kind == Kind::kAppend || op.kind == Kind::kAdd;
+      });
 }
 
 Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> expected) {

@@ -85,6 +85,9 @@ protocol::Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index
 protocol::Error SeqReused(const protocol::WriteId& id);
 protocol::Error Cancelled(const protocol::WriteName& write);
 
+// Such a command is not refused while the disk keeps its space for a snapshot.
+bool StoresNoValue(const raft::Payload& payload);
+
 }  // namespace tidemark::server
 
 #endif  // TIDEMARK_NODE_SERVER_REFUSALS_H_

@@ -1,29 +1,23 @@
 // What Server does with the messages of other nodes, and with what its disk reports.
-#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <variant>
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/command_bytes.h"
+#include "node/server/refusals.h"
 #include "node/server/server.h"
 
 namespace tidemark::server {
 namespace {
 
-bool StoresNoValue(const raft::Payload& payload) {
-  const protocol::Operation outline = kv::OutlineOf(payload).operation;
-  if (!std::holds_alternative<protocol::Txn>(outline)) {
-    return !std::holds_alternative<protocol::Write>(outline) &&
-           !std::holds_alternative<protocol::Cas>(outline);
-  }
-  const protocol::Command command = kv::CommandIn(payload);
-  return std::ranges::none_of(
-      std::get<protocol::Txn>(command.operation).ops, [](const protocol::TxnOp& op) {
-        using Kind = protocol::TxnOp::Kind;
-        return op.kind == Kind::kWrite || op.kind == Kind::kAppend || op.kind == Kind::kAdd;
-      });
+// A follower cannot skip the leader's values to get at the deletions behind them. So once a
+// snapshot has failed in spite of free space, a follower takes all entries until the next attempt
+// begins.
+bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room& room) {
+  if (!snapshots.needs_space()) return false;
+  const bool between_attempts = snapshots.failed() && !node.state().copying();
+  return node.raft().filters_commands() || node.leads() || room.full || !between_attempts;
 }
 
 }  // namespace
@@ -105,8 +99,8 @@ void Server::Handle(Room& room) {
 // Only a snapshot can shorten the log, so on a nearly full disk new values wait for it. They are
 // refused if it does not fit. Deletions go on, because they make the next attempt smaller.
 void Server::ShareRoom() {
-  const bool saves = snapshots_.needs_space();
-  const bool full = room_.full || (saves && snapshots_.failed());
+  const bool saves = SavesRoom(node_, snapshots_, room_);
+  const bool full = room_.full || (snapshots_.needs_space() && snapshots_.failed());
   consensus_.Change()->SetCommandFilter(saves ? StoresNoValue : nullptr);
   consensus_.Change()->SetRoom(room_.sequence, room_.bytes, full);
   if (full != log_.disk_full()) events_.Report(full ? Event(DiskIsFull{}) : Event(DiskHasRoom{}));
@@ -116,7 +110,9 @@ void Server::ShareRoom() {
 }
 
 bool Server::UpdateRoom() {
-  if (snapshots_.needs_space() == raft_.filters_commands()) return false;
+  const bool was_refusing = log_.disk_full() && !room_.full && !snapshots_.needs_space();
+  if (SavesRoom(node_, snapshots_, room_) == raft_.filters_commands() && !was_refusing)
+    return false;
   ShareRoom();
   return true;
 }
@@ -124,7 +120,9 @@ bool Server::UpdateRoom() {
 void Server::Handle(SnapshotTaken& taken) {
   if (snapshots_.Written(taken.snapshot)) consensus_.Change()->SnapshotWritten(*taken.snapshot);
   if (!taken.snapshot) backups_.SnapshotFailed();
-  if (raft_.filters_commands()) ShareRoom();
+  if (!raft_.filters_commands()) return;
+  consensus_.Change()->SetCommandFilter(nullptr);
+  ShareRoom();
 }
 
 void Server::Handle(SnapshotBytes& bytes) {

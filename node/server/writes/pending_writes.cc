@@ -223,7 +223,8 @@ void PendingWrites::ProposeOrForward(Pending* write) {
   }
   write->bytes_in_window = size;
   // If this node keeps room for deletions, the leader probably does too.
-  const bool may_fit = node_.raft().filters_commands() && node_.raft().PassesFilter(write->payload);
+  const bool may_fit =
+      log_.disk_full() && node_.raft().HasRoomForCommands(size) && StoresNoValue(write->payload);
   if (!may_fit && node_.now() < no_room_until_ && MayRefuse(*write, reported_obstacle_)) {
     return Refuse(write, reported_obstacle_);
   }
