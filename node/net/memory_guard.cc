@@ -14,7 +14,7 @@ constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 // A node that receives a snapshot has two states for a moment. Without a disk, it also has the
 // files of up to three snapshots.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
-  return (memory - std::min(kMemoryBesideData, memory / 3 * 2)) / (snapshots_in_memory ? 4 : 2);
+  return (memory - std::min(kMemoryBesideData, memory / 3)) / (snapshots_in_memory ? 4 : 2);
 }
 
 // What a node replays at its start is no growth. So data that was large already, and stays as it

@@ -13,7 +13,7 @@ import sys
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, "cluster")
-from loopback import NODE, TIMEOUT, EndedError, Node, Stack, members, wait_for  # noqa: E402
+from loopback import NODE, TIMEOUT, EndedError, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 LIBRARY = os.path.abspath(os.environ.get("FAILING_CALLS", "verification/crash/failing_calls.so"))

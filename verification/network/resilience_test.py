@@ -8,7 +8,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, "cluster")
-from loopback import Node, Stack, members, wait_for  # noqa: E402
+from loopback import Node, Stack, members, wait_for
 
 
 def decided(node, **body):
