@@ -147,7 +147,7 @@ int64_t Forwards::Send(Forward* forward) {
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     poll->max_wait = std::min(poll->max_wait, kLongestForwardedWait);
   }
-  Lane lane = IsProbe(onward.body) ? Lane::kControl : Lane::kReads;
+  Lane lane = IsProbe(onward.body) ? Lane::kControl : upstream.Usable(Lane::kReads);
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
     // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
