@@ -132,7 +132,9 @@ void Reads::NotePosition(Read* poll) const {
       NeedIn(store_, poll->request, *DemandWithin("", poll->request.body));
   if (!need) return;
   const std::optional<protocol::Session>& session = poll->request.session;
-  const bool is_ahead = session && session->index > store_.applied().value();
+  const bool is_ahead = *need > store_.applied();
+  // A bare index is no position, and an earlier one would repeat what the client has seen.
+  if (is_ahead && (!session || session->index != need->value())) return;
   poll->position_at_arrival = is_ahead ? session : store_.session();
   poll->position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
 }
