@@ -171,7 +171,7 @@ class Help(InAFolder):
     def test_serve_has_groups_with_the_essential_flags_first(self):
         text = run(NODE, "serve", "--help")[1]
         groups = [re.findall(r"^  (--[a-z-]+)", group, re.MULTILINE) for group in re.split(r"\n\n+", text)[1:]]
-        self.assertEqual(groups[0], ["--dev", "--nodes"])
+        self.assertEqual(groups[0], ["--dev", "--nodes", "--replicas", "--lazy-replicas"])
         self.assertEqual(groups[1][:4], ["--id", "--cluster", "--data-dir", "--bootstrap"])
         self.assertLessEqual(max(map(len, groups)), 12)
         self.assertLessEqual(max(map(len, text.splitlines())), 100)
