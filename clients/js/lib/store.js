@@ -163,7 +163,7 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     try {
       // In a session of its own. Otherwise every request would be ahead of the mirrors.
       const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
-      if (stored) return stored;
+      if (stored || token === "new") return stored;
     } catch (error) {
       if (!(error instanceof HistoryLost)) throw error;
     }

@@ -25,10 +25,12 @@ test("assumeNew applies neither after a write in doubt nor to a wrong signature,
   assert.deepEqual([await tokenOf(wrong), await tokenOf(wrong), warn.mock.callCount()], ["", "", 1]);
 });
 
-test("the store accepts no stale answer, and confirms that a new visitor's session is missing", async (t) => {
-  const { through, proxy } = await fixture(t);
+test("the store accepts no stale answer", async (t) => {
+  const { db, key, through, proxy } = await fixture(t);
+  const session = new Session();
+  await db.put(key, 1, { session });
   const store = sessionStore(expressSession, through);
-  await new Session("new").run(() => promisify(store.get).call(store, "sid"));
+  await session.run(() => promisify(store.get).call(store, "sid"));
   assert.deepEqual(proxy.seen.map(({ url }) => url.replace(/.*?&/, "")),
     ["stale_if_error_ms=0", "max_staleness_ms=0"]);
 });

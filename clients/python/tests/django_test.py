@@ -85,8 +85,9 @@ class Django(Case):
         # The load, and the linearizable check of the save.
         self.assertEqual(self.faults.headers("GET", "Tidemark-Session")[-2:], [cookie.value.partition(".")[0], None])
 
-    def test_the_store_accepts_no_stale_answer_and_confirms_that_a_new_visitor_has_no_session(self):
-        with tidemark.session("new"):
+    def test_the_store_accepts_no_stale_answer(self):
+        with tidemark.session():
+            self.db.put(self.key, 1)
             self.assertEqual(SessionStore("x" * 32).load(), {})
         self.assertEqual([request.path.partition("&")[2] for request in self.faults.seen],
                          ["stale_if_error_ms=0", "max_staleness_ms=0&stale_if_error_ms=0"])

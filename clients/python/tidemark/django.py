@@ -188,7 +188,7 @@ class SessionStore(base.SessionBase):
         if token := chosen(None).token:
             # In a session of its own. Otherwise every request would be ahead of the mirrors.
             with contextlib.suppress(HistoryLost):
-                if stored := self._fetch(key, session=Session(token)):
+                if (stored := self._fetch(key, session=Session(token))) or token == "new":
                     return stored
         # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
         return self._fetch(key, max_staleness=0)
