@@ -104,7 +104,7 @@ class Prompt(unittest.TestCase):
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             self.start("--connect", f"127.0.0.1:{closed.getsockname()[1]}", NO_COLOR="1")
-            self.assertIn("read KEY", self.enter("help re\t"))
+            self.assertIn("read KEY", self.enter("help rea\t"))
 
     def test_a_sequence_may_arrive_in_parts(self) -> None:
         self.start(NO_COLOR="1")

@@ -153,7 +153,12 @@ cc_binary(
         "no-sanitizers",
     ],
 ) for name, size, tag, args in [
-    ("failing_calls_test", "large", "long", ["--per-kind=2"]),
+    (
+        "failing_calls_test",
+        "large",
+        "long",
+        ["--per-kind=2"],
+    ),
     ("failing_calls_full_test", "enormous", "full", []),
 ]]
 
