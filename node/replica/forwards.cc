@@ -156,9 +156,10 @@ int64_t Forwards::Send(Forward* forward) {
     lane = writes.lane;
     const int64_t left_ms = (forward->expires - store_.now()).ToMillis();
     const int64_t margin_ms = kReplyMargin.ToMillis() + 2 * upstream.round_trip().ToMillis();
-    if (server::HeldBytes(onward) + kBytesAroundWrite <= store_.keyspace().limits().line)
+    if (server::HeldBytes(onward) + kBytesAroundWrite <= store_.keyspace().limits().line) {
       onward.time_left =
           Duration::Millis(std::max({left_ms - margin_ms, left_ms * 3 / 4, int64_t{1}}));
+    }
   }
   ++(IsWrite(onward) ? writes_ : reads_);
   ++upstream.forwarded;

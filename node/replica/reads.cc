@@ -50,9 +50,10 @@ const protocol::Watch& WatchOf(const OpenRequest& open) {
 }
 
 protocol::ReplyBody ValueReply(const kv::Keyspace& keyspace, const protocol::ReadRequest& read) {
-  if (const kv::Item* const item = keyspace.data().ItemOf(read.key))
+  if (const kv::Item* const item = keyspace.data().ItemOf(read.key)) {
     return protocol::ReadOk{std::string(item->text()),
                             read.meta ? keyspace.MetaOf(*item) : std::nullopt};
+  }
   protocol::Error error = server::KeyMissing(read.key);
   if (read.meta) error.mod_index = 0;
   return error;
@@ -203,13 +204,15 @@ Reads::Deadlines Reads::DeadlinesOf(const OpenRequest& read, const Demand& deman
   }
   Time expired = read.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
                  freshness_.round_trip() * 2;
-  if (!demand.max_wait && !bounds.if_behind)
+  if (!demand.max_wait && !bounds.if_behind) {
     expired =
         std::max(expired, std::min(freshness_.unrenewed_since(), read.arrived) + kFailoverTime);
+  }
   // An outage counts from a question, which may have left after the read has arrived.
-  if (bounds.stale_if_error)
+  if (bounds.stale_if_error) {
     expired = std::max(expired,
                        std::min(freshness_.outage_at(), read.arrived + options_.outage_after * 2));
+  }
   return {std::min(read.arrived + wait, read.expires),
           demand.max_wait ? std::min(read.arrived + *demand.max_wait, read.expires) : read.expires,
           std::min(expired, read.expires)};

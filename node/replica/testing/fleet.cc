@@ -153,9 +153,10 @@ void Fleet::Take(Reply reply) {
   reply.to.request = sender.mapped().request;
   if (on_reply && !on_reply(link->second.ends, &reply)) return;
   Time& sent = link->second.busy_until = std::max(link->second.busy_until, now_);
-  if (bytes_per_ms != 0)
+  if (bytes_per_ms != 0) {
     sent = sent +
            Duration{static_cast<int64_t>(server::AnswerBytes(reply.body)) * 1'000 / bytes_per_ms};
+  }
   link->second.replies.emplace_back(sent + Duration::Millis(delay_ms), ThroughJson(reply));
 }
 
