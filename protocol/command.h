@@ -214,7 +214,7 @@ struct KeyMissing {
 };
 // The outcome is kept on every node, so it has no more of the value than the answer shows.
 struct CasMismatch {
-  std::string current;  // as Quote (node/kv/quote.h) returns it
+  std::string current;  // as Quote (node/kv/commands/quote.h) returns it
   bool operator==(const CasMismatch&) const = default;
 };
 // A condition does not hold. Nothing was done.

@@ -13,7 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/random.h"
-#include "node/kv/state_builder.h"
+#include "node/kv/snapshot/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "node/wire/disk/state_codec.h"
 #include "protocol/command.h"

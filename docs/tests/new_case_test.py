@@ -42,7 +42,7 @@ OPTIONAL_FIELDS = [
     ("protocol/command_fields.h", '[key, condition] = deletion;\n  visit.Value("key", key);', '[key, condition, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
 ]
 # All that read or write those requests. They must still compile.
-FORMS = ["protocol/request_codec.cc", "node/recorder/codec.cc", "node/kv/command_bytes.cc", "node/wire/peer/command_codec.cc"]
+FORMS = ["protocol/request_codec.cc", "node/recorder/codec.cc", "node/kv/commands/command_bytes.cc", "node/wire/peer/command_codec.cc"]
 
 COMMON_HEADERS = "third_party/common_headers.h"
 
@@ -52,10 +52,10 @@ MUST_STOP = {
     "verification/simulation/checks/answers.cc": ["ProbeReply"],
     "verification/simulation/checks/observe.cc": ["ProbeRecord"],
     "harness/transcript/script/script.cc": ["ProbeStep"],
-    "node/kv/command_bytes.cc": ["ProbeOperation", r"LevelOf\(.*ProbeOperation"],
+    "node/kv/commands/command_bytes.cc": ["ProbeOperation", r"LevelOf\(.*ProbeOperation"],
     "node/log_messages/raft_notices.cc": ["ProbeRaftEvent"],
     "node/log_messages/server_notices.cc": ["ProbeEvent"],
-    "node/kv/result_hash.cc": ["ProbeResult"],
+    "node/kv/writers/result_hash.cc": ["ProbeResult"],
     "node/net/clients/authorize.cc": ["ProbeOperation", "ProbeRequest"],
     "node/raft/levels.cc": ["ProbeEntry"],
     "node/raft/terms.cc": ["ProbeMessage"],

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/raft/types.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_store.h"

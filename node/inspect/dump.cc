@@ -10,7 +10,7 @@
 #include "node/inspect/dump_lines.h"
 #include "node/inspect/node_directories.h"
 #include "node/inspect/node_reader.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/server/records.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/storage/snapshot/snapshot_load.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/records.h"

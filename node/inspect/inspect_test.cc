@@ -18,7 +18,7 @@
 #include "node/inspect/check.h"
 #include "node/inspect/dump.h"
 #include "node/inspect/node_directories.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"

@@ -8,17 +8,17 @@ package(default_visibility = ["//:node_users"])
 
 # The files that mutants are made from.
 exports_files(
-    glob(["*.cc"]),
+    glob(["**/*.cc"]),
     visibility = ["//verification/mutants:__pkg__"],
 )
 
 cc_library(
     name = "command",
-    srcs = ["quote.cc"],
+    srcs = ["commands/quote.cc"],
     hdrs = [
-        "quote.h",
-        "slice.h",
-        "state_part.h",
+        "commands/quote.h",
+        "snapshot/slice.h",
+        "snapshot/state_part.h",
     ],
     deps = ["//protocol"],
 )
@@ -26,10 +26,10 @@ cc_library(
 # What the log, disks and messages carry.
 cc_library(
     name = "command_bytes",
-    srcs = ["command_bytes.cc"],
+    srcs = ["commands/command_bytes.cc"],
     hdrs = [
-        "claims.h",
-        "command_bytes.h",
+        "commands/claims.h",
+        "commands/command_bytes.h",
     ],
     deps = [
         ":command",
@@ -63,25 +63,25 @@ cc_library(
 bundled_library(
     name = "data",
     srcs = [
-        "arena.cc",
-        "block_pool.cc",
-        "data.cc",
-        "item.cc",
-        "ordered_keys.cc",
-        "sort_key.cc",
-        "value_refs.cc",
+        "data/arena.cc",
+        "data/block_pool.cc",
+        "data/data.cc",
+        "data/item.cc",
+        "data/ordered_keys.cc",
+        "data/sort_key.cc",
+        "data/value_refs.cc",
     ],
     hdrs = [
-        "arena.h",
-        "block_pool.h",
-        "data.h",
-        "deadlines.h",
-        "item.h",
-        "ordered_keys.h",
-        "pooled_set.h",
-        "run_both.h",
-        "sort_key.h",
-        "value_refs.h",
+        "data/arena.h",
+        "data/block_pool.h",
+        "data/data.h",
+        "data/deadlines.h",
+        "data/item.h",
+        "data/ordered_keys.h",
+        "data/pooled_set.h",
+        "snapshot/run_both.h",
+        "data/sort_key.h",
+        "data/value_refs.h",
     ],
     visibility = ["//visibility:private"],
     deps = [
@@ -96,16 +96,16 @@ bundled_library(
 bundled_library(
     name = "outcomes",
     srcs = [
-        "kept_reads.cc",
-        "operation_hash.cc",
-        "outcomes.cc",
-        "result_hash.cc",
+        "writers/kept_reads.cc",
+        "writers/operation_hash.cc",
+        "writers/outcomes.cc",
+        "writers/result_hash.cc",
     ],
     hdrs = [
-        "kept_reads.h",
-        "operation_hash.h",
-        "outcomes.h",
-        "result_hash.h",
+        "writers/kept_reads.h",
+        "writers/operation_hash.h",
+        "writers/outcomes.h",
+        "writers/result_hash.h",
     ],
     visibility = ["//visibility:private"],
     deps = [
@@ -119,15 +119,15 @@ bundled_library(
 bundled_library(
     name = "writers",
     srcs = [
-        "fated.cc",
-        "writer_set.cc",
-        "writer_set_copy.cc",
-        "writers.cc",
+        "writers/fated.cc",
+        "writers/writer_set.cc",
+        "writers/writer_set_copy.cc",
+        "writers/writers.cc",
     ],
     hdrs = [
-        "fated.h",
-        "writer_set.h",
-        "writers.h",
+        "writers/fated.h",
+        "writers/writer_set.h",
+        "writers/writers.h",
     ],
     visibility = ["//visibility:private"],
     deps = [
@@ -143,22 +143,22 @@ bundled_library(
     name = "kv",
     srcs = [
         "keyspace.cc",
-        "limit_check.cc",
+        "commands/limit_check.cc",
         "membership.cc",
-        "state_builder.cc",
-        "state_copy.cc",
+        "snapshot/state_builder.cc",
+        "snapshot/state_copy.cc",
         "state_machine.cc",
         "state_txn.cc",
         "state_versions.cc",
-        "txn_check.cc",
+        "commands/txn_check.cc",
     ],
     hdrs = [
         "keyspace.h",
-        "limit_check.h",
+        "commands/limit_check.h",
         "membership.h",
-        "state_builder.h",
+        "snapshot/state_builder.h",
         "state_machine.h",
-        "txn_check.h",
+        "commands/txn_check.h",
     ],
     deps = [
         ":command",

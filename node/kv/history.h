@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "protocol/session.h"
 
 namespace tidemark::kv {

@@ -6,11 +6,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
+#include "node/kv/commands/limit_check.h"
+#include "node/kv/commands/quote.h"
 #include "node/kv/hash.h"
-#include "node/kv/limit_check.h"
 #include "node/kv/membership.h"
-#include "node/kv/operation_hash.h"
-#include "node/kv/quote.h"
+#include "node/kv/writers/operation_hash.h"
 
 namespace tidemark::kv {
 

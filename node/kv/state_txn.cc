@@ -9,8 +9,8 @@
 #include <string>
 #include <utility>
 
+#include "node/kv/commands/txn_check.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/txn_check.h"
 
 namespace tidemark::kv {
 

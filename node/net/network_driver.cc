@@ -9,7 +9,7 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/process/names.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/log_messages/server_notices.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "node/kv/sort_key.h"
+#include "node/kv/data/sort_key.h"
 
 namespace tidemark::replica {
 

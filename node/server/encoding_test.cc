@@ -4,7 +4,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/cluster.h"
 
 #define ENCODE "_ZN8tidemark2kv6EncodeERKNS_8protocol7CommandE"

@@ -8,7 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/reads/listing.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/replies.h"

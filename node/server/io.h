@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/events.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/peer_messages.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"

@@ -10,7 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::server {
 

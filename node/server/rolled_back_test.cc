@@ -9,7 +9,7 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/cluster.h"
 #include "node/server/testing/sessions.h"
 #include "protocol/requests.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "common/base/overloaded.h"
-#include "node/kv/outcomes.h"
+#include "node/kv/writers/outcomes.h"
 #include "node/server/reads/change_history.h"
 
 namespace tidemark::server {

@@ -14,7 +14,7 @@
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/storage/node_storage.h"
 #include "node/storage/testing/storage_testing.h"
 

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "common/base/concat.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/apply.h"
 #include "node/server/reads/change_history.h"
 #include "node/storage/node_directory.h"

@@ -18,7 +18,7 @@
 #include "common/base/random.h"
 #include "gtest/gtest.h"
 #include "node/host/node_host.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/memory_disk.h"
 #include "verification/explore/commands.h"
 #include "verification/explore/event.h"

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/kv/state_machine.h"
 #include "node/server/apply.h"
 

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "common/base/assert.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/wire/gateway.h"
 #include "node/wire/peer/peer_codec.h"
 #include "node/wire/testing/random_messages.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::safety {
 namespace {

@@ -9,7 +9,7 @@
 #include "common/base/overloaded.h"
 #include "harness/check/list_text.h"
 #include "harness/check/state.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::safety {
 

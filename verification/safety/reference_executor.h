@@ -17,7 +17,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "harness/check/key_range.h"
-#include "node/kv/writers.h"
+#include "node/kv/writers/writers.h"
 #include "node/raft/types.h"
 #include "protocol/command.h"
 #include "protocol/limits.h"

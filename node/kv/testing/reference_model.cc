@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/outcomes.h"
+#include "node/kv/writers/outcomes.h"
 
 namespace tidemark::kv {
 

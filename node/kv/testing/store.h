@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
-#include "node/kv/state_builder.h"
+#include "node/kv/snapshot/state_builder.h"
 #include "node/kv/state_machine.h"
 #include "protocol/command.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "node/kv/quote.h"
+#include "node/kv/commands/quote.h"
 #include "node/server/sizes.h"
 
 namespace tidemark::server {

@@ -5,8 +5,8 @@
 #include <variant>
 
 #include "common/base/assert.h"
-#include "node/kv/command_bytes.h"
-#include "node/kv/state_builder.h"
+#include "node/kv/commands/command_bytes.h"
+#include "node/kv/snapshot/state_builder.h"
 #include "node/wire/disk/state_codec.h"
 
 namespace tidemark::server::testing {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
-#include "node/kv/operation_hash.h"
+#include "node/kv/commands/command_bytes.h"
+#include "node/kv/writers/operation_hash.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/testing/sessions.h"
 #include "protocol/command.h"

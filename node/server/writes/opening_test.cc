@@ -10,7 +10,7 @@
 
 #include "absl/types/span.h"
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/server.h"
 
 namespace tidemark::server {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/assert.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::server {
 namespace {

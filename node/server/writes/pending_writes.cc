@@ -9,8 +9,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/command_bytes.h"
-#include "node/kv/limit_check.h"
+#include "node/kv/commands/command_bytes.h"
+#include "node/kv/commands/limit_check.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
 #include "node/server/sizes.h"

@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "common/base/assert.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::server {
 

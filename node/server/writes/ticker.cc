@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::server {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/sessions.h"
 
 namespace tidemark::server::testing {

@@ -5,7 +5,7 @@
 
 #include "common/base/concat.h"
 #include "node/kv/history.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/storage/snapshot/background.h"
 #include "node/storage/snapshot/snapshot_directory.h"
 #include "node/storage/snapshot/snapshot_load.h"

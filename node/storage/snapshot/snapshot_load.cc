@@ -9,7 +9,7 @@
 #include <variant>
 
 #include "common/base/concat.h"
-#include "node/kv/state_builder.h"
+#include "node/kv/snapshot/state_builder.h"
 #include "node/storage/snapshot/background.h"
 #include "node/storage/snapshot/snapshot_reader.h"
 #include "node/storage/wal/segment.h"

@@ -7,7 +7,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/open_snapshots.h"
 

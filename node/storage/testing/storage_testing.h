@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/state_part.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"
 #include "node/server/records.h"

@@ -11,7 +11,7 @@
 #include "common/base/random.h"
 #include "common/json/excerpt.h"
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/wire/disk/record_fields.h"
 #include "node/wire/testing/message_maker.h"
 

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 
 namespace tidemark::wire {
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "common/base/described.h"
-#include "node/kv/state_part.h"
+#include "node/kv/snapshot/state_part.h"
 #include "protocol/command_fields.h"
 #include "protocol/limits_fields.h"
 #include "protocol/membership_fields.h"

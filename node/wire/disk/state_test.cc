@@ -15,9 +15,9 @@
 #include "common/base/described.h"
 #include "common/base/random.h"
 #include "gtest/gtest.h"
-#include "node/kv/state_builder.h"
+#include "node/kv/snapshot/state_builder.h"
+#include "node/kv/snapshot/state_part.h"
 #include "node/kv/state_machine.h"
-#include "node/kv/state_part.h"
 #include "node/wire/disk/state_codec.h"
 #include "protocol/command.h"
 

@@ -9,7 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 
 namespace tidemark::wire {
 

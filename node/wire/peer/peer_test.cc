@@ -13,7 +13,7 @@
 #include "common/base/random.h"
 #include "common/json/json.h"
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/raft/messages.h"
 #include "node/raft/types.h"
 #include "node/server/peer_messages.h"

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/base/overloaded.h"
-#include "node/kv/claims.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/claims.h"
+#include "node/kv/commands/command_bytes.h"
 #include "protocol/command.h"
 
 namespace tidemark::wire {

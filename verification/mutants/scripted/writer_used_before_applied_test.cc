@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "node/kv/command_bytes.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/server/testing/cluster.h"
 
 namespace tidemark::mutants {

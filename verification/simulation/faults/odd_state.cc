@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "node/kv/data.h"
+#include "node/kv/data/data.h"
 #include "node/kv/state_machine.h"
 #include "verification/simulation/simulation.h"
 

@@ -1,0 +1,238 @@
+#include "node/kv/commands/command_bytes.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/assert.h"
+#include "common/base/byte_fields.h"
+#include "common/base/concat.h"
+#include "common/base/described.h"
+#include "node/kv/commands/claims.h"
+#include "protocol/command_fields.h"
+
+namespace tidemark::kv {
+
+using protocol::ChangeMember;
+using protocol::Command;
+using protocol::kOperations;
+using protocol::LevelOf;
+using protocol::OpenWriter;
+using protocol::Operation;
+using protocol::Tick;
+using protocol::TxnOp;
+using protocol::WriteId;
+
+namespace {
+
+enum Flags : uint8_t { kHasClientsId = 1, kHasSession = 2 };
+
+constexpr size_t kFlagsAt = 1;
+constexpr size_t kIdAt = 2;
+constexpr size_t kIdBytes = 32;
+
+// Counts the bytes of fields, and asserts all that their reader checks.
+class FieldCounter : public ByteFieldWriter<ByteCount> {
+ public:
+  using Base = ByteFieldWriter<ByteCount>;
+  using Base::Base;
+
+  template <typename Number>
+  void Count(std::string_view name, const Number& number, uint64_t low = 0,
+             uint64_t high = kMaxCount) {
+    TM_ASSERT(PlainNumber(number) >= low && PlainNumber(number) <= high);
+    Base::Count(name, number);
+  }
+  template <typename Number>
+  void Identity(std::string_view name, const Number& identity) {
+    TM_ASSERT(PlainNumber(identity) != 0);
+    Base::Identity(name, identity);
+  }
+  void Name(std::string_view name, std::string_view node) {
+    TM_ASSERT(!node.empty());
+    Base::Name(name, node);
+  }
+  template <typename Part>
+  void Object(std::string_view /*name*/, const Part& part) {
+    Describe(*this, part);
+  }
+  void Refuse(std::string_view /*name*/, std::string_view /*expected*/, uint64_t /*got*/ = 0) {
+    TM_ASSERT(!"a command that no node would accept");
+  }
+};
+
+template <typename Fields, typename Sink>
+void AppendCommand(const Command& command, Sink* sink) {
+  BasicByteWriter<Sink> out(sink);
+  Fields fields(&out);
+  fields.Choice("kind", command.operation.index(), kOperations.words());
+  out.Tag((command.has_clients_id ? kHasClientsId : 0) | (command.session ? kHasSession : 0));
+  Describe(fields, command.id);
+  if (command.session) Describe(fields, *command.session);
+  std::visit([&](const auto& operation) { Describe(fields, operation); }, command.operation);
+}
+
+// Most commands end where their optional fields would begin, which is seen without a call.
+class FieldReader : public ByteFieldReader {
+ public:
+  using ByteFieldReader::ByteFieldReader;
+
+  bool Has(std::string_view name, bool present) {
+    return in()->left() > 0 && ByteFieldReader::Has(name, present);
+  }
+};
+
+// Checks all fields and stores only those that need no memory.
+class FieldChecker : public FieldReader {
+ public:
+  using FieldReader::FieldReader;
+
+  void Name(std::string_view name, const std::string& /*node*/) {
+    if (in()->View(name).empty()) Refuse(name, "a name that is not empty");
+  }
+  void Value(std::string_view name, const std::string& /*canonical*/) { in()->View(name); }
+  void Rows(std::string_view name, const std::vector<TxnOp>& /*ops*/) {
+    const size_t size = Size(name, 0, SIZE_MAX);
+    TxnOp op;
+    for (size_t i = 0; i < size && in()->ok(); ++i) {
+      Within(name, [&] { Describe(*this, op); });
+    }
+  }
+};
+
+class KeyFinder : public FieldChecker {
+ public:
+  using FieldChecker::FieldChecker;
+
+  void Value(std::string_view name, const std::string& /*canonical*/) {
+    const std::string_view text = in()->View(name);
+    if (name == "key") key = text;
+  }
+  void Rows(std::string_view /*name*/, const std::vector<TxnOp>& /*ops*/) {}
+
+  std::string_view key;
+};
+
+uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
+  const uint8_t flags = in->U8("flags");
+  if (flags > (kHasClientsId | kHasSession)) {
+    in->Refuse("flags", Concat("expected 0 to 3, got ", flags));
+  } else if ((flags & kHasClientsId) != 0 && !MayHaveClientsId(operation)) {
+    in->Refuse("flags", "only writes have a client's id");
+  } else if ((flags & kHasSession) != 0 && !MayHaveSession(operation)) {
+    in->Refuse("flags", "no opening of a writer has a session");
+  }
+  return flags;
+}
+
+// Fills `*result`, which must be a new command.
+template <typename Visitor>
+Visitor ReadCommand(ByteReader* in, Command* result) {
+  Visitor fields(in);
+  Command& command = *result;
+  size_t kind = 0;
+  fields.Choice("kind", kind, kOperations.words());
+  kOperations.Emplace(kind, &command.operation);
+  const uint8_t flags = ReadFlags(command.operation, in);
+  command.has_clients_id = (flags & kHasClientsId) != 0;
+  Describe(fields, command.id);
+  if (HasNoWriter(command.operation) != (command.id.writer == 0)) {
+    in->Refuse("writer", "zero is the writer where a node opens one, and nowhere else");
+  }
+  if ((flags & kHasSession) != 0) fields.Object("session", command.session.emplace());
+  std::visit([&](auto& operation) { Describe(fields, operation); }, command.operation);
+  return fields;
+}
+
+template <typename Kind>
+bool IsOfKind(const SharedBytes& bytes) {
+  TM_ASSERT(!bytes.empty());
+  const CaseLabel word = LabelOf(static_cast<const Kind*>(nullptr));
+  return static_cast<uint8_t>(bytes.view().front()) == word.number;
+}
+
+}  // namespace
+
+SharedBytes Encode(const Command& command) {
+  const Operation& operation = command.operation;
+  TM_ASSERT(HasNoWriter(operation) == (command.id.writer == 0));
+  TM_ASSERT(!command.has_clients_id || MayHaveClientsId(operation));
+  TM_ASSERT(!command.session || MayHaveSession(operation));
+  ByteCount count;
+  AppendCommand<FieldCounter>(command, &count);
+  return SharedBytes(count.size, [&](char* to) {
+    ByteFill fill{to};
+    AppendCommand<ByteFieldWriter<ByteFill>>(command, &fill);
+    TM_ASSERT(fill.to == to + count.size);
+  });
+}
+
+absl::StatusOr<Command> Decode(std::string_view bytes) {
+  ByteReader in(bytes);
+  Command command;
+  ReadCommand<FieldReader>(&in, &command);
+  absl::Status status = in.Finish();
+  if (!status.ok()) return status;
+  return command;
+}
+
+std::string_view TakeCommand(ByteReader* in) {
+  const size_t begin = in->taken();
+  Command outline;
+  ReadCommand<FieldChecker>(in, &outline);
+  return in->TakenSince(begin);
+}
+
+void DecodeOwn(const SharedBytes& bytes, Command* command) {
+  ByteReader in(bytes.view());
+  ReadCommand<FieldReader>(&in, command);
+  TM_ASSERT(in.ok() && in.taken() == bytes.size());
+}
+
+Command OutlineOf(const SharedBytes& bytes) {
+  ByteReader in(bytes.view());
+  Command outline;
+  ReadCommand<FieldChecker>(&in, &outline);
+  TM_ASSERT(in.ok());
+  return outline;
+}
+
+std::string_view KeyOf(const SharedBytes& bytes) {
+  ByteReader in(bytes.view());
+  Command outline;
+  return ReadCommand<KeyFinder>(&in, &outline).key;
+}
+
+WriteId IdOf(const SharedBytes& bytes) {
+  TM_ASSERT(bytes.size() >= kIdAt + kIdBytes);
+  ByteReader in(bytes.view().substr(kIdAt, kIdBytes));
+  ByteFieldReader fields(&in);
+  WriteId id;
+  Describe(fields, id);
+  return id;
+}
+
+uint32_t LevelOf(const Operation& operation) {
+  return std::visit([](const auto& one) { return LevelOf(&one); }, operation);
+}
+
+uint32_t LevelOf(const SharedBytes& bytes) {
+  const absl::StatusOr<Command> command = Decode(bytes.view());
+  TM_ASSERT(command.ok());
+  return LevelOf(command->operation);
+}
+
+bool ChangesMembers(const SharedBytes& bytes) { return IsOfKind<ChangeMember>(bytes); }
+bool OpensWriter(const SharedBytes& bytes) { return IsOfKind<OpenWriter>(bytes); }
+bool IsTick(const SharedBytes& bytes) { return IsOfKind<Tick>(bytes); }
+
+bool HasClientsId(const SharedBytes& bytes) {
+  TM_ASSERT(bytes.size() > kFlagsAt);
+  return (static_cast<uint8_t>(bytes.view()[kFlagsAt]) & kHasClientsId) != 0;
+}
+
+}  // namespace tidemark::kv

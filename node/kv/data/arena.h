@@ -1,0 +1,77 @@
+// The memory of a state's items, with the indexes that order them. Deleted items leave gaps between
+// the others, which only new items can use. To give that memory back, all items move to a new
+// region in the order of their keys, a few at a time, and the old region is freed as a whole.
+#ifndef TIDEMARK_NODE_KV_DATA_ARENA_H_
+#define TIDEMARK_NODE_KV_DATA_ARENA_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "node/kv/data/block_pool.h"
+#include "node/kv/data/deadlines.h"
+#include "node/kv/data/item.h"
+#include "node/kv/data/ordered_keys.h"
+#include "protocol/query.h"
+
+namespace tidemark::kv {
+
+struct Region {
+  explicit Region(bool is_ordered) {
+    if (is_ordered) ordered.emplace();
+  }
+  Deadlines& Expiring() { return deadlines ? *deadlines : deadlines.emplace(&nodes); }
+
+  BlockPool items;
+  BlockPool nodes;  // of the queues, which are searched faster if they lie close together
+  std::optional<OrderedKeys> ordered;
+  std::optional<Deadlines> deadlines;  // made when needed
+};
+
+class Arena {
+ public:
+  // That of a fork has no order of keys, and never moves.
+  explicit Arena(bool is_ordered) : region_(std::make_unique<Region>(is_ordered)) {}
+
+  // Where the item with this key is, or belongs.
+  Region& Of(std::string_view key) {
+    return next_ != nullptr && KeyBefore(key, boundary_) ? *next_ : *region_;
+  }
+
+  // These work as in OrderedKeys and Deadlines, for all regions.
+  void BeginLoad() { region_->ordered->BeginLoad(); }
+  void EndLoad(RunBoth run_both) { region_->ordered->EndLoad(run_both); }
+  std::vector<const Item*> Select(const protocol::Scan& scan, size_t max) const;
+  KeyCount Count(const protocol::Scan& scan, size_t max) const;
+  const Item* After(ExpiryQueue queue, const Item* passed) const;
+
+  // Whether a move has begun, or is worth its cost.
+  bool WantsToMove() const;
+  // Moves the next items, in less than a millisecond. `place_of` returns the owner's pointer to an
+  // item, which is updated. REQUIRES: every item that was not deleted is in `ordered`.
+  void MoveSome(absl::FunctionRef<Item**(const Item&)> place_of);
+  // Changes whenever items have moved.
+  uint64_t moves() const { return moves_; }
+
+  size_t chunks() const { return region_->items.chunks() + (next_ ? next_->items.chunks() : 0); }
+
+ private:
+  // The regions in the order in which `scan` meets them. One of them may be null.
+  std::array<const Region*, 2> RegionsFor(const protocol::Scan& scan) const;
+
+  std::unique_ptr<Region> region_;
+  std::unique_ptr<Region> next_;  // during a move: has all keys before `boundary_`
+  std::string boundary_;
+  size_t max_held_ = 0;  // by the items of any earlier region
+  uint64_t moves_ = 0;
+};
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_NODE_KV_DATA_ARENA_H_

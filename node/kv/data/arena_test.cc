@@ -1,0 +1,202 @@
+// Tests that the memory of deleted keys comes back, and that nobody notices when items move.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "gtest/gtest.h"
+#include "node/kv/data/data.h"
+#include "node/kv/snapshot/slice.h"
+
+namespace tidemark::kv {
+
+using protocol::LogIndex;
+using protocol::Scan;
+
+namespace {
+
+class MovingItems : public testing::Test {
+ protected:
+  static constexpr size_t kKeys = 20'000;
+
+  struct Stored {
+    std::string text;
+    KeyVersion version;
+  };
+
+  static std::string KeyAt(size_t number) { return Concat("\"", 100'000 + number, "\""); }
+
+  void Put(size_t number, size_t bytes) {
+    const Stored stored{Concat(++index_, std::string(bytes, '0')),
+                        {index_, 0, number % 20 == 0 ? 1 + random_.Next() % 100 : 0}};
+    data_.Put(KeyAt(number), stored.text, stored.version);
+    model_[KeyAt(number)] = stored;
+  }
+  void Erase(size_t number) {
+    ASSERT_EQ(data_.Erase(KeyAt(number)), model_.erase(KeyAt(number)) > 0);
+  }
+  void Fill(size_t bytes = 200) {
+    for (size_t number = 0; number < kKeys; ++number) Put(number, bytes);
+  }
+  void KeepEveryTenth() {
+    for (size_t number = 0; number < kKeys; ++number) {
+      if (number % 10 != 0) Erase(number);
+    }
+  }
+  // Returns the number of slices.
+  size_t DefragmentAll() {
+    size_t slices = 0;
+    for (; data_.untidy(); ++slices) data_.Defragment();
+    return slices;
+  }
+
+  // The keys that expire, in that order.
+  std::vector<std::string> Due() const {
+    std::vector<std::pair<uint64_t, std::string>> due;
+    for (const auto& [key, stored] : model_) {
+      if (stored.version.expires()) due.emplace_back(stored.version.deadline_ms, key);
+    }
+    std::sort(due.begin(), due.end());
+    std::vector<std::string> keys;
+    keys.reserve(due.size());
+    for (const auto& [deadline, key] : due) keys.push_back(key);
+    return keys;
+  }
+
+  void ExpectOrder(bool reverse) {
+    std::vector<std::string> keys;
+    keys.reserve(model_.size());
+    for (const auto& [key, stored] : model_) keys.push_back(key);
+    if (reverse) std::reverse(keys.begin(), keys.end());
+    Scan scan;
+    scan.reverse = reverse;
+    const std::vector<const Item*> items = data_.Select(scan, SIZE_MAX);
+    ASSERT_EQ(items.size(), keys.size());
+    for (size_t i = 0; i < keys.size(); ++i) ASSERT_EQ(items[i]->key(), keys[i]);
+    // One of these pages ends where the moved items do.
+    for (size_t max = 1; max <= keys.size(); ++max) {
+      const KeyCount counted = data_.CountKeys(scan, max);
+      ASSERT_EQ(counted.count, max);
+      ASSERT_EQ(counted.last, items[max - 1]);
+      ASSERT_EQ(counted.more, max < keys.size());
+    }
+    ASSERT_EQ(data_.Select(scan, keys.size() / 2).size(), keys.size() / 2);
+  }
+
+  void ExpectAsTheModel() {
+    Data direct;
+    for (const auto& [key, stored] : model_) {
+      ASSERT_EQ(data_.Get(key), stored.text);
+      direct.Put(key, stored.text, stored.version);
+    }
+    ASSERT_EQ(data_.hash(), direct.hash());
+    ExpectOrder(/*reverse=*/false);
+    ExpectOrder(/*reverse=*/true);
+    Data fork(&data_);
+    for (const std::string& key : Due()) {
+      ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed)->key(), key);
+      fork.Erase(key);
+    }
+    ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed), nullptr);
+  }
+
+  Random random_{1};
+  LogIndex index_ = 0;
+  Data data_;
+  std::map<std::string, Stored> model_;
+};
+
+TEST_F(MovingItems, GiveBackTheMemoryBetweenThemInSlices) {
+  Fill(1'500);
+  EXPECT_FALSE(data_.untidy());
+  const size_t chunks = data_.chunks();
+  KeepEveryTenth();
+  EXPECT_GT(DefragmentAll(), 3u);
+  EXPECT_LE(data_.chunks(), chunks / 6);
+  ExpectAsTheModel();
+}
+
+TEST_F(MovingItems, WaitUntilBothRegionsTogetherAreSmallEnough) {
+  Fill(1'000);
+  for (size_t number = 0; number < kKeys; number += 3) Erase(number);
+  EXPECT_FALSE(data_.untidy());
+  for (size_t number = 1; number < kKeys; number += 3) Erase(number);
+  EXPECT_GT(DefragmentAll(), 0u);
+  for (size_t number = 2; number < kKeys; number += 9) Erase(number);
+  EXPECT_GT(DefragmentAll(), 0u) << "the node has had room for that before";
+}
+
+TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
+  Fill();
+  Put(10, 50'000);
+  KeepEveryTenth();
+  ASSERT_TRUE(data_.untidy());
+  while (data_.untidy()) {
+    data_.Defragment();
+    for (int i = 0; i < 200; ++i) {
+      Put(random_.Next() % kKeys / 5 * 5, random_.Next() % 400);
+      Erase(random_.Next() % kKeys / 5 * 5);
+    }
+    ASSERT_NO_FATAL_FAILURE(ExpectAsTheModel());
+  }
+}
+
+TEST_F(MovingItems, StayWhereTheyAreForACopy) {
+  Fill();
+  KeepEveryTenth();
+  data_.Defragment();
+  const std::map<std::string, Stored> copied = model_;
+  data_.BeginCopy();
+  EXPECT_FALSE(data_.untidy());
+  size_t parts_seen = 0;
+  for (bool all = false; !all;) {
+    data_.Defragment();
+    for (int i = 0; i < 100; ++i) Put(random_.Next() % kKeys / 10 * 10, 300);
+    std::vector<StatePart> parts;
+    Slice slice(20'000, &parts);
+    all = data_.NextParts(&slice);
+    for (const StatePart& part : parts) {
+      const auto& key = std::get<KeyPart>(part);
+      ASSERT_EQ(key.value, copied.at(std::string(key.key)).text);
+    }
+    parts_seen += parts.size();
+  }
+  data_.EndCopy();
+  EXPECT_EQ(parts_seen, copied.size());
+  EXPECT_GT(DefragmentAll(), 0u);
+  ExpectAsTheModel();
+}
+
+TEST_F(MovingItems, LeaveNothingOfWhatACopyHasKept) {
+  Fill();
+  data_.BeginCopy();
+  for (size_t number = 0; number < kKeys; ++number) Erase(number);
+  data_.EndCopy();
+  EXPECT_GT(DefragmentAll(), 0u);
+  EXPECT_EQ(data_.chunks(), 0u);
+}
+
+TEST_F(MovingItems, DoNotDisturbAFork) {
+  Fill();
+  KeepEveryTenth();
+  Data fork(&data_);
+  size_t passed = 0;
+  for (const std::string& key : Due()) {
+    ASSERT_EQ(fork.FirstIn(ExpiryQueue::kFixed)->key(), key);
+    fork.Erase(key);
+    if (++passed != 100) continue;
+    EXPECT_GT(DefragmentAll(), 0u);
+    // Something else takes the memory that the items had.
+    const std::vector<std::string> others(100, std::string(200'000, '\x7f'));
+    ASSERT_NE(fork.FirstIn(ExpiryQueue::kFixed), nullptr) << others.size();
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::kv

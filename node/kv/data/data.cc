@@ -1,0 +1,410 @@
+#include "node/kv/data/data.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/hash/hash.h"
+#include "absl/strings/string_view.h"
+#include "common/base/assert.h"
+#include "node/kv/data/arena.h"
+#include "node/kv/hash.h"
+#include "node/kv/snapshot/slice.h"
+
+namespace tidemark::kv {
+
+using protocol::LogIndex;
+using protocol::Scan;
+
+namespace {
+
+// With a million keys each table holds 244, so growing one takes microseconds.
+constexpr int kTableBits = 12;
+constexpr size_t kTables = size_t{1} << kTableBits;
+// Up to this many keys stay in one table: kTables tables would take more memory than the keys.
+constexpr size_t kFewKeys = 1024;
+
+// A smaller table is not worth shrinking.
+constexpr size_t kMinShrunk = 16;
+
+constexpr size_t kSweepPerChange = 4;
+constexpr size_t kSweepPerSlice = 4096;
+
+// Determines the order of a copy, so it must be the same in every process.
+uint64_t OrderOf(std::string_view key) { return HashText(0, key); }
+
+absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
+
+}  // namespace
+
+// Holds the item of a key. `mutable`, so that a new item with the same key can replace it in place.
+struct Data::Slot {
+  mutable Item* item;
+
+  // Equals no slot. Searching for it fetches the items that may have the key, and waits for none.
+  struct Probe {
+    absl::string_view key;
+  };
+
+  static absl::string_view KeyOf(const Probe& probe) { return probe.key; }
+  static absl::string_view KeyOf(const Slot& slot) { return Absl(slot.item->key()); }
+  static absl::string_view KeyOf(absl::string_view key) { return key; }
+
+  struct Hash {
+    using is_transparent = void;
+    template <typename Key>
+    size_t operator()(const Key& key) const {
+      return absl::Hash<absl::string_view>()(KeyOf(key));
+    }
+  };
+  struct Equal {
+    using is_transparent = void;
+    template <typename A, typename B>
+    bool operator()(const A& a, const B& b) const {
+      return KeyOf(a) == KeyOf(b);
+    }
+    bool operator()(const Slot& slot, const Probe& /*probe*/) const {
+      const char* const item = reinterpret_cast<const char*>(slot.item);
+      for (const int offset : {0, 64, 128}) __builtin_prefetch(item + offset);
+      return false;
+    }
+  };
+};
+
+class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
+class Data::KeySet : public absl::flat_hash_set<std::string> {};
+
+Data::Data() : arena_(std::make_unique<Arena>(/*is_ordered=*/true)), tables_(1) {}
+Data::Data(const Data* base)
+    : base_(base),
+      arena_(std::make_unique<Arena>(/*is_ordered=*/false)),
+      tables_(1),
+      expiring_(base->expiring_),
+      size_(base->size_),
+      bytes_(base->bytes_),
+      hash_(base->hash_) {}
+Data::Data(Data&&) noexcept = default;
+Data& Data::operator=(Data&&) noexcept = default;
+Data::~Data() = default;
+
+std::optional<std::string_view> Data::Get(std::string_view key) const {
+  const Item* item = ItemOf(key);
+  if (item == nullptr) return std::nullopt;
+  return item->text();
+}
+
+const Item* Data::ItemOf(std::string_view key) const {
+  const Item* item = Find(key);
+  return item != nullptr ? item : Below(key);
+}
+
+// A look-up waits for the table, for its slots and for the item, so each has a pass.
+void Data::Prefetch(std::span<const std::string_view> keys) const {
+  std::array<const Table*, 32> tables{};
+  while (!keys.empty()) {
+    const size_t count = std::min(keys.size(), tables.size());
+    for (size_t i = 0; i < count; ++i) {
+      tables[i] = &tables_[TableOf(keys[i])];
+      __builtin_prefetch(tables[i]);
+    }
+    for (size_t i = 0; i < count; ++i) tables[i]->prefetch(Absl(keys[i]));
+    for (size_t i = 0; i < count; ++i) (void)tables[i]->find(Slot::Probe{Absl(keys[i])});
+    keys = keys.subspan(count);
+  }
+}
+
+std::vector<const Item*> Data::Select(const Scan& scan, size_t max) const {
+  TM_ASSERT(base_ == nullptr);
+  return arena_->Select(scan, max);
+}
+
+KeyCount Data::CountKeys(const Scan& scan, size_t max) const {
+  TM_ASSERT(base_ == nullptr && max > 0);
+  return arena_->Count(scan, max);
+}
+
+LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion& version) {
+  Sweep(kSweepPerChange);
+  const uint64_t order = OrderOf(key);
+  const size_t table = TableOfHash(order);
+  const Slot* slot = SlotOf(table, key);
+  if (slot != nullptr) Detach(*slot->item);
+  if (slot == nullptr || Frozen(table, *slot->item) ||
+      !slot->item->Fits(text.size(), version.expires())) {
+    return Store(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
+  }
+  const LogIndex before = slot->item->version().mod_index;
+  Uncount(*slot->item);
+  slot->item->Assign(order, text, version);
+  Count(*slot->item);
+  return before;
+}
+
+LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex mod_index) {
+  Sweep(kSweepPerChange);
+  const size_t table = TableOf(key);
+  const Slot* slot = SlotOf(table, key);
+  if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->FitsWith(element)) {
+    const Item* list = slot == nullptr ? Below(key) : slot->item;
+    Item* item = list == nullptr ? Item::List(BlocksOf(key), key, element, epoch_)
+                                 : Item::Longer(BlocksOf(key), *list, element, epoch_);
+    item->SetVersion({.mod_index = mod_index});
+    return Store(table, slot, item);
+  }
+  const LogIndex before = slot->item->version().mod_index;
+  Uncount(*slot->item);
+  slot->item->SetVersion({.mod_index = mod_index});
+  slot->item->Append(element);
+  Count(*slot->item);
+  return before;
+}
+
+bool Data::AppendsInPlace(const Item& list, std::string_view element) const {
+  return list.FitsWith(element) && Find(list.key()) == &list && !Frozen(TableOf(list.key()), list);
+}
+
+bool Data::Erase(std::string_view key) {
+  Sweep(kSweepPerChange);
+  const size_t table = TableOf(key);
+  const auto at = tables_[table].find(Absl(key));
+  const bool own = at != tables_[table].end();
+  const Item* below = Below(key);
+  if (!own && below == nullptr) return false;
+  Uncount(own ? *at->item : *below, own);
+  --size_;
+  if (below != nullptr) Cover(key);
+  if (own) {
+    Item* item = at->item;
+    Detach(*item);
+    Table& keys = tables_[table];
+    keys.erase(at);
+    if (keys.capacity() >= kMinShrunk && keys.size() < keys.capacity() / 4) keys.rehash(0);
+    if (base_ == nullptr) arena_->Of(key).ordered->Remove(*item);
+    Drop(table, item);
+  }
+  return true;
+}
+
+const Item* Data::FirstIn(ExpiryQueue queue) const {
+  const Item* own = arena_->After(queue, nullptr);
+  if (base_ == nullptr) return own;
+  const uint64_t moves = base_->arena_->moves();
+  if (std::exchange(passed_at_move_, moves) != moves) passed_ = {};
+  const Item*& passed = passed_[static_cast<size_t>(queue)];
+  while (const Item* below = base_->arena_->After(queue, passed)) {
+    const bool counts = ItemOf(below->key()) == below;
+    if (counts) return own != nullptr && Deadlines::Before(*own, *below) ? own : below;
+    passed = below;
+  }
+  return own;
+}
+
+void Data::FixDeadline(const Item& item, uint64_t deadline_ms) {
+  SetExpiring(item, {item.version().mod_index, 0, deadline_ms});
+}
+
+size_t Data::SetExpiring(const Item& item, const KeyVersion& version) {
+  const size_t table = TableOf(item.key());
+  const Slot* slot = SlotOf(table, item.key());
+  const size_t bytes = item.text().size();
+  if (slot != nullptr && bytes >= Item::kLongText) {
+    if (Frozen(table, item)) copy_->versions.emplace(&item, item.version());
+  } else if (slot == nullptr || Frozen(table, item) ||
+             !(item.expires() || item.Fits(bytes, true))) {
+    Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, version));
+    return bytes;
+  }
+  Uncount(item);
+  slot->item->SetVersion(version);
+  Count(item);
+  return 0;
+}
+
+void Data::BeginLoad() {
+  TM_ASSERT(base_ == nullptr && size_ == 0);
+  arena_->BeginLoad();
+}
+
+void Data::EndLoad(RunBoth run_both) { arena_->EndLoad(run_both); }
+
+void Data::BeginCopy() {
+  TM_ASSERT(base_ == nullptr);
+  TM_ASSERT(!copy_.has_value());
+  // While the tables are copied one by one, no key may move to another table.
+  if (tables_.size() == 1) Spread();
+  copy_.emplace(Copy{});
+  copy_->hash = hash_;
+  copy_->aside.resize(tables_.size());
+  garbage_.reserve(tables_.size());
+  ++epoch_;
+}
+
+bool Data::NextParts(Slice* slice) {
+  TM_ASSERT(copy_.has_value());
+  Sweep(kSweepPerSlice);
+  for (; copy_->table < tables_.size(); EndTable()) {
+    if (!copy_->begun && tables_[copy_->table].empty() && copy_->aside[copy_->table].empty()) {
+      continue;
+    }
+    if (!copy_->begun) BeginTable();
+    for (; copy_->given < copy_->items.size(); ++copy_->given) {
+      if (slice->full()) return false;
+      const auto& [order, item] = copy_->items[copy_->given];
+      const auto former = copy_->versions.extract(item);
+      const KeyVersion version = former ? former.mapped() : item->version();
+      slice->Add(KeyPart{item->key(), item->text(), version},
+                 item->key().size() + item->text().size());
+      copy_->given_hash += HashWithVersion(HashText(order, item->text()), version);
+    }
+  }
+  // hash_ is updated by each change, so it does not notice if a text changes by itself.
+  AssertIntact(copy_->given_hash == copy_->hash);
+  return true;
+}
+
+void Data::EndCopy() {
+  for (ItemList& items : copy_->aside) Discard(&items);
+  copy_.reset();
+}
+
+bool Data::untidy() const {
+  return !copy_.has_value() && (!garbage_.empty() || arena_->WantsToMove());
+}
+
+// What a copy has set aside is in no index, so it must be gone before anything moves.
+void Data::Defragment() {
+  TM_ASSERT(base_ == nullptr);
+  if (!untidy()) return;
+  if (!garbage_.empty()) return Sweep(kSweepPerSlice);
+  arena_->MoveSome(
+      [this](const Item& item) { return &SlotOf(TableOf(item.key()), item.key())->item; });
+}
+
+size_t Data::chunks() const { return arena_->chunks(); }
+
+BlockPool* Data::BlocksOf(std::string_view key) { return &arena_->Of(key).items; }
+
+size_t Data::TableOf(std::string_view key) const {
+  return tables_.size() == 1 ? 0 : TableOfHash(OrderOf(key));
+}
+
+size_t Data::TableOfHash(uint64_t order) const {
+  return tables_.size() == 1 ? 0 : order >> (64 - kTableBits);
+}
+
+void Data::Spread() {
+  std::vector<Table> few(kTables);
+  few.swap(tables_);
+  for (const Slot& slot : few[0]) {
+    tables_[TableOf(slot.item->key())].insert(slot);
+  }
+}
+
+const Data::Slot* Data::SlotOf(size_t table, std::string_view key) const {
+  const auto at = tables_[table].find(Absl(key));
+  return at == tables_[table].end() ? nullptr : &*at;
+}
+
+const Item* Data::Find(std::string_view key) const {
+  const Slot* slot = SlotOf(TableOf(key), key);
+  return slot == nullptr ? nullptr : slot->item;
+}
+
+const Item* Data::Below(std::string_view key) const {
+  if (base_ == nullptr) return nullptr;
+  if (covered_ != nullptr && covered_->contains(Absl(key))) return nullptr;
+  return base_->Find(key);
+}
+
+void Data::Cover(std::string_view key) {
+  if (covered_ == nullptr) covered_ = std::make_unique<KeySet>();
+  covered_->insert(std::string(key));
+}
+
+LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
+  const Item* former = slot == nullptr ? Below(item->key()) : slot->item;
+  const LogIndex before = former == nullptr ? 0 : former->version().mod_index;
+  if (former == nullptr) ++size_;
+  if (former != nullptr) Uncount(*former, slot != nullptr);
+  Count(*item);
+  if (slot != nullptr) {
+    if (base_ == nullptr) arena_->Of(item->key()).ordered->Move(*slot->item, item);
+    Drop(table, std::exchange(slot->item, item));
+    return before;
+  }
+  // A snapshot fills one table after the other, and each gets about as many keys as the last.
+  if (table > 0 && tables_[table].capacity() == 0)
+    tables_[table].reserve(tables_[table - 1].size());
+  tables_[table].insert(Slot{item});
+  if (base_ == nullptr) arena_->Of(item->key()).ordered->Add(item);
+  if (tables_.size() == 1 && tables_[0].size() > kFewKeys) Spread();
+  return before;
+}
+
+void Data::Detach(const Item& item) {
+  if (refs_ == nullptr || item.text().size() < kMinReferredBytes) return;
+  refs_->Detach(item.key(), item.text());
+}
+
+void Data::Count(const Item& item) {
+  hash_ += item.Hash();
+  bytes_ += item.key().size() + item.text().size();
+  if (!item.expires()) return;
+  ++expiring_;
+  arena_->Of(item.key()).Expiring().Add(item);
+}
+
+void Data::Uncount(const Item& item, bool own) {
+  hash_ -= item.Hash();
+  bytes_ -= item.key().size() + item.text().size();
+  if (!item.expires()) return;
+  --expiring_;
+  if (own) arena_->Of(item.key()).Expiring().Remove(item);
+}
+
+bool Data::Frozen(size_t table, const Item& item) const {
+  return copy_.has_value() && table >= copy_->table && item.epoch() != epoch_;
+}
+
+void Data::Drop(size_t table, Item* item) {
+  if (!Frozen(table, *item)) return item->Delete(BlocksOf(item->key()));
+  copy_->aside[table].Push(item);
+}
+
+void Data::BeginTable() {
+  const size_t table = copy_->table;
+  const auto add = [&](const Item& item) {
+    if (Frozen(table, item)) copy_->items.emplace_back(OrderOf(item.key()), &item);
+  };
+  for (const Slot& slot : tables_[table]) add(*slot.item);
+  copy_->aside[table].ForEach(add);
+  std::sort(copy_->items.begin(), copy_->items.end(), [](const auto& a, const auto& b) {
+    return a.first != b.first ? a.first < b.first : a.second->key() < b.second->key();
+  });
+  copy_->begun = true;
+}
+
+void Data::EndTable() {
+  Discard(&copy_->aside[copy_->table]);
+  copy_->items.clear();
+  copy_->given = 0;
+  copy_->begun = false;
+  ++copy_->table;
+}
+
+void Data::Discard(ItemList* items) {
+  if (!items->empty()) garbage_.push_back(std::exchange(*items, {}));
+}
+
+void Data::Sweep(size_t max) {
+  for (; max > 0 && !garbage_.empty(); --max) {
+    if (garbage_.back().empty()) {
+      garbage_.pop_back();
+    } else {
+      Item* const item = garbage_.back().Pop();
+      item->Delete(BlocksOf(item->key()));
+    }
+  }
+}
+
+}  // namespace tidemark::kv

@@ -1,0 +1,61 @@
+// The items that expire, in the order in which ticks deal with them.
+#ifndef TIDEMARK_NODE_KV_DATA_DEADLINES_H_
+#define TIDEMARK_NODE_KV_DATA_DEADLINES_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+#include "node/kv/data/item.h"
+#include "node/kv/data/pooled_set.h"
+#include "node/kv/data/sort_key.h"
+
+namespace tidemark::kv {
+
+class Deadlines {
+ public:
+  // `nodes` must outlive it.
+  explicit Deadlines(BlockPool* nodes)
+      : queues_{NewPooledSet<Place>(nodes, std::less<>()),
+                NewPooledSet<Place>(nodes, std::less<>())} {}
+
+  // An item must not change while it is here. REQUIRES: item.expires().
+  void Add(const Item& item) { QueueOf(item).insert(PlaceOf(item)); }
+  void Remove(const Item& item) { QueueOf(item).erase(PlaceOf(item)); }
+
+  // The item after `passed` in that queue, or the first if that is null; null if there is none.
+  const Item* After(ExpiryQueue which, const Item* passed) const {
+    const Queue& queue = *queues_[static_cast<size_t>(which)];
+    const auto at = passed == nullptr ? queue.begin() : queue.upper_bound(PlaceOf(*passed));
+    return at == queue.end() ? nullptr : at->item;
+  }
+  // The order of two items that belong into the same queue.
+  static bool Before(const Item& a, const Item& b) { return PlaceOf(a) < PlaceOf(b); }
+
+ private:
+  struct Place {
+    uint64_t number;
+    const Item* item;
+    bool operator<(const Place& other) const {
+      if (number != other.number) return number < other.number;
+      return item != other.item && KeyBefore(item->key(), other.item->key());
+    }
+  };
+  using Queue = PooledSet<Place, std::less<>>;
+
+  static Place PlaceOf(const Item& item) {
+    const KeyVersion version = item.version();
+    return {version.deadline_ms != 0 ? version.deadline_ms : version.mod_index, &item};
+  }
+  Queue& QueueOf(const Item& item) {
+    const bool fixed = item.version().deadline_ms != 0;
+    return *queues_[static_cast<size_t>(fixed ? ExpiryQueue::kFixed : ExpiryQueue::kNew)];
+  }
+
+  std::array<Queue*, 2> queues_;
+};
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_NODE_KV_DATA_DEADLINES_H_

@@ -1,0 +1,151 @@
+#include "node/kv/data/item.h"
+
+#include <cstddef>
+#include <cstring>
+#include <limits>
+#include <new>
+#include <type_traits>
+
+#include "common/base/assert.h"
+#include "node/kv/hash.h"
+
+namespace tidemark::kv {
+namespace {
+
+// Bytes that may always be wasted, even in a small item.
+constexpr size_t kSpare = 16;
+
+// The rest of a larger block is no room of its item. It may be long, and Fits would call it waste.
+constexpr size_t kMaxFilled = 1024;
+
+// No text gets close to this: the cluster's limits are far lower.
+constexpr size_t kMaxBytes = std::numeric_limits<uint32_t>::max();
+
+// Marks the expiry of an item as its ttl_ms. Without it, that is its deadline_ms.
+constexpr uint64_t kNotFixed = uint64_t{1} << 63;
+
+size_t RoomFor(size_t text_bytes, bool expires) {
+  return text_bytes + (expires || text_bytes >= Item::kLongText ? sizeof(uint64_t) : 0);
+}
+
+}  // namespace
+
+uint64_t HashWithVersion(uint64_t hash, const KeyVersion& version) {
+  if (version.mod_index == 0) return hash;
+  hash = HashStep(hash, version.mod_index);
+  return version.expires() ? HashStep(HashStep(hash, version.ttl_ms), version.deadline_ms) : hash;
+}
+
+Item::Item(std::string_view key, size_t room, uint32_t epoch)
+    : epoch_(epoch),
+      arena_(static_cast<uint32_t>(room)),
+      key_bytes_(static_cast<uint32_t>(key.size())) {
+  static_assert(offsetof(Item, text_bytes_) + sizeof text_bytes_ == kHeadBytes);
+  std::memcpy(bytes(), key.data(), key.size());
+}
+
+Item* Item::New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
+                const KeyVersion& version) {
+  Item* item = Take(blocks, key, RoomFor(text.size(), version.expires()), epoch);
+  item->Assign(HashText(0, key), text, version);
+  return item;
+}
+
+Item* Item::List(BlockPool* blocks, std::string_view key, std::string_view element,
+                 uint32_t epoch) {
+  Item* empty = New(blocks, key, "[]", epoch);
+  Item* list = Longer(blocks, *empty, element, epoch);
+  empty->Delete(blocks);
+  return list;
+}
+
+Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch) {
+  const size_t bytes = list.BytesWith(element);
+  Item* item = Take(blocks, list.key(), bytes + bytes / 2, epoch);
+  std::memcpy(item->text_begin(), list.text().data(), list.text().size());
+  item->text_bytes_ = list.text_bytes_;
+  item->hash_state_ = list.hash_state_;
+  item->Append(element);
+  return item;
+}
+
+void Item::Delete(BlockPool* blocks) {
+  const size_t block = BlockPool::RoundUp(kHeadBytes + key_bytes_ + arena_);
+  this->~Item();
+  blocks->Give(this, block);
+}
+
+Item* Item::MoveTo(BlockPool* to, BlockPool* from) {
+  static_assert(std::is_trivially_copyable_v<Item>);
+  return static_cast<Item*>(
+      to->TakeOver(from, this, BlockPool::RoundUp(kHeadBytes + key_bytes_ + arena_)));
+}
+
+Item* Item::Take(BlockPool* blocks, std::string_view key, size_t room, uint32_t epoch) {
+  TM_ASSERT(key.size() + room <= kMaxBytes);
+  const size_t fixed = kHeadBytes + key.size();
+  const size_t block = BlockPool::RoundUp(fixed + room);
+  if (block <= kMaxFilled) room = block - fixed;
+  return new (blocks->Take(block)) Item(key, room, epoch);
+}
+
+KeyVersion Item::version() const {
+  if (!expires_) return {mod_index_, 0, 0};
+  uint64_t expiry = 0;
+  std::memcpy(&expiry, bytes() + key_bytes_ + arena_ - sizeof expiry, sizeof expiry);
+  if ((expiry & kNotFixed) != 0) return {mod_index_, expiry & ~kNotFixed, 0};
+  return {mod_index_, 0, expiry};
+}
+
+void Item::SetVersion(const KeyVersion& version) {
+  mod_index_ = version.mod_index;
+  expires_ = version.expires() ? 1 : 0;
+  if (!expires_) return;
+  TM_ASSERT(RoomFor(text_bytes_, true) <= arena_);
+  const uint64_t expiry = version.ttl_ms != 0 ? version.ttl_ms | kNotFixed : version.deadline_ms;
+  std::memcpy(text_begin() + arena_ - sizeof expiry, &expiry, sizeof expiry);
+}
+
+uint64_t Item::Hash() const {
+  return HashWithVersion(GrowingTextHash(hash_state_, text_bytes_).Finish(text()), version());
+}
+
+bool Item::Fits(size_t text_bytes, bool expires) const {
+  const size_t needed = RoomFor(text_bytes, expires);
+  return needed <= arena_ && arena_ - needed <= arena_ / 2 + kSpare;
+}
+
+void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version) {
+  TM_ASSERT(text.size() <= arena_);
+  std::memcpy(text_begin(), text.data(), text.size());
+  text_bytes_ = static_cast<uint32_t>(text.size());
+  GrowingTextHash hash(key_hash);
+  hash.Grow(text);
+  hash_state_ = hash.state();
+  SetVersion(version);
+}
+
+bool Item::FitsWith(std::string_view element) const {
+  return RoomFor(BytesWith(element), /*expires=*/false) <= arena_;
+}
+
+void Item::Append(std::string_view element) {
+  TM_ASSERT(IsList(text()));
+  TM_ASSERT(FitsWith(element) && !expires());
+  const size_t bytes_after = BytesWith(element);
+  GrowingTextHash hash(hash_state_, text_bytes_);
+  char* end = text_begin() + text_bytes_ - 1;  // overwrite the closing bracket
+  if (text_bytes_ > 2) *end++ = ',';
+  std::memcpy(end, element.data(), element.size());
+  end[element.size()] = ']';
+  text_bytes_ = static_cast<uint32_t>(bytes_after);
+  hash.Grow(text());
+  hash_state_ = hash.state();
+}
+
+size_t Item::BytesWith(std::string_view element) const {
+  const bool first = text_bytes_ == 2;
+  return text_bytes_ + element.size() + (first ? 0 : 1);
+}
+
+}  // namespace tidemark::kv

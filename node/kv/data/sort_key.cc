@@ -1,0 +1,71 @@
+#include "node/kv/data/sort_key.h"
+
+#include <algorithm>
+#include <array>
+
+#include "protocol/key_order.h"
+
+namespace tidemark::kv {
+
+using protocol::CompareKeys;
+using protocol::IsStringKey;
+
+namespace {
+
+// Stands before the length and the text of a key that is no string. UTF-8 has no such byte.
+constexpr char kNoString = '\xff';
+
+// Whether the bytes of this text are in the order of the keys. Those of escapes are not.
+bool SortsByItsBytes(std::string_view key) {
+  if (!IsStringKey(key)) return key.size() <= UINT8_MAX;
+  return key[1] != kNoString && key.find('\\') == std::string_view::npos;
+}
+
+// Empty for a key that is no string.
+std::string_view InsideOf(std::string_view key) {
+  return IsStringKey(key) ? key.substr(1, key.size() - 2) : std::string_view();
+}
+
+template <typename Number>
+Number BigEndianAt(const char* bytes) {
+  Number number = 0;
+#pragma GCC unroll 8
+  for (size_t i = 0; i < sizeof number; ++i) number = number << 8 | static_cast<uint8_t>(bytes[i]);
+  return number;
+}
+
+}  // namespace
+
+bool KeyBefore(std::string_view a, std::string_view b) {
+  const int order = CompareKeys(a, b);
+  return order != 0 ? order < 0 : a < b;
+}
+
+std::string_view CommonPrefix(std::string_view a, std::string_view b) {
+  a = InsideOf(a);
+  b = InsideOf(b);
+  return {a.begin(), std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first};
+}
+
+SortKey SortKey::Of(std::string_view key, uint32_t handle, size_t from) {
+  if (!SortsByItsBytes(key)) return {.handle = handle};
+  std::array<char, kBytes> bytes{};
+  if (IsStringKey(key)) {
+    const std::string_view inside = InsideOf(key);
+    inside.copy(bytes.data(), bytes.size(), std::min(from, inside.size()));
+  } else if (from == 0) {
+    bytes[0] = kNoString;
+    bytes[1] = static_cast<char>(key.size());
+    key.copy(bytes.data() + 2, bytes.size() - 2);
+  } else {
+    key.copy(bytes.data(), bytes.size(), std::min(from - 2, key.size()));
+  }
+  return {BigEndianAt<uint64_t>(bytes.data()), BigEndianAt<uint32_t>(bytes.data() + 8), handle};
+}
+
+SortKey SortKey::After(std::string_view prefix, std::string_view key, uint32_t handle) {
+  if (!InsideOf(key).starts_with(prefix)) return {.handle = handle};
+  return Of(key, handle, prefix.size());
+}
+
+}  // namespace tidemark::kv
