@@ -52,6 +52,7 @@ absl::Status DiskReports::Take(const server::Input& input) {
           [this](const server::SnapshotReceived& installed) { return TakeReport(installed); },
           // The server takes these at any time.
           [](const server::SliceAccepted&) { return absl::OkStatus(); },
+          [](const server::LogEntries&) { return absl::OkStatus(); },
           [](const server::PieceWritten&) { return absl::OkStatus(); },
           [](const protocol::ClientRequest&) { return absl::OkStatus(); },
           [](const server::PeerMessage&) { return absl::OkStatus(); },

@@ -52,6 +52,10 @@ std::string InputText(const NodeId& node, const server::Input& input) {
             return Concat("its disk has read bytes ", read.piece.offset, " to ", read.piece.end(),
                           " of ", NameOf(read.piece.snapshot));
           },
+          [](const server::LogEntries& found) {
+            return Concat("its disk has read ", found.entries.size(), " entries after entry ",
+                          found.read.prev.index.value());
+          },
           [](const server::PieceWritten& written) {
             return Concat(NameOf(written.snapshot), " is written up to byte ", written.end,
                           written.had_room ? "" : ": there was no room");

@@ -35,10 +35,11 @@ class SnapshotWorker {
   SnapshotWorker& operator=(const SnapshotWorker&) = delete;
 
   // Take writes a slice of a snapshot that is being taken, Receive a piece of one that another node
-  // sends. Read reads a piece to be sent. For Keep see SnapshotStore.
+  // sends. Read reads a piece or entries to be sent. For Keep see SnapshotStore.
   void Take(storage::EncodedSlice slice);
   void Receive(raft::SnapshotPiece piece);
   void Read(const raft::SnapshotRead& read);
+  void Read(const raft::LogRead& read) { Submit(read); }
   void Keep(std::vector<raft::Snapshot> snapshots);
   // Frees a state, which takes as long as it is large.
   void Free(std::shared_ptr<kv::StateMachine> state);

@@ -24,6 +24,7 @@ void Workers::Submit(server::Output* out) {
   if (out->slice) snapshots_.Take(storage::Encode(*out->slice));
   for (raft::SnapshotPiece& piece : out->snapshot_pieces) snapshots_.Receive(std::move(piece));
   for (const raft::SnapshotRead& read : out->snapshot_reads) snapshots_.Read(read);
+  for (const raft::LogRead& read : out->log_reads) snapshots_.Read(read);
   if (out->replaced_state != nullptr) snapshots_.Free(std::move(out->replaced_state));
 }
 

@@ -259,6 +259,7 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.change_history_bytes = flags.change_history_bytes;
   LimitLog(flags.snapshot_log_bytes.value_or(kUsualLogBytes), &options);
   if (!flags.snapshot_log_bytes) options.snapshot_state_percent = 100;
+  options.raft.log_on_disk = !flags.snapshot_log_bytes && !flags.data_dir.empty();
   return options;
 }
 

@@ -37,6 +37,10 @@ struct ServerNotices {
                          " could not write a snapshot of its state: the disk is full. The log "
                          "grows until there is room; free some space")};
   }
+  Notice operator()(const server::OwnLogUnreadable& e) const {
+    return {Level::kError, absl::StrCat(me, " cannot read its log from entry ", e.first.value(),
+                                        " on, and sends a new snapshot instead: ", e.problem)};
+  }
   Notice operator()(const server::OwnSnapshotDamaged& e) const {
     return {Level::kError,
             absl::StrCat("the snapshot at index ", e.last_included.value(), " on the disk of ", me,

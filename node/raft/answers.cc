@@ -49,8 +49,8 @@ void Raft::HandleAppended(Time now, const RoundEcho& echo, const Appended& appen
   CountAnswer(now, echo, appended.match_index, peer);
   if (appended.match_index > log_.last_index()) return;
   ReportSnapshotSent(*peer, appended.match_index);
-  peer->Matched(appended.match_index, log_, last_round);
-  peer->EntriesAcknowledged(now, log_, options_.keep_log_bytes);
+  peer->Matched(appended.match_index, log_, SendableBase(), last_round);
+  peer->EntriesAcknowledged(now, log_, SendableBase(), options_.keep_log_bytes);
   AdvanceCommit(now);
 }
 

@@ -49,7 +49,8 @@ void Raft::CompactLog() {
   if (possible <= base) return;
   const uint64_t max = std::max(options_.max_log_bytes, retention_.absent_bytes);
   const Index unneeded = std::max(HeldByPeers(), log_.LastWithBytesAfter(max));
-  const Index goal = std::min({possible, unneeded, HeldByThoseCatchingUp(), LastWithoutReserve()});
+  const Index held = ReadsDisk() ? kEverything : HeldByThoseCatchingUp();
+  const Index goal = std::min({possible, unneeded, held, LastWithoutReserve()});
   if (goal > base) log_.CompactTo(std::min(goal, base.Plus(kMaxAtOnce)));
 }
 
@@ -67,6 +68,7 @@ Index Raft::LastWithoutReserve() const {
   if (leads() && retention_.absent_bytes > 0) {
     Index held = kEverything;
     for (const Progress& peer : peers()) {
+      if (ReadsDisk() && peer.next_index() <= log_.base().index) continue;
       if (!peer.awaits_snapshot()) held = std::min(held, HasOrWillHave(peer));
     }
     last = std::min(last, std::max(held, log_.LastWithBytesAfter(retention_.absent_bytes)));
@@ -84,7 +86,7 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
 // only when the snapshot is loaded.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
-  if (!leads()) return held;
+  if (!leads() || ReadsDisk()) return held;
   const Index base = log_.base().index;
   for (const Progress& peer : peers()) {
     if (!Answers(peer, kTimeoutsPerSnapshot)) continue;

@@ -33,6 +33,10 @@ class Log {
   const LogPosition& last() const { return last_; }
   // Requires base().index <= index <= last_index(). Returns zero for index zero.
   Term TermAt(Index index) const;
+  // Requires index <= last_index(). It may be before the base; the term is zero if it is not known.
+  LogPosition PositionAt(Index index) const {
+    return {index < base_.index ? hashes_.TermAt(index) : TermAt(index), index};
+  }
   // Requires first_index() <= index <= last_index().
   const EntryRef& At(Index index) const;
 

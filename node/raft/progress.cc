@@ -40,12 +40,11 @@ void Progress::Answered(Time now, uint64_t round, std::optional<Time> begun, Ind
   acked_at_ = now;
 }
 
-void Progress::Matched(Index match_index, const Log& log, uint64_t last_round) {
+void Progress::Matched(Index match_index, const Log& log, Index log_base, uint64_t last_round) {
   TM_ASSERT(!is_sent_rollback_);
   probe_is_open_ = false;
-  const Index log_base = log.base().index;
   if (match_index > acknowledged_.index && match_index >= log_base) {
-    acknowledged_ = {log.TermAt(match_index), match_index};
+    acknowledged_ = log.PositionAt(match_index);
     acknowledged_round_ = last_round;
   }
   match_index_ = std::max(match_index_, match_index);
@@ -128,9 +127,12 @@ void Progress::SnapshotWritten(Time now) {
   receiver_watch_->Wrote(now, transfer_->written());
 }
 
-void Progress::EntriesAcknowledged(Time now, const Log& log, uint64_t kept) {
+void Progress::EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept) {
   // The peer needs another snapshot, which it will be sent.
-  if (!receiver_watch_ || transfer_ || match_index_ < log.base().index) return;
+  if (!receiver_watch_ || transfer_ || match_index_ < log_base) return;
+  if (match_index_ < log.base().index) {
+    return receiver_watch_->LacksEntries(now, log.last_index().value() - match_index_.value());
+  }
   const uint64_t lacking = log.BytesAfter(match_index_);
   if (lacking <= kept) return receiver_watch_.reset();
   receiver_watch_->Lacks(now, lacking);

@@ -11,6 +11,7 @@
 
 #include "common/base/time.h"
 #include "node/raft/log.h"
+#include "node/raft/log_cursor.h"
 #include "node/raft/messages.h"
 #include "node/raft/receiver_watch.h"
 #include "node/raft/snapshot.h"
@@ -75,6 +76,7 @@ class Progress {
   bool probe_is_open() const { return probe_is_open_; }
   Pings& pings() { return pings_; }
   const Pings& pings() const { return pings_; }
+  LogCursor& cursor() { return cursor_; }
   bool replicating() const { return state_ == State::kReplicate; }
   // The snapshot that the peer is sent, because it needs it before any entry; null if there is
   // none.
@@ -88,15 +90,16 @@ class Progress {
   bool awaits_snapshot() const { return state_ == State::kSnapshot && !transfer_; }
   // From `now` on the peer counts as making progress, although it has not answered yet.
   void RestartWatch(Time now) { receiver_watch_.emplace(now); }
-  // Not null from the peer's first answer about a snapshot until the peer lacks no more than the
-  // log keeps anyway.
+  // Not null from the peer's first answer about a snapshot, or the first read of the disk for it,
+  // until the peer lacks no more than the log keeps anyway.
   const ReceiverWatch* receiver_watch() const {
     return receiver_watch_ ? &*receiver_watch_ : nullptr;
   }
   // The peer has answered how much of the snapshot it has. Requires transfer().
   void SnapshotWritten(Time now);
-  // The peer has acknowledged entries. The log always keeps its last `kept` bytes.
-  void EntriesAcknowledged(Time now, const Log& log, uint64_t kept);
+  // The peer has acknowledged entries. The log always keeps its last `kept` bytes. The
+  // leader can send the entries after `log_base`.
+  void EntriesAcknowledged(Time now, const Log& log, Index log_base, uint64_t kept);
 
   // The peer was sent a message with `entries` entries after next_index - 1 and this commit index.
   void Sent(size_t entries, Index commit_index);
@@ -136,9 +139,9 @@ class Progress {
   void Followed(Time at) { last_followed_ = std::max(last_followed_, at); }
   // The peer's log equals `log`, the leader's, up to `match_index`. `last_round` is the last round
   // that has begun. match_index() never decreases (figure 2) unless the peer's disk is rolled back.
-  // A peer that has no room for all entries of a probe is probed again. If the peer has reached the
-  // log's base, the transfer of a snapshot is complete.
-  void Matched(Index match_index, const Log& log, uint64_t last_round);
+  // A peer that has no room for all entries of a probe is probed again. If the peer has reached
+  // `log_base`, the transfer of a snapshot is complete.
+  void Matched(Index match_index, const Log& log, Index log_base, uint64_t last_round);
   // The peer lacks the entry before those that it was sent (§5.3). Decreases next_index(), by a
   // whole term if the hint allows that. A late answer has no effect.
   void Conflicted(const Conflict& conflict, const Log& log);
@@ -194,6 +197,7 @@ class Progress {
   uint32_t heartbeats_near_ = 0;
   bool probe_is_open_ = false;
   Pings pings_;
+  LogCursor cursor_;
 };
 
 // Returns the first entry that the peer is known to lack.

@@ -34,7 +34,7 @@ Ready::~Ready() = default;
 bool Ready::empty() const {
   return records.empty() && send_now.empty() && send_durable.empty() && confirmed_reads.empty() &&
          lost_reads.empty() && snapshot_pieces.empty() && snapshot_reads.empty() &&
-         !kept_snapshots && !contradicted && events.empty();
+         log_reads.empty() && !kept_snapshots && !contradicted && events.empty();
 }
 
 Raft::Raft(Identity identity, const Options& options, Restored restored, Random* random, Time now)
@@ -68,6 +68,7 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
   }
   TM_ASSERT(restored.committed <= log_.last_index());
   CommitUpTo(restored.committed);
+  AdvanceReadableBase();
   if (!removed_at_) BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
   if (MayCampaign() && alone()) StartElection(now);
   if (unbootstrapped() && identity_.node_ids.size() == 1) Bootstrap(now);
@@ -200,6 +201,7 @@ Ready* Raft::CollectReady(uint64_t sequence) {
   }
   room_.EndStep(sequence);
   CompactLog();
+  AdvanceReadableBase();
   UpdateKeptSnapshots();
   ReportLeaderChange();
   if (auto* leader = std::get_if<Leader>(&role_); leader != nullptr && !leader->quorum_deadline) {

@@ -6,6 +6,7 @@
 #ifndef TIDEMARK_NODE_RAFT_RAFT_H_
 #define TIDEMARK_NODE_RAFT_RAFT_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -86,6 +87,8 @@ struct Options {
   // Whether commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
   // majority that can do without it. Off in recordings of the releases that did neither.
   bool reserves_room = true;
+  // Whether the entries that have left memory (Retention) are on a disk, which answers a LogRead.
+  bool log_on_disk = false;
 };
 
 // For an owner whose snapshots are so far apart that the log between two does not stay in memory
@@ -148,6 +151,8 @@ struct Ready {
   std::vector<SnapshotPiece> snapshot_pieces;
   // Each is answered by SnapshotBytes.
   std::vector<SnapshotRead> snapshot_reads;
+  // Each is answered by EntriesRead.
+  std::vector<LogRead> log_reads;
   // Set when it changes: the snapshots that are being sent. Their files must be kept, even if there
   // are newer ones.
   std::optional<std::vector<Snapshot>> kept_snapshots;
@@ -229,6 +234,9 @@ class Raft {
   void SetRetention(const Retention& retention) { retention_ = retention; }
   // Answers a SnapshotRead. No bytes: the file does not exist any more.
   void SnapshotBytes(const SnapshotPiece& piece);
+  // Answers a LogRead. Returns false if a peer waits for entries, and these are none or not those
+  // of this log. Such a peer gets a new snapshot.
+  bool EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries);
   // The pieces up to `end` are in the file. If not `had_room`, there was no room, and the disk has
   // deleted everything that it had of this snapshot.
   void PieceWritten(const Snapshot& snapshot, uint64_t end, bool had_room);
@@ -284,6 +292,8 @@ class Raft {
   Index snapshot_index() const { return snapshot_ ? snapshot_->last_included.index : Index(); }
   // A peer waits for a snapshot that reaches at least this far. Zero: none does.
   Index wanted_snapshot() const;
+  // The disk must keep the entries after this one, for the next start or for a peer.
+  Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
   // Returns whether the disk has room for `bytes` bytes of entries (RoomFor each).
   bool HasRoomFor(uint64_t bytes) const { return room_.Has(bytes); }
   // The same for new commands, which must leave kReservedRoom free.
@@ -544,6 +554,14 @@ class Raft {
   void BeginTransferTo(Progress* peer);
   void SendPiece(const Progress& peer, uint64_t probe, SnapshotPiece piece);
 
+  // log_reads.cc
+  bool ReadsDisk() const { return options_.log_on_disk && !log_unreadable_; }
+  // A peer that lacks this entry needs a snapshot.
+  Index SendableBase() const { return ReadsDisk() ? readable_base_ : log_.base().index; }
+  const EntryRef* FindEntry(Progress* peer, Index index) const;
+  void ReadLogFor(Progress* peer);
+  void AdvanceReadableBase();
+
   // replication.cc
   bool AcceptLeader(Time now, const Header& header, Term term);
   void HandleAppendEntries(Time now, const Header& header, AppendEntries& append);
@@ -612,6 +630,8 @@ class Raft {
 
   std::optional<Snapshot> snapshot_;
   Retention retention_;
+  Index readable_base_;          // peers are sent the entries after it; never beyond the log's base
+  bool log_unreadable_ = false;  // until the peers have caught up in another way
   std::vector<Snapshot> kept_snapshots_;  // as last reported in Ready
   std::optional<IncomingSnapshot> incoming_;
   // The last snapshot of which the disk has every piece, until the disk says what became of it.

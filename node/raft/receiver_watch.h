@@ -20,6 +20,9 @@ class ReceiverWatch {
   // if it never lacked less: a peer that takes entries more slowly than they are written makes
   // none.
   void Lacks(Time now, uint64_t bytes);
+  // The same if some of them are only on disk, so that their size is not known. That counts as more
+  // than any number of bytes in memory.
+  void LacksEntries(Time now, uint64_t count) { Lacks(now, uint64_t{1} << 63 | count); }
   // The transfer starts again, with the same snapshot or another one. This is no progress.
   void BeginAgain() { written_ = 0; }
   // The time of the last progress.

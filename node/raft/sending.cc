@@ -40,6 +40,7 @@ void Raft::SendAppends() {
   const bool idle = commit_index_ == log_.last_index();
   for (Progress& peer : leader.peers) {
     SendAppendsTo(&peer, peer.round_due() || IsAskedToCatchUp(peer));
+    if (options_.log_on_disk) ReadLogFor(&peer);
     if (idle || peer.notice_due()) SendCommitNotice(&peer);
     if (peer.pings().due) SendPing(peer);
     peer.NothingDue();
@@ -53,11 +54,12 @@ void Raft::SendAppendsTo(Progress* peer, bool must_send) {
     if (must_send) SendRollback(*peer);
     return;
   }
-  if (peer->next_index().Prev() < log_.base().index) return SendSnapshot(peer, must_send);
-  while (peer->next_index() <= log_.last_index() &&
+  if (peer->next_index().Prev() < SendableBase()) return SendSnapshot(peer, must_send);
+  while (FindEntry(peer, peer->next_index()) != nullptr &&
          peer->MaySendEntries(options_.max_inflight_messages)) {
     const bool repeats = !peer->replicating() && peer->probe_is_open();
-    SendAppend(peer, !repeats || log_.BytesAfter(peer->next_index().Prev()) <= kLongProbe);
+    const Index prev = std::max(peer->next_index().Prev(), log_.base().index);
+    SendAppend(peer, !repeats || log_.BytesAfter(prev) <= kLongProbe);
     must_send = false;
   }
   if (must_send) SendAppend(peer, /*with_entries=*/false);
@@ -74,7 +76,7 @@ void Raft::SendRollback(const Progress& peer) {
 void Raft::SendAppend(Progress* peer, bool with_entries) {
   const Index prev = peer->next_index().Prev();
   Body body = AppendEntries{hard_state_.term,
-                            {log_.TermAt(prev), prev},
+                            log_.PositionAt(prev),
                             {},
                             commit_index_,
                             std::get<Leader>(role_).rounds.last(),
@@ -82,13 +84,14 @@ void Raft::SendAppend(Progress* peer, bool with_entries) {
                             log_.HashAt(prev)};
   auto& append = std::get<AppendEntries>(body);
   size_t bytes = 0;
-  for (Index i = prev.Next(); with_entries && i <= log_.last_index(); i = i.Next()) {
-    const EntryRef& entry = log_.At(i);
-    bytes += entry->SizeBytes();
+  for (Index i = prev.Next(); with_entries; i = i.Next()) {
+    const EntryRef* const entry = FindEntry(peer, i);
+    if (entry == nullptr) break;
+    bytes += (*entry)->SizeBytes();
     const bool full = append.entries.size() == options_.max_entries_per_message ||
                       bytes > options_.max_bytes_per_message;
     if (full && !append.entries.empty()) break;
-    append.entries.push_back(entry);
+    append.entries.push_back(*entry);
   }
   peer->Sent(append.entries.size(), commit_index_);
   // This may be sent before the entries are on the leader's own disk, because the leader counts
@@ -102,7 +105,7 @@ void Raft::SendCommitNotice(Progress* peer) {
   if (!peer->replicating() || peer->sent_commit() >= committed) return;
   peer->SentNotice(committed);
   Send(peer->peer(),
-       CommitNotice{hard_state_.term, {log_.TermAt(committed), committed}, log_.HashAt(committed)},
+       CommitNotice{hard_state_.term, log_.PositionAt(committed), log_.HashAt(committed)},
        &ready_.send_now);
 }
 
@@ -147,21 +150,21 @@ void Raft::SendSnapshot(Progress* peer, bool must_send) {
 // would get the whole file only to need another one.
 bool Raft::IsTransferObsolete(const Progress& peer) const {
   return retention_.resident_bytes > 0 && !Answers(peer) &&
-         peer.transfer()->snapshot().last_included.index < log_.base().index;
+         peer.transfer()->snapshot().last_included.index < SendableBase();
 }
 
 // Where entries leave memory all the time, those after the snapshot are kept from this moment on,
 // not only from the peer's first answer. That is not done for a peer that is away.
 void Raft::BeginTransferTo(Progress* peer) {
   const bool releases = retention_.resident_bytes > 0;
-  if (snapshot_index() < log_.base().index) return peer->AwaitSnapshot();
+  if (snapshot_index() < SendableBase()) return peer->AwaitSnapshot();
   if (releases && !Answers(*peer)) return peer->AwaitSnapshot();
   peer->BeginTransfer(*snapshot_);
   if (releases) peer->RestartWatch(LastHeartbeat());
 }
 
 Index Raft::wanted_snapshot() const {
-  const Index base = log_.base().index;
+  const Index base = SendableBase();
   if (!leads() || snapshot_index() >= base) return Index();
   const auto waits = [this](const Progress& peer) {
     return peer.awaits_snapshot() && Answers(peer);

@@ -55,6 +55,7 @@ HistoryHash HashIn(absl::Span<const TermHash> terms, Index index) {
 void TermHashes::Begin(LogPosition first, Stamp stamp) {
   TM_ASSERT(terms_.empty() || terms_.back().first < first.index);
   terms_.push_back({first.index, WithTerm(Last(), first, stamp)});
+  numbers_.push_back(first.term);
 }
 
 void TermHashes::Append(Term before, const Entry& entry) {
@@ -63,11 +64,18 @@ void TermHashes::Append(Term before, const Entry& entry) {
 
 void TermHashes::KeepUpTo(Index last) {
   terms_.resize(BegunBy(terms_, last).size());
+  if (terms_.empty()) numbers_.clear();
   if (terms_.empty() && last) terms_.push_back({Index(1), HistoryHash()});
+  numbers_.resize(terms_.size());
 }
 
 HistoryHash TermHashes::At(Index index) const {
   return index ? HashIn(terms_, index) : kOfEmptyLog;
+}
+
+Term TermHashes::TermAt(Index index) const {
+  const size_t begun = BegunBy(terms_, index).size();
+  return begun == 0 ? Term() : numbers_[begun - 1];
 }
 
 RecentTerms TermHashes::RecentAt(Index index) const {

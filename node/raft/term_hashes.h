@@ -31,6 +31,8 @@ class TermHashes {
 
   // The hash of the entry at `index`. All logs have the same one at index zero.
   HistoryHash At(Index index) const;
+  // Its term; zero if that is not known.
+  Term TermAt(Index index) const;
   // The last terms up to the entry at `index`, kMaxRecentTerms at most.
   RecentTerms RecentAt(Index index) const;
 
@@ -38,6 +40,7 @@ class TermHashes {
   HistoryHash Last() const;
 
   std::vector<TermHash> terms_;
+  std::vector<Term> numbers_;  // of terms_
 };
 
 }  // namespace tidemark::raft

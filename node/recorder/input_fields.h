@@ -60,6 +60,7 @@ constexpr CaseLabel LabelOf(const TransferLeadership*) { return {13, "transfer_l
 constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
 constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
 constexpr CaseLabel LabelOf(const ClientLeft*) { return {16, "client_left"}; }
+constexpr CaseLabel LabelOf(const LogEntries*) { return {17, "log_entries"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
@@ -117,6 +118,16 @@ void Describe(Visitor& visit, FieldRef<Visitor, SnapshotBytes> read) {
   auto& [piece, damaged] = read;
   visit.Object("piece", piece);
   DescribeAddedFlag(visit, "damaged", damaged);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, LogEntries> found) {
+  auto& [read, entries, problem] = found;
+  auto& [prev] = read;
+  visit.Count("prev_term", prev.term);
+  visit.Count("prev_index", prev.index);
+  visit.Entries("entries", entries, {prev, Term(kMaxCount)});
+  visit.OptionalText("problem", problem);
 }
 
 template <typename Visitor>

@@ -23,7 +23,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
-         adapts, reserves_room] = options;
+         adapts, reserves_room, log_on_disk] = options;
   AsMicros{}(visit, "heartbeat", heartbeat);
   AsMicros{}(visit, "election_timeout_min", election_timeout_min);
   AsMicros{}(visit, "election_timeout_max", election_timeout_max);
@@ -49,6 +49,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   if constexpr (Visitor::kFills) adapts = reserves_room = false;
   if (HasVersion(visit, 2)) visit.Bool("adapts", adapts);
   DescribeAddedFlag(visit, "reserves_room", reserves_room);
+  DescribeAddedFlag(visit, "log_on_disk", log_on_disk);
 }
 
 template <typename Visitor>

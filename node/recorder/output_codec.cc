@@ -62,6 +62,9 @@ std::vector<std::string> NotesOf(const NodeId& node, const server::Output& outpu
     notes.push_back(PieceText(piece));
   }
   for (const raft::SnapshotRead& read : output.snapshot_reads) notes.push_back(ReadText(read));
+  for (const raft::LogRead& read : output.log_reads) {
+    notes.push_back(Concat("reads its log after entry ", read.prev.index.value()));
+  }
   if (output.slice) notes.push_back(SliceText(*output.slice));
   if (output.kept_snapshots) notes.push_back(KeptText(*output.kept_snapshots));
   return notes;

@@ -40,6 +40,13 @@ struct OwnSnapshotDamaged {
   bool operator==(const OwnSnapshotDamaged&) const = default;
 };
 
+// A peer lacks entries that this node could not read from its disk.
+struct OwnLogUnreadable {
+  Index first;
+  std::string problem;
+  bool operator==(const OwnLogUnreadable&) const = default;
+};
+
 // This node has opened a writer that its disk does not remember: its disk was rolled back.
 struct OpeningForgotten {
   uint64_t opened = 0;      // the writer's number
@@ -84,7 +91,7 @@ struct ImpossibleOutcome {
 using Event =
     std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten, SnapshotDamaged,
                  OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
-                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged>;
+                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged, OwnLogUnreadable>;
 
 }  // namespace tidemark::server
 

@@ -12,6 +12,7 @@
 
 #include "common/base/time.h"
 #include "node/kv/snapshot/state_part.h"
+#include "node/raft/log_cursor.h"
 #include "node/raft/snapshot.h"
 #include "node/raft/types.h"
 #include "node/server/events.h"
@@ -32,6 +33,7 @@ namespace tidemark::server {
 //   slice                        SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_pieces              PieceWritten for each; SnapshotReceived after the last one
 //   snapshot_reads               SnapshotBytes for each
+//   log_reads                    LogEntries for each
 
 // The deadline of the last Output has passed.
 struct DeadlinePassed {};
@@ -61,6 +63,13 @@ struct SnapshotTaken {
 struct SnapshotBytes {
   raft::SnapshotPiece piece;
   bool damaged = false;
+};
+// The answer to a LogRead. There are no entries if the disk does not have them, or does not know
+// yet that they are committed. `problem` says what has kept it from reading them, if anything.
+struct LogEntries {
+  raft::LogRead read;
+  raft::SentEntries entries;
+  std::string problem;
 };
 // The received pieces up to `end` are written. If not `had_room`, there was no room for them, and
 // everything received of this snapshot was deleted.
@@ -107,7 +116,7 @@ struct Draining {};
 using Input = std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
                            DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken,
                            SnapshotBytes, PieceWritten, SnapshotReceived, TransferLeadership,
-                           Stopping, Draining, ClientLeft>;
+                           Stopping, Draining, ClientLeft, LogEntries>;
 
 // --- Output -------------------------------------------------------------------------------------
 
@@ -148,6 +157,7 @@ struct Output {
   std::optional<StateSlice> slice;
   std::vector<raft::SnapshotPiece> snapshot_pieces;
   std::vector<raft::SnapshotRead> snapshot_reads;
+  std::vector<raft::LogRead> log_reads;
   // The snapshots that are being sent to other nodes, if that has changed. Their files must stay
   // readable even if newer snapshots replace them.
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;

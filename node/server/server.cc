@@ -30,8 +30,8 @@ void Clear(std::vector<T>* used) {
 // The output of the next step needs most of the memory that this one has.
 void Clear(Output* used) {
   auto& [records, sequence, send_now, send_durable, replies, slice, snapshot_pieces, snapshot_reads,
-         kept_snapshots, replaced_state, log_first, committed, events, rolled_back, unfinished,
-         deadline] = *used;
+         log_reads, kept_snapshots, replaced_state, log_first, committed, events, rolled_back,
+         unfinished, deadline] = *used;
   Clear(&records);
   sequence = 0;
   Clear(&send_now);
@@ -40,6 +40,7 @@ void Clear(Output* used) {
   slice.reset();
   Clear(&snapshot_pieces);
   Clear(&snapshot_reads);
+  Clear(&log_reads);
   kept_snapshots.reset();
   replaced_state.reset();
   log_first = committed = Index();
@@ -168,8 +169,7 @@ void Server::EndStep() {
   if (!out_.records.empty()) ++sequence_;
   if (!out_.records.empty() && !timed_sync_) timed_sync_ = {sequence_, node_.now()};
   out_.sequence = sequence_;
-  // What has only left memory is needed for the next start.
-  out_.log_first = std::min(raft_.log().base().index, raft_.snapshot_index()).Next();
+  out_.log_first = raft_.disk_base().Next();
   // A leader may know entries to be committed that are not on its own disk yet.
   out_.committed = std::min(raft_.commit_index(), raft_.durable_index());
   backups_.EndStep();
@@ -252,7 +252,7 @@ void Server::CollectReady() {
   raft::Ready* const ready = consensus_.CollectReady(sequence_ + 1);
   if (ready == nullptr) return;
   auto& [records, send_now, send_durable, confirmed_reads, lost_reads, snapshot_pieces,
-         snapshot_reads, kept_snapshots, contradicted, events] = *ready;
+         snapshot_reads, log_reads, kept_snapshots, contradicted, events] = *ready;
   for (auto& record : records) {
     std::visit([this](auto& one) { out_.records.emplace_back(std::move(one)); }, record);
   }
@@ -264,6 +264,7 @@ void Server::CollectReady() {
   MoveAppend(&events, &out_.events);
   MoveAppend(&snapshot_pieces, &out_.snapshot_pieces);
   MoveAppend(&snapshot_reads, &out_.snapshot_reads);
+  MoveAppend(&log_reads, &out_.log_reads);
   if (kept_snapshots) out_.kept_snapshots = std::exchange(kept_snapshots, {});
   if (contradicted) state_check_.Contradicted(*std::exchange(contradicted, {}));
 }

@@ -151,6 +151,7 @@ class Server {
   void Handle(SliceAccepted&) { snapshots_.SliceAccepted(); }
   void Handle(SnapshotTaken& taken);
   void Handle(SnapshotBytes& bytes);
+  void Handle(LogEntries& read);
   void Handle(PieceWritten& written) {
     consensus_.Change()->PieceWritten(written.snapshot, written.end, written.had_room);
   }

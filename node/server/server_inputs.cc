@@ -130,6 +130,11 @@ void Server::Handle(SnapshotBytes& bytes) {
   if (!backups_.TakePiece(bytes.piece)) consensus_.Change()->SnapshotBytes(bytes.piece);
 }
 
+void Server::Handle(LogEntries& read) {
+  if (consensus_.Change()->EntriesRead(read.read, read.entries) || read.problem.empty()) return;
+  events_.Report(OwnLogUnreadable{read.read.prev.index.Next(), std::move(read.problem)});
+}
+
 void Server::Handle(TransferLeadership& transfer) {
   if (raft_.leads()) log_.HandOver(transfer.to);
 }

@@ -29,6 +29,9 @@ class LittleStore final : public SnapshotStore {
   absl::Status Add(std::string_view /*state*/) override { return absl::OkStatus(); }
   absl::StatusOr<raft::Snapshot> Finish() override { return SnapshotOf(1); }
   void Abandon() override {}
+  absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
+    return absl::UnavailableError("too many open files");
+  }
   absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& /*read*/) override {
     return absl::NotFoundError("");
   }

@@ -57,14 +57,14 @@ void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
-               kept_snapshots, incoming, installing, room, command_filter, quarantined,
-               contradicted, lost, removed_at, was_up_to_date, reported_unlisted, reported_leader,
-               bootstrap_answers, refused_terms, refused_entry, refuted_term, timeouts,
-               own_election, yielded_in, blocks_election, next_read_id, catch_up_requests, ready,
-               last_checked] = raft;
+               readable_base, log_unreadable, kept_snapshots, incoming, installing, room,
+               command_filter, quarantined, contradicted, lost, removed_at, was_up_to_date,
+               reported_unlisted, reported_leader, bootstrap_answers, refused_terms, refused_entry,
+               refuted_term, timeouts, own_election, yielded_in, blocks_election, next_read_id,
+               catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
-  TM_ASSERT(retention.resident_bytes == 0);
+  TM_ASSERT(retention.resident_bytes == 0 && !options.log_on_disk);
   TM_ASSERT(!hard_state_changed && !log_changed && !incarnation_changed);
   persisted = persisted_sequence;
   digest->Add(identity.self).Add(identity.node_ids).Add(identity.boot_id).Add(hard_state);
@@ -193,7 +193,7 @@ void raft::StateView::Add(const Progress& progress) const {
                match_index, acknowledged, acknowledged_round, lost, is_sent_rollback,
                rollback_round, next_index, sent_commit, inflight, transfer, receiver_watch,
                acked_round, acked_at, last_followed, last_answered, heartbeats_near, probe_is_open,
-               pings] = progress;
+               pings, cursor] = progress;
   digest->Add(peer)
       .Add(static_cast<uint64_t>(state))
       .Add(uint64_t{probe_unanswered})

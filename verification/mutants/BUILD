@@ -69,6 +69,7 @@ switched_sources(
         "//node/raft:leader.cc",
         "//node/raft:levels.cc",
         "//node/raft:log.cc",
+        "//node/raft:log_reads.cc",
         "//node/raft:membership.cc",
         "//node/raft:pings.cc",
         "//node/raft:progress.cc",

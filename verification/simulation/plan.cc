@@ -116,6 +116,7 @@ void DrawSnapshots(const Settings& settings, server::Options* options) {
   options->snapshot_log_bytes = static_cast<uint64_t>(random.Between(300, 3'000));
   options->raft.keep_log_bytes = options->snapshot_log_bytes / 4;
   options->raft.max_log_bytes = options->snapshot_log_bytes * 2;
+  options->raft.log_on_disk = ChancePercent(&random, 80);
 }
 
 void DrawTimes(Random* random, server::Options* options) {

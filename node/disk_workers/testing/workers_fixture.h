@@ -161,6 +161,9 @@ class FakeSnapshots final : public storage::SnapshotStore {
     return begun;
   }
   void Abandon() override { calls.push_back("abandon"); }
+  absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
+    return absl::UnavailableError("too many open files");
+  }
   absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) override {
     if (absl::Status status = next_status(); !status.ok()) return status;
     return raft::SnapshotPiece{read.snapshot, read.offset, std::string(read.bytes, 'b')};
@@ -244,6 +247,7 @@ inline std::string Word(const server::Input& input) {
                  [](const server::TransferLeadership&) -> std::string { return "?"; },
                  [](const server::Stopping&) -> std::string { return "?"; },
                  [](const server::ClientLeft&) -> std::string { return "?"; },
+                 [](const server::LogEntries& found) { return found.problem; },
                  [](const server::Draining&) -> std::string { return "?"; }},
       input);
 }

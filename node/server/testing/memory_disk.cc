@@ -153,6 +153,7 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   if (out.slice) Take(*out.slice, &news);
   for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Take(piece, &news);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Read(read, &news);
+  for (const raft::LogRead& read : out.log_reads) news.emplace_back(Read(read));
   return news;
 }
 
@@ -208,6 +209,18 @@ void MemoryDisk::Read(const raft::SnapshotRead& read, std::vector<Input>* news) 
   }
   if (snapshot_ == read.snapshot) piece.bytes = snapshot_bytes_.substr(read.offset, read.bytes);
   news->push_back(SnapshotBytes{std::move(piece)});
+}
+
+LogEntries MemoryDisk::Read(const raft::LogRead& read) const {
+  constexpr size_t kPortion = 7;
+  LogEntries found{read, {}, log_readable ? "" : "it is damaged"};
+  for (const raft::EntryRef& entry : Sum().log) {
+    if (!log_readable || entry->at.index > committed_ || found.entries.size() == kPortion) break;
+    if (entry->at.index == read.prev.index.Plus(found.entries.size() + 1)) {
+      found.entries.push_back(entry);
+    }
+  }
+  return found;
 }
 
 void MemoryDisk::KeepSent(const std::vector<raft::Snapshot>& snapshots) {

@@ -50,6 +50,7 @@ class MemoryDisk {
   std::optional<uint64_t> room;
   bool scarce = false;  // is reported with the room
   bool snapshots_fit = true;
+  bool log_readable = true;
 
  private:
   struct Arriving {
@@ -66,6 +67,7 @@ class MemoryDisk {
   void Take(const StateSlice& slice, std::vector<Input>* news);
   void Take(const raft::SnapshotPiece& piece, std::vector<Input>* news);
   void Read(const raft::SnapshotRead& read, std::vector<Input>* news) const;
+  LogEntries Read(const raft::LogRead& read) const;
   void Install(const raft::Snapshot& snapshot, std::string bytes);
   void KeepSent(const std::vector<raft::Snapshot>& snapshots);
 

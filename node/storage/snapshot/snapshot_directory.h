@@ -38,6 +38,7 @@ class SnapshotDirectory final : public SnapshotStore {
 
   absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) override;
   void Keep(std::vector<raft::Snapshot> snapshots) override;
+  absl::StatusOr<raft::SentEntries> ReadEntries(Index first) override;
 
   absl::Status Receive(const raft::SnapshotPiece& piece) override;
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(

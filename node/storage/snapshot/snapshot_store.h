@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "node/kv/state_machine.h"
+#include "node/raft/messages.h"
 #include "node/raft/snapshot.h"
 
 namespace tidemark::storage {
@@ -45,6 +46,9 @@ class SnapshotStore {
   // Those of `snapshots` that can be read now stay readable until the next call, even if others are
   // installed. Only a full disk or a restart ends this.
   virtual void Keep(std::vector<raft::Snapshot> snapshots) = 0;
+  // Returns a part of the log that continues a snapshot, as ReadCommittedEntries does. No error of
+  // this is final.
+  virtual absl::StatusOr<raft::SentEntries> ReadEntries(Index first) = 0;
 
   // --- Being sent one ---------------------------------------------------------------------------
   // Writes a piece of a snapshot that another node sends. A piece at offset zero starts a new

@@ -108,4 +108,12 @@ absl::Status SnapshotWork::DoOne(const raft::SnapshotRead& read, std::vector<ser
   return absl::OkStatus();
 }
 
+absl::Status SnapshotWork::DoOne(const raft::LogRead& read, std::vector<server::Input>* news) {
+  absl::StatusOr<raft::SentEntries> entries = store_->ReadEntries(read.prev.index.Next());
+  server::LogEntries found{read, {}, std::string(entries.status().message())};
+  if (entries.ok()) found.entries = *std::move(entries);
+  news->emplace_back(std::move(found));
+  return absl::OkStatus();
+}
+
 }  // namespace tidemark::storage

@@ -38,7 +38,7 @@ struct ReplacedState {
 };
 
 using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead,
-                                  KeptSnapshots, ReplacedState>;
+                                  raft::LogRead, KeptSnapshots, ReplacedState>;
 
 // Carries out tasks in the given order. Appends the following inputs for the node to `news`:
 // - For the last slice: SnapshotTaken, which has no snapshot if there was no room for one of the
@@ -47,7 +47,7 @@ using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::Snaps
 //   room for a piece, that piece and all later ones are refused, each by its own PieceWritten,
 //   until the snapshot starts again. If there was no room to install the snapshot, a second
 //   PieceWritten says so.
-// - For each read: SnapshotBytes.
+// - For each read: SnapshotBytes or LogEntries.
 // - For KeptSnapshots and ReplacedState: nothing.
 class SnapshotWork {
  public:
@@ -62,6 +62,7 @@ class SnapshotWork {
   absl::Status DoOne(const EncodedSlice& slice, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::SnapshotPiece& piece, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news);
+  absl::Status DoOne(const raft::LogRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const KeptSnapshots& kept, std::vector<server::Input>* news);
   static absl::Status DoOne(const ReplacedState& /*replaced*/,
                             std::vector<server::Input>* /*news*/) {

@@ -134,6 +134,7 @@ void DrawMemory(uint32_t faults, Random* random, Plan* plan) {
   if ((faults & kLimits) == 0 || !ChancePercent(random, 8)) return;
   plan->options.snapshot_log_bytes = 0;
   plan->options.snapshot_state_percent.reset();
+  plan->options.raft.log_on_disk = false;
   plan->writers.max_writers = static_cast<size_t>(plan->nodes + random->Between(0, 3));
   plan->writers.max_clients = static_cast<size_t>(random->Between(1, 8));
   plan->writers.max_outcomes = static_cast<size_t>(random->Between(1, 20));

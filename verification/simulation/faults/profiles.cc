@@ -67,6 +67,7 @@ void UseUsualLimits(Plan* plan) {
   usual.raft.keep_log_bytes = plan->options.raft.keep_log_bytes;
   usual.snapshot_log_bytes = plan->options.snapshot_log_bytes;
   usual.snapshot_state_percent = plan->options.snapshot_state_percent;
+  usual.raft.log_on_disk = plan->options.raft.log_on_disk;
   plan->options = usual;
   plan->client_timeout = usual.request_timeout;
 }

@@ -267,6 +267,7 @@ bool SimulatedDisk::BeginWork(const server::Output& out) {
   }
   for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Do(piece, &work);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Do(read, &work);
+  for (const raft::LogRead& read : out.log_reads) Do(read, &work);
   if (work.news.empty()) return false;
   work.syncs = files_->syncs();
   work_.push_back(std::move(work));
@@ -294,10 +295,11 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                         },
                         // These install nothing.
                         [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
-                        [](const server::PieceWritten&) {}, [](const server::Persisted&) {},
-                        [](const server::Room&) {}, [](const server::DeadlinePassed&) {},
-                        [](const protocol::ClientRequest&) {}, [](const server::PeerMessage&) {},
-                        [](const server::PeerConnected&) {}, [](const server::PeerDisconnected&) {},
+                        [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
+                        [](const server::Persisted&) {}, [](const server::Room&) {},
+                        [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
+                        [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
+                        [](const server::PeerDisconnected&) {},
                         [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
                         [](const server::ClientLeft&) {}, [](const server::Draining&) {}},
              news);

@@ -1,0 +1,34 @@
+// The entries that a leader has read from its disk for one peer, because they have left its memory
+// (docs/internals/consensus.md, a log that has left memory).
+#ifndef TIDEMARK_NODE_RAFT_LOG_CURSOR_H_
+#define TIDEMARK_NODE_RAFT_LOG_CURSOR_H_
+
+#include <optional>
+#include <vector>
+
+#include "node/raft/types.h"
+
+namespace tidemark::raft {
+
+// A request to read some committed entries from this node's disk.
+struct LogRead {
+  LogPosition prev;  // they follow this entry
+  bool operator==(const LogRead&) const = default;
+};
+
+struct LogCursor {
+  // Null if that entry is not here.
+  const EntryRef* Find(Index index) const {
+    if (entries.empty() || index < entries.front()->at.index || index > entries.back()->at.index) {
+      return nullptr;
+    }
+    return &entries[index.value() - entries.front()->at.index.value()];
+  }
+
+  std::vector<EntryRef> entries;  // without a gap
+  std::optional<LogRead> reading;
+};
+
+}  // namespace tidemark::raft
+
+#endif  // TIDEMARK_NODE_RAFT_LOG_CURSOR_H_

@@ -1,0 +1,75 @@
+// The leader: reads entries that have left its memory from its disk, for peers that lack them
+// (docs/internals/consensus.md, a log that has left memory).
+#include <algorithm>
+#include <variant>
+
+#include "node/raft/raft.h"
+
+namespace tidemark::raft {
+namespace {
+
+// Whether `entries` are some of those that follow `prev` in `log`.
+bool ContinuesLog(const Log& log, Index prev, absl::Span<const EntryRef> entries) {
+  for (const EntryRef& entry : entries) {
+    prev = prev.Next();
+    if (prev > log.last_index() || entry->at != log.PositionAt(prev)) return false;
+  }
+  return !entries.empty();
+}
+
+}  // namespace
+
+// Returns null if there is no such entry, or if it has to be read first.
+const EntryRef* Raft::FindEntry(Progress* peer, Index index) const {
+  if (index > log_.last_index()) return nullptr;
+  return index > log_.base().index ? &log_.At(index) : peer->cursor().Find(index);
+}
+
+// A peer has one portion of the log at a time. The next one is read while the last messages of this
+// one are on their way.
+void Raft::ReadLogFor(Progress* peer) {
+  LogCursor& cursor = peer->cursor();
+  const Index next = peer->next_index();
+  const bool wanted = next > SendableBase() && next <= log_.base().index;
+  if (wanted && cursor.Find(next) != nullptr) return;
+  if (!cursor.entries.empty()) cursor.entries = std::vector<EntryRef>();
+  if (!wanted || cursor.reading || peer->is_sent_rollback() || !Answers(*peer)) return;
+  cursor.reading = LogRead{log_.PositionAt(next.Prev())};
+  ready_.log_reads.push_back(*cursor.reading);
+  if (peer->receiver_watch() == nullptr) peer->RestartWatch(LastHeartbeat());
+}
+
+bool Raft::EntriesRead(const LogRead& read, absl::Span<const EntryRef> entries) {
+  if (!leads()) return true;
+  bool failed = false;
+  for (Progress& peer : std::get<Leader>(role_).peers) {
+    LogCursor& cursor = peer.cursor();
+    if (cursor.reading != read) continue;
+    cursor.reading.reset();
+    if (read.prev.index < SendableBase()) continue;  // the disk was free to drop them
+    if (ContinuesLog(log_, read.prev.index, entries)) {
+      cursor.entries.assign(entries.begin(), entries.end());
+    } else {
+      failed = log_unreadable_ = true;
+    }
+  }
+  return !failed;
+}
+
+// It never goes back, because the disk drops what lies before it.
+void Raft::AdvanceReadableBase() {
+  if (!options_.log_on_disk) return;
+  const Index base = log_.base().index;
+  // The state of an old release may not name its terms, and a message needs them.
+  const bool knows_terms =
+      !snapshot_ || log_.PositionAt(snapshot_index()) == snapshot_->last_included;
+  const Index needed =
+      ReadsDisk() && knows_terms ? std::min(snapshot_index(), HeldByThoseCatchingUp()) : base;
+  readable_base_ = std::max(readable_base_, std::min(base, needed));
+  if (!log_unreadable_) return;
+  log_unreadable_ = leads() && std::ranges::any_of(peers(), [&](const Progress& peer) {
+                      return peer.match_index() < base && Answers(peer);
+                    });
+}
+
+}  // namespace tidemark::raft
