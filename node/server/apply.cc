@@ -1,5 +1,7 @@
 #include "node/server/apply.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -66,6 +68,19 @@ std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index,
   const raft::Entry& entry = *log.At(index);
   TM_ASSERT(entry.at.index == index);
   return ApplyEntry(entry, log.TermAt(index.Prev()), machine);
+}
+
+void PrefetchKeys(const kv::StateMachine& machine, size_t count,
+                  absl::FunctionRef<const raft::Entry*(size_t)> entry_at) {
+  constexpr size_t kWorthPrefetching = 4;
+  if (count < kWorthPrefetching) return;
+  std::array<std::string_view, kPrefetchedEntries> keys;
+  size_t found = 0;
+  for (size_t i = 0; i < std::min(count, keys.size()); ++i) {
+    const auto* const command = std::get_if<raft::Payload>(&entry_at(i)->body);
+    if (command != nullptr) keys[found++] = kv::KeyOf(*command);
+  }
+  machine.data().Prefetch({keys.data(), found});
 }
 
 raft::TermHashes HashesOf(const kv::StateMachine* state) {

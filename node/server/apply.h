@@ -3,8 +3,10 @@
 #ifndef TIDEMARK_NODE_SERVER_APPLY_H_
 #define TIDEMARK_NODE_SERVER_APPLY_H_
 
+#include <cstddef>
 #include <optional>
 
+#include "absl/functional/function_ref.h"
 #include "node/kv/state_machine.h"
 #include "node/raft/log.h"
 #include "node/raft/term_hashes.h"
@@ -26,6 +28,13 @@ std::optional<AppliedCommand> ApplyEntry(const raft::Entry& entry, Term before,
                                          kv::StateMachine* machine);
 // The same for the entry at `index` of `log`.
 std::optional<AppliedCommand> ApplyAt(const raft::Log& log, Index index, kv::StateMachine* machine);
+
+// Fetches the keys that the next entries change into the processor's cache: those of at most
+// kPrefetchedEntries of `count`. In a large state, waiting for each key in turn would take a third
+// of the time.
+inline constexpr size_t kPrefetchedEntries = 32;
+void PrefetchKeys(const kv::StateMachine& machine, size_t count,
+                  absl::FunctionRef<const raft::Entry*(size_t)> entry_at);
 
 // Returns the hashes of the terms that `state` has applied; none if it is null.
 raft::TermHashes HashesOf(const kv::StateMachine* state);

@@ -25,6 +25,11 @@ bool Server::ApplyCommitted() {
   out_.replies.reserve(out_.replies.size() + writes + (writes > 0 ? reads_.size() : 0));
   while (HasUnapplied() && MayApplyMore()) {
     const Index index = node_.applied().Next();
+    if (const uint64_t done = index.Prev().value() - before.value();
+        done % kPrefetchedEntries == 0) {
+      PrefetchKeys(*state_, committed - std::min(done, committed),
+                   [&](size_t i) { return raft_.log().At(index.Plus(i)).get(); });
+    }
     node_.set_applied(index);
     Apply(index);
   }

@@ -1,14 +1,9 @@
 #include "node/storage/early_apply.h"
 
-#include <algorithm>
-#include <array>
 #include <optional>
-#include <string_view>
 #include <utility>
-#include <variant>
 
 #include "common/base/concat.h"
-#include "node/kv/commands/command_bytes.h"
 #include "node/server/apply.h"
 #include "node/server/reads/change_history.h"
 #include "node/storage/node_directory.h"
@@ -17,7 +12,6 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr size_t kPrefetchedEntries = 32;
 constexpr uint64_t kBytesWorthAThread = uint64_t{1} << 20;
 
 }  // namespace
@@ -52,21 +46,12 @@ void EarlyApply::Wait() {
   if (applying_.valid()) applying_.get();
 }
 
-// In a large state, waiting for each key in turn would take a third of the time.
-void EarlyApply::Prefetch(std::span<const raft::EntryRef> entries) const {
-  if (machine_ == nullptr) return;
-  std::array<std::string_view, kPrefetchedEntries> keys;
-  size_t count = 0;
-  for (const raft::EntryRef& entry : entries.first(std::min(entries.size(), keys.size()))) {
-    const auto* const command = std::get_if<raft::Payload>(&entry->body);
-    if (command != nullptr) keys[count++] = kv::KeyOf(*command);
-  }
-  machine_->data().Prefetch({keys.data(), count});
-}
-
 void EarlyApply::ApplyAll(const std::vector<raft::EntryRef>& entries) {
   for (size_t i = 0; i < entries.size(); ++i) {
-    if (i % kPrefetchedEntries == 0) Prefetch(std::span(entries).subspan(i));
+    if (i % server::kPrefetchedEntries == 0 && machine_ != nullptr) {
+      server::PrefetchKeys(*machine_, entries.size() - i,
+                           [&](size_t next) { return entries[i + next].get(); });
+    }
     const raft::EntryRef& entry = entries[i];
     if (entry->at.index <= last_.index) continue;
     if (entry->at.index != last_.index.Next()) return;  // CheckComplete reports the gap

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <future>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -38,7 +37,6 @@ class EarlyApply {
  private:
   bool MayApply(const RecordReplay& replay) const;
   void ApplyAll(const std::vector<raft::EntryRef>& entries);
-  void Prefetch(std::span<const raft::EntryRef> entries) const;
   void Apply(const raft::Entry& entry);
 
   const LoadedSnapshot& newest_;

@@ -104,19 +104,6 @@ class FieldChecker : public FieldReader {
   }
 };
 
-class KeyFinder : public FieldChecker {
- public:
-  using FieldChecker::FieldChecker;
-
-  void Value(std::string_view name, const std::string& /*canonical*/) {
-    const std::string_view text = in()->View(name);
-    if (name == "key") key = text;
-  }
-  void Rows(std::string_view /*name*/, const std::vector<TxnOp>& /*ops*/) {}
-
-  std::string_view key;
-};
-
 uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
   const uint8_t flags = in->U8("flags");
   if (flags > (kHasClientsId | kHasSession)) {
@@ -131,7 +118,7 @@ uint8_t ReadFlags(const Operation& operation, ByteReader* in) {
 
 // Fills `*result`, which must be a new command.
 template <typename Visitor>
-Visitor ReadCommand(ByteReader* in, Command* result) {
+void ReadCommand(ByteReader* in, Command* result) {
   Visitor fields(in);
   Command& command = *result;
   size_t kind = 0;
@@ -145,7 +132,6 @@ Visitor ReadCommand(ByteReader* in, Command* result) {
   }
   if ((flags & kHasSession) != 0) fields.Object("session", command.session.emplace());
   std::visit([&](auto& operation) { Describe(fields, operation); }, command.operation);
-  return fields;
 }
 
 template <typename Kind>
@@ -201,10 +187,17 @@ Command OutlineOf(const SharedBytes& bytes) {
   return outline;
 }
 
+// It is the first field of these operations, so the rest need not be decoded.
 std::string_view KeyOf(const SharedBytes& bytes) {
-  ByteReader in(bytes.view());
-  Command outline;
-  return ReadCommand<KeyFinder>(&in, &outline).key;
+  const bool has_key = IsOfKind<protocol::Write>(bytes) || IsOfKind<protocol::Cas>(bytes) ||
+                       IsOfKind<protocol::Delete>(bytes);
+  if (!has_key) return {};
+  ByteReader in(bytes.view().substr(kIdAt + kIdBytes));
+  if ((static_cast<uint8_t>(bytes.view()[kFlagsAt]) & kHasSession) != 0) {
+    protocol::Session session;
+    ByteFieldReader(&in).Object("session", session);
+  }
+  return in.View("key");
 }
 
 WriteId IdOf(const SharedBytes& bytes) {

@@ -27,6 +27,9 @@ constexpr size_t kFewKeys = 1024;
 // A smaller table is not worth shrinking.
 constexpr size_t kMinShrunk = 16;
 
+// Enough to pay for a thread.
+constexpr size_t kKeysPerShare = 2048;
+
 constexpr size_t kSweepPerChange = 4;
 constexpr size_t kSweepPerSlice = 4096;
 
@@ -41,12 +44,15 @@ absl::string_view Absl(std::string_view text) { return {text.data(), text.size()
 struct Data::Slot {
   mutable Item* item;
 
+  void Prefetch() const {
+    for (const int at : {0, 64, 128}) __builtin_prefetch(reinterpret_cast<const char*>(item) + at);
+  }
+
   // Equals no slot. Searching for it fetches the items that may have the key, and waits for none.
   struct Probe {
-    absl::string_view key;
+    size_t hash;
   };
 
-  static absl::string_view KeyOf(const Probe& probe) { return probe.key; }
   static absl::string_view KeyOf(const Slot& slot) { return Absl(slot.item->key()); }
   static absl::string_view KeyOf(absl::string_view key) { return key; }
 
@@ -56,6 +62,7 @@ struct Data::Slot {
     size_t operator()(const Key& key) const {
       return absl::Hash<absl::string_view>()(KeyOf(key));
     }
+    size_t operator()(const Probe& probe) const { return probe.hash; }
   };
   struct Equal {
     using is_transparent = void;
@@ -64,8 +71,7 @@ struct Data::Slot {
       return KeyOf(a) == KeyOf(b);
     }
     bool operator()(const Slot& slot, const Probe& /*probe*/) const {
-      const char* const item = reinterpret_cast<const char*>(slot.item);
-      for (const int offset : {0, 64, 128}) __builtin_prefetch(item + offset);
+      slot.Prefetch();
       return false;
     }
   };
@@ -73,6 +79,21 @@ struct Data::Slot {
 
 class Data::Table : public absl::flat_hash_set<Slot, Slot::Hash, Slot::Equal> {};
 class Data::KeySet : public absl::flat_hash_set<std::string> {};
+
+// What one thread does of a load. No other thread touches its tables.
+struct Data::Share {
+  struct Place {
+    void* block;
+    uint32_t handle;
+  };
+  std::span<const KeyPart> keys;
+  std::vector<Place> places;  // by key
+  size_t first_table = 0;
+  size_t end_table = 0;
+
+  uint64_t hash = 0;
+  std::vector<Item*> left_over;  // of other tables, or there twice
+};
 
 Data::Data() : arena_(std::make_unique<Arena>(/*is_ordered=*/true)), tables_(1) {}
 Data::Data(const Data* base)
@@ -101,14 +122,16 @@ const Item* Data::ItemOf(std::string_view key) const {
 // A look-up waits for the table, for its slots and for the item, so each has a pass.
 void Data::Prefetch(std::span<const std::string_view> keys) const {
   std::array<const Table*, 32> tables{};
+  std::array<Slot::Probe, tables.size()> probes{};
   while (!keys.empty()) {
     const size_t count = std::min(keys.size(), tables.size());
     for (size_t i = 0; i < count; ++i) {
       tables[i] = &tables_[TableOf(keys[i])];
       __builtin_prefetch(tables[i]);
+      probes[i].hash = Slot::Hash()(Absl(keys[i]));
     }
-    for (size_t i = 0; i < count; ++i) tables[i]->prefetch(Absl(keys[i]));
-    for (size_t i = 0; i < count; ++i) (void)tables[i]->find(Slot::Probe{Absl(keys[i])});
+    for (size_t i = 0; i < count; ++i) tables[i]->prefetch(probes[i]);
+    for (size_t i = 0; i < count; ++i) (void)tables[i]->find(probes[i]);
     keys = keys.subspan(count);
   }
 }
@@ -223,6 +246,64 @@ size_t Data::SetExpiring(const Item& item, const KeyVersion& version) {
 void Data::BeginLoad() {
   TM_ASSERT(base_ == nullptr && size_ == 0);
   arena_->BeginLoad();
+}
+
+// The pool and the indexes serve one thread at a time, but that work touches no item.
+bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
+  if (keys.empty()) return true;
+  if (tables_.size() == 1 && size_ + keys.size() > kFewKeys) Spread();
+  Region& region = arena_->Of(keys.front().key);
+  std::vector<Share> shares;
+  for (size_t table = 0; !keys.empty();) {
+    Share& share = shares.emplace_back();
+    share.first_table = table;
+    auto end = keys.begin() + static_cast<ptrdiff_t>(std::min(kKeysPerShare, keys.size()));
+    share.end_table = table = std::max(table, TableOf(end[-1].key) + 1);
+    end = std::partition_point(end, keys.end(),
+                               [&](const KeyPart& part) { return TableOf(part.key) < table; });
+    share.keys = {keys.begin(), end};
+    keys = {end, keys.end()};
+    share.places.reserve(share.keys.size());
+    for (const KeyPart& part : share.keys) {
+      void* const block = Item::Allocate(&region.items, part);
+      share.places.push_back({block, region.ordered->Reserve(static_cast<Item*>(block))});
+      bytes_ += part.key.size() + part.value.size();
+    }
+  }
+  RunEach(run_both, 0, shares.size(), [&](size_t share) { Fill(&shares[share]); });
+  for (const Share& share : shares) {
+    for (Item* item : share.left_over) {
+      if (!tables_[TableOf(item->key())].insert(Slot{item}).second) return false;
+    }
+    size_ += share.keys.size();
+    hash_ += share.hash;
+    for (size_t i = 0; i < share.keys.size(); ++i) {
+      if (!share.keys[i].version.expires()) continue;
+      ++expiring_;
+      region.Expiring().Add(*static_cast<Item*>(share.places[i].block));
+    }
+  }
+  return true;
+}
+
+void Data::Fill(Share* share) {
+  std::vector<uint64_t> orders;
+  orders.reserve(share->keys.size());
+  for (const KeyPart& part : share->keys) orders.push_back(OrderOf(part.key));
+  uint64_t hash = 0;
+  for (size_t i = 0, end = 0; i < orders.size();) {
+    const size_t table = TableOfHash(orders[i]);
+    while (end < orders.size() && TableOfHash(orders[end]) == table) ++end;
+    const bool own = table >= share->first_table && table < share->end_table;
+    if (own) tables_[table].reserve(tables_[table].size() + end - i);
+    for (; i < end; ++i) {
+      Item* const item = Item::NewAt(share->places[i].block, share->keys[i], orders[i], epoch_);
+      item->set_handle(share->places[i].handle);
+      hash += item->Hash();
+      if (!own || !tables_[table].insert(Slot{item}).second) share->left_over.push_back(item);
+    }
+  }
+  share->hash = hash;
 }
 
 void Data::EndLoad(RunBoth run_both) { arena_->EndLoad(run_both); }
@@ -376,6 +457,8 @@ void Data::BeginTable() {
   const auto add = [&](const Item& item) {
     if (Frozen(table, item)) copy_->items.emplace_back(OrderOf(item.key()), &item);
   };
+  // Waiting for each item in turn would take most of the time of a snapshot.
+  for (const Slot& slot : tables_[table]) slot.Prefetch();
   for (const Slot& slot : tables_[table]) add(*slot.item);
   copy_->aside[table].ForEach(add);
   std::sort(copy_->items.begin(), copy_->items.end(), [](const auto& a, const auto& b) {

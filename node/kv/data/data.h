@@ -75,6 +75,9 @@ class Data {
   // Between these calls a new Data is filled faster, because its keys are sorted only at the end.
   // Select, CountKeys and Defragment are not allowed meanwhile.
   void BeginLoad();
+  // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
+  // if a key is there twice; this object must not be used after that.
+  bool Load(std::span<const KeyPart> keys, RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 
   // Begins a copy of the current keys and values, as StateMachine::BeginCopy does. EndCopy ends it,
@@ -106,6 +109,7 @@ class Data {
   struct Slot;
   class Table;
   class KeySet;
+  struct Share;
 
   struct Copy {
     size_t table = 0;  // all tables before this one have been copied
@@ -127,6 +131,7 @@ class Data {
   size_t TableOfHash(uint64_t order) const;
   // Moves the keys from the single first table into kTables tables.
   void Spread();
+  void Fill(Share* share);
 
   // Returns nullptr if the key is not in `table`.
   const Slot* SlotOf(size_t table, std::string_view key) const;

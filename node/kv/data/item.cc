@@ -46,8 +46,17 @@ Item::Item(std::string_view key, size_t room, uint32_t epoch)
 
 Item* Item::New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
                 const KeyVersion& version) {
-  Item* item = Take(blocks, key, RoomFor(text.size(), version.expires()), epoch);
-  item->Assign(HashText(0, key), text, version);
+  const KeyPart part{key, text, version};
+  return NewAt(Allocate(blocks, part), part, HashText(0, key), epoch);
+}
+
+void* Item::Allocate(BlockPool* blocks, const KeyPart& part) {
+  return Take(blocks, part.key, RoomFor(part.value.size(), part.version.expires()));
+}
+
+Item* Item::NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t epoch) {
+  Item* item = Place(block, part.key, RoomFor(part.value.size(), part.version.expires()), epoch);
+  item->Assign(key_hash, part.value, part.version);
   return item;
 }
 
@@ -61,7 +70,8 @@ Item* Item::List(BlockPool* blocks, std::string_view key, std::string_view eleme
 
 Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch) {
   const size_t bytes = list.BytesWith(element);
-  Item* item = Take(blocks, list.key(), bytes + bytes / 2, epoch);
+  const size_t room = bytes + bytes / 2;
+  Item* item = Place(Take(blocks, list.key(), room), list.key(), room, epoch);
   std::memcpy(item->text_begin(), list.text().data(), list.text().size());
   item->text_bytes_ = list.text_bytes_;
   item->hash_state_ = list.hash_state_;
@@ -81,12 +91,15 @@ Item* Item::MoveTo(BlockPool* to, BlockPool* from) {
       to->TakeOver(from, this, BlockPool::RoundUp(kHeadBytes + key_bytes_ + arena_)));
 }
 
-Item* Item::Take(BlockPool* blocks, std::string_view key, size_t room, uint32_t epoch) {
+void* Item::Take(BlockPool* blocks, std::string_view key, size_t room) {
   TM_ASSERT(key.size() + room <= kMaxBytes);
+  return blocks->Take(BlockPool::RoundUp(kHeadBytes + key.size() + room));
+}
+
+Item* Item::Place(void* block, std::string_view key, size_t room, uint32_t epoch) {
   const size_t fixed = kHeadBytes + key.size();
-  const size_t block = BlockPool::RoundUp(fixed + room);
-  if (block <= kMaxFilled) room = block - fixed;
-  return new (blocks->Take(block)) Item(key, room, epoch);
+  const size_t bytes = BlockPool::RoundUp(fixed + room);
+  return new (block) Item(key, bytes <= kMaxFilled ? bytes - fixed : room, epoch);
 }
 
 KeyVersion Item::version() const {

@@ -46,6 +46,9 @@ class Item {
   // Allocates an item from `blocks`. The owner chooses `epoch`.
   static Item* New(BlockPool* blocks, std::string_view key, std::string_view text, uint32_t epoch,
                    const KeyVersion& version = {});
+  // The same in two steps, of which only the first needs the pool. `key_hash` is HashText(0, key).
+  static void* Allocate(BlockPool* blocks, const KeyPart& part);
+  static Item* NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t epoch);
   // List creates a list with one element; Longer creates a copy of `list` with one more. Both leave
   // room for further elements.
   static Item* List(BlockPool* blocks, std::string_view key, std::string_view element,
@@ -85,7 +88,8 @@ class Item {
   friend class ItemList;
 
   Item(std::string_view key, size_t room, uint32_t epoch);
-  static Item* Take(BlockPool* blocks, std::string_view key, size_t room, uint32_t epoch);
+  static void* Take(BlockPool* blocks, std::string_view key, size_t room);
+  static Item* Place(void* block, std::string_view key, size_t room, uint32_t epoch);
   // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 

@@ -1,6 +1,7 @@
 #include "node/kv/data/ordered_keys.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "common/base/assert.h"
@@ -25,6 +26,29 @@ void PrefetchKey(const void* item) {
   __builtin_prefetch(static_cast<const char*>(item) + 63);  // it may be in the next cache line
 }
 
+constexpr size_t kWorthAThread = 16'384;
+
+// Moves the entries with lower bytes than a typical one to the front, and returns their number. It
+// has no branch that depends on them, because the processor would guess half of those wrong.
+size_t PartitionByBytes(absl::Span<SortKey> entries) {
+  std::array<SortKey, 5> sample;
+  for (size_t i = 0; i < sample.size(); ++i)
+    sample[i] = entries[i * entries.size() / sample.size()];
+  std::sort(sample.begin(), sample.end(), kBytesLess);
+  const auto number = [](const SortKey& entry) {
+    return __uint128_t{entry.high} << 64 | entry.low;
+  };
+  const __uint128_t pivot = number(sample[sample.size() / 2]);
+  SortKey* lower_end = entries.data();
+  for (SortKey& entry : entries) {
+    const SortKey moved = entry;
+    entry = *lower_end;
+    *lower_end = moved;
+    lower_end += number(moved) < pivot;
+  }
+  return lower_end - entries.data();
+}
+
 }  // namespace
 
 void OrderedKeys::Prefetch(absl::Span<const SortKey> entries, size_t at) const {
@@ -35,15 +59,20 @@ void OrderedKeys::Prefetch(absl::Span<const SortKey> entries, size_t at) const {
 
 // --- Changes ---
 
-void OrderedKeys::Add(Item* item) {
+uint32_t OrderedKeys::Reserve(Item* item) {
   if (free_ == kNoHandle) {
-    TM_ASSERT(cells_.size() <= Item::kMaxHandle);
-    item->set_handle(static_cast<uint32_t>(cells_.size()));
-    cells_.emplace_back();
-  } else {
-    item->set_handle(std::exchange(free_, cells_[free_].next_free));
+    const size_t handle = cells_.size();
+    TM_ASSERT(handle <= Item::kMaxHandle);
+    cells_.push_back({item});
+    return static_cast<uint32_t>(handle);
   }
-  cells_[item->handle()].item = item;
+  const uint32_t handle = std::exchange(free_, cells_[free_].next_free);
+  cells_[handle].item = item;
+  return handle;
+}
+
+void OrderedKeys::Add(Item* item) {
+  item->set_handle(Reserve(item));
   if (!loading_) Insert(*item);
 }
 
@@ -144,16 +173,22 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
   std::vector<bool> is_free(cells_.size());
   for (uint32_t at = free_; at != kNoHandle; at = cells_[at].next_free) is_free[at] = true;
   const std::string prefix(LikelyPrefix(is_free));
-  std::vector<SortKey> entries;
+  std::vector<SortKey> entries(cells_.size());
+  RunEach(run_both, 0, entries.size() / kWorthAThread + 1, [&](size_t share) {
+    const size_t end = std::min((share + 1) * kWorthAThread, entries.size());
+    for (auto handle = static_cast<uint32_t>(share * kWorthAThread); handle < end; ++handle) {
+      // Fetching a free cell's number as an address is harmless.
+      if (handle + kAhead < end) PrefetchKey(cells_[handle + kAhead].item);
+      entries[handle] = is_free[handle]
+                            ? SortKey{.handle = handle}
+                            : SortKey::After(prefix, cells_[handle].item->key(), handle);
+    }
+  });
   std::vector<SortKey> without_bytes;
-  entries.reserve(cells_.size());
-  for (uint32_t handle = 0; handle < cells_.size(); ++handle) {
-    // Fetching a free cell's number as an address is harmless.
-    if (handle + kAhead < cells_.size()) PrefetchKey(cells_[handle + kAhead].item);
-    if (is_free[handle]) continue;
-    const SortKey entry = SortKey::After(prefix, cells_[handle].item->key(), handle);
-    (entry.has_bytes() ? entries : without_bytes).push_back(entry);
-  }
+  std::erase_if(entries, [&](const SortKey& entry) {
+    if (!entry.has_bytes() && !is_free[entry.handle]) without_bytes.push_back(entry);
+    return !entry.has_bytes();
+  });
   Sort(absl::MakeSpan(entries), prefix.size(), run_both);
   for (size_t at = 0; at < entries.size(); at += kMaxLeafSize) {
     const absl::Span<const SortKey> part = absl::MakeSpan(entries).subspan(at, kMaxLeafSize);
@@ -168,15 +203,14 @@ void OrderedKeys::EndLoad(RunBoth run_both) {
 void OrderedKeys::Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_both) const {
   constexpr size_t kFew = 8;
   constexpr size_t kDeepest = 20 * SortKey::kBytes;
-  constexpr size_t kWorthAThread = 10'000;
-  if (run_both != RunInTurn && entries.size() >= kWorthAThread) {
-    SortKey* const median = entries.begin() + entries.size() / 2;
-    std::nth_element(entries.begin(), median, entries.end(), kBytesLess);
-    const auto is_lower = [&](const SortKey& entry) { return entry.BytesBefore(*median); };
-    const size_t lower = std::partition(entries.begin(), median, is_lower) - entries.begin();
-    if (lower > 0) {
-      return run_both([&] { Sort(entries.first(lower), from, RunInTurn); },
-                      [&] { Sort(entries.subspan(lower), from, RunInTurn); });
+  constexpr size_t kWorthPartitioning = 32;
+  if (entries.size() >= kWorthPartitioning) {
+    const size_t lower = PartitionByBytes(entries);
+    // Very unequal halves are left to std::sort, which no input makes slow.
+    if (std::min(lower, entries.size() - lower) > entries.size() / 64) {
+      const RunBoth run = entries.size() >= kWorthAThread ? run_both : RunInTurn;
+      return run([&] { Sort(entries.first(lower), from, run); },
+                 [&] { Sort(entries.subspan(lower), from, run); });
     }
   }
   if (!std::is_sorted(entries.begin(), entries.end(), kBytesLess)) {
@@ -188,6 +222,7 @@ void OrderedKeys::Sort(absl::Span<SortKey> entries, size_t from, RunBoth run_bot
     while (count < entries.size() && first.SameBytes(entries[count])) ++count;
     const absl::Span<SortKey> alike = entries.first(count);
     entries.remove_prefix(count);
+    if (count == 1) continue;
     if (count <= kFew || from >= kDeepest) {
       std::sort(alike.begin(), alike.end(),
                 [&](const SortKey& a, const SortKey& b) { return KeyBefore(KeyOf(a), KeyOf(b)); });

@@ -39,6 +39,8 @@ class OrderedKeys {
   // Between these calls the items have no order, so only the three functions above are allowed.
   // They are sorted at the end, which is several times as fast. REQUIRES: nothing was added before.
   void BeginLoad() { loading_ = true; }
+  // Like Add, for an item that is yet to be built at that address. It must get the returned handle.
+  uint32_t Reserve(Item* item);
   void EndLoad(RunBoth run_both);
 
   // The item with the lowest key, or nullptr.

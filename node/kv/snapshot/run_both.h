@@ -1,17 +1,30 @@
-// How the owner of a state lends it a second thread. The state starts none itself.
+// How the owner of a state lends it more threads. The state starts none itself.
 #ifndef TIDEMARK_NODE_KV_SNAPSHOT_RUN_BOTH_H_
 #define TIDEMARK_NODE_KV_SNAPSHOT_RUN_BOTH_H_
+
+#include <cstddef>
 
 #include "absl/functional/function_ref.h"
 
 namespace tidemark::kv {
 
-// Calls two functions, perhaps at the same time, and returns when both have returned.
+// Calls two functions, perhaps at the same time, and returns when both have returned. They may
+// call it again.
 using RunBoth = void (*)(absl::FunctionRef<void()>, absl::FunctionRef<void()>);
 
 inline void RunInTurn(absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
   first();
   second();
+}
+
+// Calls `work` with each number from `begin` up to `end`, perhaps at the same time.
+inline void RunEach(RunBoth run_both, size_t begin, size_t end,
+                    absl::FunctionRef<void(size_t)> work) {
+  if (begin == end) return;
+  if (begin + 1 == end) return work(begin);
+  const size_t middle = (begin + end) / 2;
+  run_both([&] { RunEach(run_both, begin, middle, work); },
+           [&] { RunEach(run_both, middle, end, work); });
 }
 
 }  // namespace tidemark::kv

@@ -149,11 +149,28 @@ absl::Status StateBuilder::Take(const OutcomePart& outcome) {
                       " take more than the ", set.limits().max_bytes, " bytes that are allowed"));
 }
 
-absl::Status StateBuilder::Take(const KeyPart& key) {
+absl::Status StateBuilder::Queue(const KeyPart& key) {
+  if (!head_.has_value()) return Add(key);
+  queued_.push_back(key);
+  return Check(key);
+}
+
+absl::Status StateBuilder::AddQueued(RunBoth run_both) {
+  const bool distinct = machine_->data_.Load(queued_, run_both);
+  queued_.clear();
+  return distinct ? absl::OkStatus() : Wrong("a key comes twice");
+}
+
+absl::Status StateBuilder::Check(const KeyPart& key) {
   keys_begun_ = true;
   if (const char* problem = Problem(key.version)) {
     return Wrong(Concat("a key with the mod_index ", key.version.mod_index, ": ", problem));
   }
+  return absl::OkStatus();
+}
+
+absl::Status StateBuilder::Take(const KeyPart& key) {
+  if (absl::Status valid = Check(key); !valid.ok()) return valid;
   const size_t before = machine_->data_.size();
   machine_->data_.Put(key.key, key.value, key.version);
   if (machine_->data_.size() > before) return absl::OkStatus();

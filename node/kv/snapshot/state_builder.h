@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -24,6 +25,9 @@ class StateBuilder {
   // Adds the next part. The parts must come in the order of state_part.h. Returns InvalidArgument,
   // which says what is wrong, if `part` cannot be next; the builder must not be used after that.
   absl::Status Add(const StatePart& part);
+  // The same for a key whose texts stay valid until AddQueued, which is much faster for many.
+  absl::Status Queue(const KeyPart& key);
+  absl::Status AddQueued(RunBoth run_both);
 
   // Returns the machine, after all parts have been added. It behaves exactly like the original:
   // equal commands give equal results and equal hashes. Returns InvalidArgument if parts are
@@ -37,6 +41,7 @@ class StateBuilder {
   absl::Status Take(const WriterPart& writer);
   absl::Status Take(const OutcomePart& outcome);
   absl::Status Take(const KeyPart& key);
+  absl::Status Check(const KeyPart& key);
   absl::Status TakeTerms(const StateHead& head);
   // The reason why it cannot be the next part, or nullptr.
   const char* Problem(const WriterPart& writer) const;
@@ -45,6 +50,7 @@ class StateBuilder {
 
   std::shared_ptr<StateMachine> machine_;
   std::optional<StateHead> head_;
+  std::vector<KeyPart> queued_;
   // How many have been added.
   uint64_t writers_ = 0;
   uint64_t outcomes_ = 0;

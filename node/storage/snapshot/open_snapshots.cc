@@ -1,6 +1,5 @@
 #include "node/storage/snapshot/open_snapshots.h"
 
-#include <future>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -80,13 +79,7 @@ absl::Status OfAnotherHistory(const std::string& directory, raft::LogPosition la
                         "away and put the copy into an empty place"));
 }
 
-void SortKeys(kv::StateMachine* machine) {
-  machine->EndLoad([](absl::FunctionRef<void()> first, absl::FunctionRef<void()> second) {
-    std::future<void> other = RunInBackground(first);
-    second();
-    other.get();
-  });
-}
+void SortKeys(kv::StateMachine* machine) { machine->EndLoad(RunOnFreeCores); }
 
 absl::StatusOr<LoadedSnapshot> ReadNewestSnapshot(FileSystem* file_system,
                                                   const std::string& directory, Sorting sorting) {

@@ -25,7 +25,7 @@ struct LoadedSnapshot {
 
 // With kLater, the caller must call SortKeys. Commands are applied faster before that.
 enum class Sorting { kNow, kLater };
-// Ends the load of a state, on two cores if the state is large.
+// Ends the load of a state, on all cores if the state is large.
 void SortKeys(kv::StateMachine* machine);
 
 // Reads the newest snapshot and changes nothing. `directory` must exist and belong to one node.

@@ -81,6 +81,10 @@ absl::Status SnapshotDirectory::Drop(const char* draft, const absl::Status& why)
 // --- Taking one ---------------------------------------------------------------------------------
 
 absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
+  // The node has caught up without the snapshot that it was being sent, whose state takes memory.
+  if (receiving_ && receiving_->snapshot.last_included.index <= snapshot.last_included.index) {
+    receiving_->loader.reset();
+  }
   taking_.reset();
   absl::StatusOr<SnapshotWriter> writer =
       SnapshotWriter::Create(file_system_, PathOf(kTakingName), snapshot);
@@ -206,6 +210,7 @@ absl::Status SnapshotDirectory::Receive(const raft::SnapshotPiece& piece) {
   TM_ASSERT(receiving_ && receiving_->snapshot == piece.snapshot);
   TM_ASSERT(receiving_->draft.bytes() == piece.offset);
   const absl::Status put = receiving_->draft.Append(piece.bytes);
+  if (put.ok() && receiving_->loader != nullptr) receiving_->loader->Advance(piece.end());
   return put.ok() ? put : DropReceiving(put);
 }
 
@@ -217,7 +222,9 @@ absl::Status SnapshotDirectory::BeginReceiving(const raft::Snapshot& snapshot) {
     receiving_dropped_ = Dropped{snapshot, Drop(kReceivingName, draft.status())};
     return receiving_dropped_->why;
   }
-  receiving_.emplace(Receiving{snapshot, *std::move(draft)});
+  receiving_.emplace(
+      Receiving{snapshot, *std::move(draft),
+                std::make_unique<SnapshotLoader>(file_system_, PathOf(kReceivingName))});
   return absl::OkStatus();
 }
 
@@ -242,7 +249,9 @@ absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::LoadReceive
   const raft::Snapshot& announced = receiving_->snapshot;
   absl::Status same = CheckIsWhat(announced, receiving_->draft);
   if (!same.ok()) return same;
-  absl::StatusOr<LoadedSnapshot> loaded = LoadSnapshot(file_system_, receiving_->draft.path());
+  absl::StatusOr<LoadedSnapshot> loaded =
+      receiving_->loader != nullptr ? receiving_->loader->Finish(Sorting::kNow)
+                                    : LoadSnapshot(file_system_, receiving_->draft.path());
   if (absl::IsDataLoss(loaded.status()) || absl::IsFailedPrecondition(loaded.status())) {
     return Unlike(std::string(loaded.status().message()));
   }

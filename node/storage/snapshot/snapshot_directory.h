@@ -16,6 +16,7 @@
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_checksum.h"
 #include "node/storage/snapshot/snapshot_draft.h"
+#include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/snapshot/snapshot_writer.h"
 
@@ -55,6 +56,8 @@ class SnapshotDirectory final : public SnapshotStore {
   struct Receiving {
     raft::Snapshot snapshot;
     SnapshotDraft draft;
+    std::unique_ptr<SnapshotLoader>
+        loader;  // builds the state while the pieces arrive; may be null
   };
   // A snapshot that was dropped while it was being received, and why. More of its pieces may still
   // arrive.

@@ -1,9 +1,7 @@
 #include "node/storage/snapshot/snapshot_load.h"
 
-#include <array>
 #include <future>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -18,37 +16,88 @@
 namespace tidemark::storage {
 namespace {
 
-// The blocks that are unpacked in one go: enough to pay for a thread.
-class Batch {
- public:
-  struct Block {
-    uint64_t at = 0;
-    std::string state;
-  };
-
-  void Read(SnapshotReader* reader) {
-    for (size_ = 0; size_ < blocks_.size(); ++size_) {
-      const absl::StatusOr<std::optional<std::string_view>> state = reader->Next();
-      if (!state.ok() || !*state) {
-        end_ = state.status();
-        return;
-      }
-      blocks_[size_].at = reader->block_at();
-      reader->TakeState(&blocks_[size_].state);
-    }
-  }
-
-  std::span<const Block> blocks() const { return {blocks_.data(), size_}; }
-  // Set if no block follows these: OK at the end of the file, or the error that came next.
-  const std::optional<absl::Status>& end() const { return end_; }
-
- private:
-  std::array<Block, 8> blocks_;
-  size_t size_ = 0;
-  std::optional<absl::Status> end_;
-};
+// More than a block takes in a file, or the header of any real cluster.
+constexpr uint64_t kAheadBytes = 2 * kSnapshotBlockBytes;
 
 }  // namespace
+
+SnapshotLoader::SnapshotLoader(FileSystem* file_system, std::string path)
+    : file_system_(file_system),
+      path_(std::move(path)),
+      parts_([this](const kv::StatePart& part) { return Take(part); }) {}
+
+void SnapshotLoader::Advance(uint64_t size) {
+  if (reader_) reader_->Grow(size);
+  while (!end_ && (reader_ ? reader_->unread() : size) > kAheadBytes) ReadBlock();
+}
+
+void SnapshotLoader::ReadBlock() {
+  if (!reader_) {
+    absl::StatusOr<SnapshotReader> reader = SnapshotReader::Open(file_system_, path_);
+    if (reader.ok()) {
+      reader_.emplace(*std::move(reader));
+    } else {
+      end_ = reader.status();
+    }
+    return;
+  }
+  const absl::StatusOr<std::optional<std::string_view>> state = reader_->Next();
+  if (!state.ok() || !*state) {
+    end_ = state.status();
+    return;
+  }
+  Block& block = read_.blocks[read_.size++];
+  block.at = reader_->block_at();
+  reader_->TakeState(&block.state);
+  if (read_.size < read_.blocks.size()) return;
+  AwaitBuilding();
+  if (end_) return;
+  std::swap(read_, built_);
+  read_.size = 0;
+  building_ = RunInBackground([this] { status_ = Build(built_); });
+}
+
+void SnapshotLoader::AwaitBuilding() {
+  if (building_.valid()) building_.get();
+  if (!status_.ok()) end_ = status_;
+}
+
+absl::Status SnapshotLoader::Build(const Batch& batch) {
+  for (size_t i = 0; i < batch.size; ++i) {
+    absl::Status taken = parts_.Feed(batch.blocks[i].state);
+    if (taken.ok() && i + 1 == batch.size) taken = builder_.AddQueued(RunOnFreeCores);
+    if (!taken.ok()) return DamageAt(path_, batch.blocks[i].at, std::string(taken.message()));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotLoader::Take(const kv::StatePart& part) {
+  const auto* const key = std::get_if<kv::KeyPart>(&part);
+  return key != nullptr && parts_.refers_to_input() ? builder_.Queue(*key) : builder_.Add(part);
+}
+
+absl::StatusOr<LoadedSnapshot> SnapshotLoader::Finish(Sorting sorting) {
+  while (!end_) ReadBlock();
+  AwaitBuilding();
+  if (status_.ok()) status_ = Build(read_);
+  status_.Update(*end_);
+  if (!status_.ok()) return status_;
+  const absl::Status whole = parts_.Finish();
+  if (!whole.ok()) return reader_->Damaged(std::string(whole.message()));
+  const raft::Snapshot& snapshot = reader_->snapshot();
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = builder_.FinishUnsorted();
+  if (!machine.ok())
+    return DamageAt(path_, snapshot.bytes, std::string(machine.status().message()));
+  const uint64_t last_included = snapshot.last_included.index.value();
+  const protocol::LogIndex last_applied = (*machine)->last_applied();
+  if (last_applied > last_included) {
+    return DamageAt(path_, 0,
+                    Concat("it is said to go up to entry ", last_included,
+                           ", and its state up to entry ", last_applied));
+  }
+  if (sorting == Sorting::kNow) SortKeys(machine->get());
+  return LoadedSnapshot{snapshot, *std::move(machine)};
+}
 
 absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
     FileSystem* file_system, const std::string& path,
@@ -56,19 +105,13 @@ absl::StatusOr<raft::Snapshot> ReadSnapshotParts(
   absl::StatusOr<SnapshotReader> reader = SnapshotReader::Open(file_system, path);
   if (!reader.ok()) return reader.status();
   wire::StateReader parts(take);
-  Batch batch;
-  Batch next;
-  for (batch.Read(&*reader);; std::swap(batch, next)) {
-    std::future<void> reading;
-    if (!batch.end()) reading = RunInBackground([&] { next.Read(&*reader); });
-    for (const Batch::Block& block : batch.blocks()) {
-      const absl::Status taken = parts.Feed(block.state);
-      if (!taken.ok()) return DamageAt(path, block.at, std::string(taken.message()));
-    }
-    if (batch.end()) break;
-    reading.get();
+  while (true) {
+    const absl::StatusOr<std::optional<std::string_view>> state = reader->Next();
+    if (!state.ok()) return state.status();
+    if (!*state) break;
+    const absl::Status taken = parts.Feed(**state);
+    if (!taken.ok()) return reader->Damaged(std::string(taken.message()));
   }
-  if (!batch.end()->ok()) return *batch.end();
   const absl::Status whole = parts.Finish();
   if (!whole.ok()) return reader->Damaged(std::string(whole.message()));
   return reader->snapshot();
@@ -95,26 +138,7 @@ absl::StatusOr<kv::StateHead> ReadStateHead(FileSystem* file_system, const std::
 
 absl::StatusOr<LoadedSnapshot> LoadSnapshot(FileSystem* file_system, const std::string& path,
                                             Sorting sorting) {
-  kv::StateBuilder builder;
-  protocol::LogIndex last_applied = 0;
-  absl::StatusOr<raft::Snapshot> snapshot =
-      ReadSnapshotParts(file_system, path, [&](const kv::StatePart& part) {
-        if (const auto* head = std::get_if<kv::StateHead>(&part)) last_applied = head->last_applied;
-        return builder.Add(part);
-      });
-  if (!snapshot.ok()) return snapshot.status();
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = builder.FinishUnsorted();
-  if (!machine.ok()) {
-    return DamageAt(path, snapshot->bytes, std::string(machine.status().message()));
-  }
-  const uint64_t last_included = snapshot->last_included.index.value();
-  if (last_applied > last_included) {
-    return DamageAt(path, 0,
-                    Concat("it is said to go up to entry ", last_included,
-                           ", and its state up to entry ", last_applied));
-  }
-  if (sorting == Sorting::kNow) SortKeys(machine->get());
-  return LoadedSnapshot{*std::move(snapshot), *std::move(machine)};
+  return SnapshotLoader(file_system, path).Finish(sorting);
 }
 
 }  // namespace tidemark::storage

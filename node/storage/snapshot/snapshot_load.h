@@ -2,16 +2,67 @@
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_LOAD_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_LOAD_H_
 
+#include <array>
+#include <cstdint>
+#include <future>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "node/kv/snapshot/state_builder.h"
 #include "node/kv/snapshot/state_part.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/open_snapshots.h"
+#include "node/storage/snapshot/snapshot_reader.h"
+#include "node/wire/disk/state_codec.h"
 
 namespace tidemark::storage {
+
+// Reads and unpacks a file in the calling thread, while other threads build the state from what was
+// read before. Errors are those of LoadSnapshot.
+class SnapshotLoader {
+ public:
+  SnapshotLoader(FileSystem* file_system, std::string path);
+  SnapshotLoader(const SnapshotLoader&) = delete;
+  SnapshotLoader& operator=(const SnapshotLoader&) = delete;
+
+  // For a file that is still being written: loads most of its first `size` bytes. An error is kept
+  // for Finish.
+  void Advance(uint64_t size);
+  // Loads the rest. If Advance was called, then last with the whole size.
+  absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);
+
+ private:
+  struct Block {
+    uint64_t at = 0;
+    std::string state;
+  };
+  // Enough blocks to pay for some threads.
+  struct Batch {
+    std::array<Block, 16> blocks;
+    size_t size = 0;
+  };
+
+  void ReadBlock();
+  void AwaitBuilding();
+  absl::Status Build(const Batch& batch);
+  absl::Status Take(const kv::StatePart& part);
+
+  FileSystem* const file_system_;
+  const std::string path_;
+  std::optional<SnapshotReader> reader_;
+  std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
+  Batch read_;
+
+  // These belong to `building_` while it runs.
+  Batch built_;
+  kv::StateBuilder builder_;
+  wire::StateReader parts_;
+  absl::Status status_;
+  std::future<void> building_;  // last, so that it ends first
+};
 
 // Errors: DataLoss (the file is damaged, or its contents are no valid state; names file and
 // offset), FailedPrecondition (another format), and those of the file system.

@@ -33,6 +33,10 @@ class SnapshotReader {
   // there are no more and the file ends where it should.
   absl::StatusOr<std::optional<std::string_view>> Next();
 
+  // The file has grown to `size` bytes.
+  void Grow(uint64_t size) { size_ = size; }
+  uint64_t unread() const { return size_ - next_; }
+
   // The offset of the block that Next returned last.
   uint64_t block_at() const { return block_at_; }
   // Moves the bytes that Next returned last into `state`, whose memory is used for the next ones.

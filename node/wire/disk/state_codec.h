@@ -33,6 +33,8 @@ class StateReader {
   // Call this at the end. Returns DataLoss if the last part is incomplete. kv::StateBuilder checks
   // whether the state is complete.
   absl::Status Finish();
+  // During `take`: whether the part refers to the bytes that Feed was given, and not to a copy.
+  bool refers_to_input() const { return begun_.empty(); }
 
  private:
   // Passes on the complete parts at the beginning of `bytes`. Returns how many bytes they have.
