@@ -21,6 +21,7 @@ constexpr uint64_t kCopiedPerReplayed = 16;
 void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
   if (!node_.options().paces_by_work || !node_.options().snapshot_state_percent) return;
   applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
+  replay_.Applied(node_, bytes);
 }
 
 bool SnapshotTaker::needs_space() const {
@@ -31,7 +32,9 @@ bool SnapshotTaker::needs_space() const {
 
 Time SnapshotTaker::deadline() const {
   const bool retries = not_before_ > node_.now() && needs_space();
-  return std::min(pace_.deadline(), retries ? not_before_ : Time::Never());
+  const Time idle_at = replay_.DueAt(node_);
+  return std::min({pace_.deadline(), retries ? not_before_ : Time::Never(),
+                   idle_at > node_.now() ? idle_at : Time::Never()});
 }
 
 void SnapshotTaker::Damaged() {
@@ -43,7 +46,8 @@ bool SnapshotTaker::Due(Index wanted) const {
   const uint64_t limit = pace_.Distance(node_);
   const raft::Raft& raft = node_.raft();
   const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
-  const bool needed = damaged_ || asked || (limit > 0 && applied_bytes_ >= limit);
+  const bool needed = damaged_ || asked || (limit > 0 && applied_bytes_ >= limit) ||
+                      replay_.DueAt(node_) <= node_.now();
   return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
 }
 
@@ -59,6 +63,7 @@ void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {
   taking_ = raft::Snapshot{.last_included = {log.TermAt(applied), applied},
                            .configuration = *configuration};
   taking_bytes_ = applied_bytes_;
+  replay_.Reset();
   state->BeginCopy();
   copying_ = first_ = slice_due_ = true;
 }
@@ -102,6 +107,7 @@ bool SnapshotTaker::Written(const std::optional<raft::Snapshot>& snapshot) {
 
 void SnapshotTaker::Abandon(kv::StateMachine* state) {
   applied_bytes_ = 0;
+  replay_.Reset();
   if (!taking_) return;
   if (copying_) {
     state->AbandonCopy();

@@ -12,6 +12,7 @@
 #include "node/server/io.h"
 #include "node/server/node_view.h"
 #include "node/server/ports.h"
+#include "node/server/replay_estimate.h"
 #include "node/server/snapshot_pace.h"
 
 namespace tidemark::server {
@@ -58,6 +59,7 @@ class SnapshotTaker {
   const NodeView& node_;
   EventPort& events_;
   SnapshotPace pace_;
+  ReplayEstimate replay_;
 
   // The bytes of the entries applied since the last snapshot.
   uint64_t applied_bytes_ = 0;

@@ -137,6 +137,7 @@ switched_sources(
         "//node/server:ports.cc",
         "//node/server:reads/proof.cc",
         "//node/server:refusals.cc",
+        "//node/server:replay_estimate.cc",
         "//node/server:replies.cc",
         "//node/server:reads/ryw_decision.cc",
         "//node/server:server.cc",

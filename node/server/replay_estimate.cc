@@ -1,0 +1,47 @@
+#include "node/server/replay_estimate.h"
+
+#include <algorithm>
+
+#include "node/kv/state_machine.h"
+
+namespace tidemark::server {
+namespace {
+
+// Typical times in nanoseconds, beside one for each byte. The core has no clock to measure them,
+// and only their ratios matter much.
+constexpr uint64_t kReplayOfEntry = 1'000;
+constexpr uint64_t kReplayOfChange = 1'000;
+constexpr uint64_t kLoadOfKey = 300;
+
+// Shorter replays are not worth a snapshot, under load and without.
+constexpr uint64_t kLongReplayNs = 1'000'000'000;
+constexpr uint64_t kNoticeableReplayNs = 150'000'000;
+constexpr Duration kIdleAfter = Duration::Millis(2'000);
+
+bool HasPeerBehind(const raft::Raft& raft) {
+  return raft.leads() && std::ranges::any_of(raft.peers(), [&](const raft::Progress& peer) {
+           return peer.match_index() < raft.log().base().index;
+         });
+}
+
+}  // namespace
+
+void ReplayEstimate::Applied(const NodeView& node, size_t bytes) {
+  if (!node.options().raft.log_on_disk) return;
+  const size_t changes = node.state().changed().size();
+  replay_ns_ += kReplayOfEntry + kReplayOfChange * changes + bytes;
+  if (changes > 0) changed_at_ = node.now();
+}
+
+// Writing a snapshot takes about as long as loading it, and a write costs a node several times what
+// its replay does. So these snapshots cost a busy node less than a tenth. An idle node has the time
+// for more, but not while the log on its disk spares a peer the whole state.
+Time ReplayEstimate::DueAt(const NodeView& node) const {
+  if (replay_ns_ < kNoticeableReplayNs) return Time::Never();
+  const uint64_t load_ns = kLoadOfKey * node.state().size() + node.state().bytes();
+  if (replay_ns_ >= std::max(kLongReplayNs, 2 * load_ns)) return changed_at_;
+  const bool pays = replay_ns_ >= load_ns / 2 && !HasPeerBehind(node.raft());
+  return pays ? changed_at_ + kIdleAfter : Time::Never();
+}
+
+}  // namespace tidemark::server
