@@ -71,6 +71,7 @@ struct EventLoop::State {
 
   void Turn(Duration longest);
   int SleepMs(Duration longest);
+  Time NextTimer() const { return timers.empty() ? Time::Never() : timers.begin()->first; }
   void TakeHandlers(const epoll_event& event);
   void RunTasks();
   void Await(int fd, std::shared_ptr<ReadyHandler> Watch::*who,
@@ -83,6 +84,11 @@ struct EventLoop::State {
   Mutex mutex;
   std::vector<Task> posted TM_GUARDED_BY(mutex);
   bool sleeps TM_GUARDED_BY(mutex) = false;  // and nobody has rung the bell
+  // Held by the thread that runs tasks and handlers. It protects them and everything below, which
+  // they use without seeing the lock.
+  Mutex turn;
+  Time wakes_at TM_GUARDED_BY(turn);  // for the next timer
+  bool rearmed = false;               // since the loop fell asleep
   std::vector<Task> running;
   std::multimap<Time, Task> timers;
   std::vector<Watch> watches;  // by descriptor
@@ -93,8 +99,16 @@ struct EventLoop::State {
 
 void EventLoop::State::Turn(Duration longest) {
   epoll_event events[kMaxEvents];
-  const int count = epoll_wait(epoll, events, std::size(events), SleepMs(longest));
+  MutexLock own(turn);
+  const int sleep_ms = SleepMs(longest);
+  wakes_at = NextTimer();
+  rearmed = false;
+  own.unlock();
+  int count = epoll_wait(epoll, events, std::size(events), sleep_ms);
   TM_ASSERT(count >= 0 || errno == EINTR);
+  own.lock();
+  // TryRun may have closed a descriptor of these events, and got its number for another one.
+  if (rearmed) count = epoll_wait(epoll, events, std::size(events), 0);
   // A timeout must not strike before the descriptors have been asked once more.
   const Time now = Now();
   // All before the first call, which may close a descriptor and get its number for another one.
@@ -158,6 +172,7 @@ void EventLoop::State::Await(int fd, std::shared_ptr<ReadyHandler> Watch::*who,
 void EventLoop::State::Arm(int fd, uint32_t events) {
   const uint32_t before = std::exchange(watches[static_cast<size_t>(fd)].armed, events);
   if (events == before) return;
+  rearmed = true;
   epoll_event event{.events = events, .data = {.fd = fd}};
   const int change = before == 0 ? EPOLL_CTL_ADD : events == 0 ? EPOLL_CTL_DEL : EPOLL_CTL_MOD;
   Checked(epoll_ctl(epoll, change, fd, &event));
@@ -204,6 +219,23 @@ void EventLoop::Post(std::function<void()> task) {
 bool EventLoop::sleeps() const {
   const MutexLock lock(state_->mutex);
   return state_->sleeps;
+}
+
+bool EventLoop::TryRun(absl::FunctionRef<void()> task) {
+  State& state = *state_;
+  if (!state.turn.try_lock()) return false;
+  MutexLock own(state.turn, std::adopt_lock);
+  MutexLock lock(state.mutex);
+  if (state.stopped || !std::exchange(state.sleeps, false)) return false;
+  lock.unlock();
+  task();
+  state.RunTasks();
+  lock.lock();
+  const bool sleeps_on = state.sleeps = state.posted.empty() && state.NextTimer() >= state.wakes_at;
+  lock.unlock();
+  own.unlock();
+  if (!sleeps_on) eventfd_write(state.bell, 1);
+  return true;
 }
 
 void EventLoop::RunAfter(Duration delay, std::function<void()> task) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "common/base/time.h"
 #include "common/net/address.h"
@@ -44,6 +45,10 @@ class EventLoop {
   void Post(std::function<void()> task);
   // Whether the loop has nothing to do, so that a task would run at once. For any thread.
   bool sleeps() const;
+  // If it sleeps, runs `task` and the tasks that this posts in the calling thread, which counts as
+  // the loop's thread meanwhile. That saves a wake-up. Otherwise returns false. For any other
+  // thread.
+  bool TryRun(absl::FunctionRef<void()> task);
 
   // These two may only be called by the loop's thread. A delay is rounded up to milliseconds.
   void RunAfter(Duration delay, std::function<void()> task);

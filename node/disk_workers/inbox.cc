@@ -11,7 +11,7 @@
 
 namespace tidemark::disk_workers {
 
-Inbox::Inbox(std::function<void()> announce)
+Inbox::Inbox(Announce announce)
     : announce_(std::move(announce)),
       wake_fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       collector_(std::this_thread::get_id()) {
@@ -22,11 +22,11 @@ Inbox::Inbox(std::function<void()> announce)
 
 Inbox::~Inbox() { close(wake_fd_); }
 
-void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room) {
+void Inbox::PostPersisted(uint64_t sequence, const std::optional<server::Room>& room, bool idle) {
   MutexLock lock(mutex_);
   persisted_ = server::Persisted{sequence};
   if (room) room_ = room;
-  Wake(&lock);
+  Wake(&lock, idle);
 }
 
 void Inbox::PostRoom(const server::Room& room) {
@@ -47,11 +47,11 @@ void Inbox::Fail(absl::Status status) {
   Wake(&lock);
 }
 
-void Inbox::Wake(std::unique_lock<std::mutex>* lock) {
+void Inbox::Wake(std::unique_lock<std::mutex>* lock, bool idle) {
   if (announce_ != nullptr) {
     if (std::exchange(awake_, true)) return;
     lock->unlock();  // or the thread that wakes up would wait for it
-    return announce_();
+    return announce_(idle);
   }
   if (awake_ || std::this_thread::get_id() == collector_) return;
   awake_ = true;

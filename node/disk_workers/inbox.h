@@ -14,19 +14,24 @@
 
 namespace tidemark::disk_workers {
 
+// Says that an inbox has something. If the poster is `idle`, it holds no lock and has no other
+// work, so its thread may be used to collect that.
+using Announce = std::function<void(bool idle)>;
+
 // Any thread may post, and one at a time may collect.
 class Inbox {
  public:
   // If there is an `announce`, the first post after each Collect calls it, and wake_fd() is not
   // used. Throws std::system_error if no file descriptor is available.
-  explicit Inbox(std::function<void()> announce = nullptr);
+  explicit Inbox(Announce announce = nullptr);
   ~Inbox();
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
 
   // For these two only the latest value is kept. The room that is left after a sync comes with it,
   // so that both take one step.
-  void PostPersisted(uint64_t sequence, const std::optional<server::Room>& room = std::nullopt);
+  void PostPersisted(uint64_t sequence, const std::optional<server::Room>& room = std::nullopt,
+                     bool idle = false);
   void PostRoom(const server::Room& room);
   void Post(server::Input input);
   // Reports a failure, which is final. Only the first one is kept.
@@ -44,9 +49,9 @@ class Inbox {
 
  private:
   // May release `lock`, so the caller must return next.
-  void Wake(std::unique_lock<std::mutex>* lock) TM_REQUIRES(mutex_);
+  void Wake(std::unique_lock<std::mutex>* lock, bool idle = false) TM_REQUIRES(mutex_);
 
-  const std::function<void()> announce_;
+  const Announce announce_;
   const int wake_fd_;
   const std::thread::id collector_;
   mutable Mutex mutex_;

@@ -175,8 +175,13 @@ absl::Status LogWorker::Sync(const Work& work) {
   // node any more, or that another process uses as well.
   if (absl::Status held = CheckLock(); !held.ok()) return held;
   sequence_ = work.sequence;
-  inbox_->PostPersisted(sequence_, NewRoom());
+  inbox_->PostPersisted(sequence_, NewRoom(), /*idle=*/!HasBatches());
   return absl::OkStatus();
+}
+
+bool LogWorker::HasBatches() {
+  const MutexLock lock(mutex_);
+  return !work_.batches.empty();
 }
 
 std::optional<server::Room> LogWorker::NewRoom() {

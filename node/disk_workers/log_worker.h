@@ -75,6 +75,7 @@ class LogWorker {
   // Returns false after a failure, which has then been posted to the inbox.
   bool Do(const Work& work);
   absl::Status Sync(const Work& work);
+  bool HasBatches();
   // Returns the room if the inbox does not know it yet.
   std::optional<server::Room> NewRoom();
   void ReportRoom();

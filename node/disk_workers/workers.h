@@ -22,9 +22,9 @@ struct WorkersOptions {
   // Where the work on the log and on the snapshots is done. With kInThread, Submit returns at once.
   Runs log = Runs::kInCall;
   Runs snapshots = Runs::kInCall;
-  uint64_t enough_room = 0;                  // see LogWorker
-  const storage::Lock* lock = nullptr;       // of the directory; must outlive the workers
-  std::function<void()> announce = nullptr;  // see Inbox
+  uint64_t enough_room = 0;             // see LogWorker
+  const storage::Lock* lock = nullptr;  // of the directory; must outlive the workers
+  Announce announce = nullptr;          // see Inbox
 };
 
 // To be used by one thread at a time. The destructor ends the workers' threads, and drops the work

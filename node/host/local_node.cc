@@ -37,7 +37,7 @@ bool WinsBootstrap(const server::Event& event) {
 
 LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
                      storage::NodeStorage storage, disk_workers::Runs runs, Time now,
-                     FrontEnd* front_end, std::function<void()> announce)
+                     FrontEnd* front_end, disk_workers::Announce announce)
     : options_(options),
       start_(std::move(start)),
       runs_(runs),

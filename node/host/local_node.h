@@ -51,7 +51,7 @@ class LocalNode final : private Ports {
   // or a file descriptor. `announce` replaces wake_fd(), see disk_workers::Inbox.
   LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
             storage::NodeStorage storage, disk_workers::Runs runs, Time now, FrontEnd* front_end,
-            std::function<void()> announce = nullptr);
+            disk_workers::Announce announce = nullptr);
   ~LocalNode() override;
 
   // Must be called once, before anything else. Carries out what the server does at its start.
@@ -61,6 +61,10 @@ class LocalNode final : private Ports {
   // directory. If it wins a bootstrap with a restored backup, it begins again with the first
   // snapshot of that cluster. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
+  // Whether the next step may begin again like that, which ends the threads of the disk.
+  bool may_begin_again() const {
+    return restored() || server().raft().lost_entry() || server().raft().removed_at();
+  }
 
   // The front end must call this before it lets out what the node has sent, and before it waits.
   void SaveRecording() {
@@ -124,7 +128,7 @@ class LocalNode final : private Ports {
   const std::unique_ptr<NodeStart> start_;
   const disk_workers::Runs runs_;
   FrontEnd* const front_end_;
-  const std::function<void()> announce_;
+  const disk_workers::Announce announce_;
 
   storage::NodeStorage storage_;  // `recovered` has been moved to the server
   std::unique_ptr<disk_workers::Workers> workers_;

@@ -140,7 +140,7 @@ bool Driver::Wait() {
 
 // Only the core thread may wait until replies are encoded: this thread might wait for itself.
 std::optional<Time> Driver::StepInIoThread() {
-  if (clients_->encoding_lags()) return std::nullopt;
+  if (clients_->encoding_lags() || NeedsCoreThread()) return std::nullopt;
   Step();
   if (!CoreStatus().ok() || HasWork()) return std::nullopt;
   return NextDeadline();

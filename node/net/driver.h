@@ -75,6 +75,7 @@ class Driver {
   virtual Time CoreDeadline() const = 0;
   virtual absl::Status CoreStatus() const { return absl::OkStatus(); }
   virtual bool CoreHasWork() const { return false; }
+  virtual bool NeedsCoreThread() const { return false; }
   // Whether the core has to hand its leadership over before it stops, and whether it has done so.
   virtual bool MustHandOver() const { return false; }
   virtual bool HasHandedOver() const { return true; }

@@ -87,8 +87,8 @@ absl::Status NetworkDriver::StartCore() {
   const disk_workers::Runs runs = options_.start.directory.empty() ? disk_workers::Runs::kInCall
                                                                    : disk_workers::Runs::kInThread;
   host::FrontEnd* const front_end = this;
-  const auto announce = [this, runs] {
-    if (runs == disk_workers::Runs::kInThread) AnnounceDiskEvents();
+  const auto announce = [this, runs](bool idle) {
+    if (runs == disk_workers::Runs::kInThread) AnnounceDiskEvents(idle);
   };
   node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
                                             runs, Now(), front_end, announce);
@@ -149,8 +149,9 @@ bool NetworkDriver::HasHandedOver() const {
 
 // They lead to acknowledgements and replies, which an I/O thread has to send anyway. One that is
 // busy must not hold up the clients of the others, nor a vote that waits for its sync.
-void NetworkDriver::AnnounceDiskEvents() {
+void NetworkDriver::AnnounceDiskEvents(bool idle) {
   EventLoop* const loop = threads_[0]->loop();
+  if (idle && knows_leader_ && scheduler_.StepInPlaceOf(loop)) return;
   if (!knows_leader_ || (options_.io_threads > 1 && !loop->sleeps())) return scheduler_.Announce();
   loop->Post([this] { scheduler_.Announce(); });
 }

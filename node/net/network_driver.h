@@ -53,6 +53,8 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   Time CoreDeadline() const override;
   absl::Status CoreStatus() const override { return node_->status(); }
   bool CoreHasWork() const override { return node_->disk_ready(); }
+  // The log's thread makes steps too, and cannot wait for its own end.
+  bool NeedsCoreThread() const override { return node_->may_begin_again(); }
   bool MustHandOver() const override;
   bool HasHandedOver() const override;
   void ResumeReading() override { peers_->ResumeReading(); }
@@ -60,7 +62,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void BeforeLastAnswers() override { node_->SaveRecording(); }
 
   void Serve(const Ports& ports);
-  void AnnounceDiskEvents();
+  void AnnounceDiskEvents(bool idle);
   // Returns the peers' messages and some of the clients' requests.
   std::vector<server::Input> TakeInputs();
   void Flush();

@@ -28,6 +28,11 @@ class StepScheduler {
   // For any thread: there is something for a step. An admitted thread first serves its other
   // connections that are ready, so that their requests share the step.
   void Announce();
+  // The same, but if `loop` sleeps, the calling thread makes the step in its place and sends what
+  // that loop would send. Returns false if it does not sleep.
+  bool StepInPlaceOf(EventLoop* loop) {
+    return loop->TryRun([this] { TryStep(); });
+  }
 
   // For the core thread: sleeps until `deadline`, until `fd` is readable, or until it has to make a
   // step. No other thread makes one after this has returned. Returns whether `fd` is readable.

@@ -58,7 +58,8 @@ void OutgoingConnection::OnBytes(std::string_view bytes) {
                              context_->CertificateProblem(transport(), theirs.node.id));
 }
 
-void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, uint8_t version) {
+void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, uint8_t version,
+                              Duration delay) {
   TM_ASSERT(answered_);
   bool all_taken = true;
   for (const server::PeerMessage& message : messages) {
@@ -73,7 +74,13 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
                   Concat("slow peer ", call_.hello.to));
   }
   SendWaiting();
-  Flush();
+  if (delay == Duration()) {
+    ++flushes_;
+    return Flush();
+  }
+  loop()->RunAfter(delay, [this, kept = shared_from_this(), before = flushes_] {
+    if (flushes_ == before) Flush();
+  });
 }
 
 void OutgoingConnection::SendNote(std::string_view text, uint8_t version) {

@@ -24,8 +24,8 @@ class OutgoingConnection final : public Connection {
 
   void RecheckCertificate();
   // Messages of consensus are sent at once. Questions and answers wait while the peer has much to
-  // read. REQUIRES: the peer has said hello.
-  void Send(const std::vector<server::PeerMessage>& messages, uint8_t version);
+  // read. With a `delay`, all wait that long for the next call. REQUIRES: the peer has said hello.
+  void Send(const std::vector<server::PeerMessage>& messages, uint8_t version, Duration delay);
   // Drops the note while the peer has much to read. REQUIRES the same.
   void SendNote(std::string_view text, uint8_t version);
 
@@ -49,6 +49,7 @@ class OutgoingConnection final : public Connection {
   std::string received_;  // the beginning of the peer's hello
   bool answered_ = false;
   WaitingFrames waiting_;
+  uint64_t flushes_ = 0;  // by Send
 };
 
 // Resolves the address of a call, and makes its connection. For the thread of `io` only.

@@ -26,6 +26,12 @@ size_t LongAnswerBytes(const server::PeerMessage& message) {
   return bytes < kLongAnswer ? 0 : bytes;
 }
 
+bool IsLoneNotice(const std::vector<server::PeerMessage>& messages) {
+  const auto* const body = std::get_if<raft::Body>(&messages.front().body);
+  return messages.size() == 1 && body != nullptr &&
+         std::holds_alternative<raft::CommitNotice>(*body);
+}
+
 }  // namespace
 
 PeerPort::PeerPort(PeerThreads threads, int listening_fd, PeerContext context, LinkOptions links)
@@ -113,6 +119,11 @@ void PeerPort::Update(const View& view) {
 
 void PeerPort::Handle(MailboxContents* contents) {
   for (const Task& task : std::exchange(contents->tasks, {})) task();
+  for (const server::Input& input : contents->inputs) {
+    const auto* const message = std::get_if<server::PeerMessage>(&input);
+    if (message == nullptr || !std::holds_alternative<server::Question>(message->body)) continue;
+    notices_.Asked(Now(), message->header.from.id);
+  }
   if (links_->deadline() != Time::Never()) links_->PassDeadline(Now());
   CarryOut();
   LinkOutput* const out = links_->output();
@@ -171,9 +182,13 @@ void PeerPort::Flush() {
     if (outbox.messages.empty()) continue;
     const size_t bytes = std::exchange(outbox.answer_bytes, 0);
     queued_answer_bytes_ += bytes;
-    outbox.thread->loop()->Post([this, bytes, dialer = outbox.dialer, version = outbox.version,
+    const bool waits = IsLoneNotice(outbox.messages) &&
+                       notices_.MayWait(Now(), outbox.messages.front().header.to.id);
+    const Duration delay = waits ? NoticeDelay::kMaxDelay : Duration();
+    outbox.thread->loop()->Post([this, bytes, delay, dialer = outbox.dialer,
+                                 version = outbox.version,
                                  messages = std::exchange(outbox.messages, {})] {
-      if (const auto connection = dialer->connection()) connection->Send(messages, version);
+      if (const auto connection = dialer->connection()) connection->Send(messages, version, delay);
       queued_answer_bytes_ -= bytes;
     });
   }

@@ -16,6 +16,7 @@
 #include "common/net/listener.h"
 #include "node/net/peers/incoming_connections.h"
 #include "node/net/peers/links/links.h"
+#include "node/net/peers/notice_delay.h"
 #include "node/net/peers/outgoing_connection.h"
 #include "node/net/peers/peer_context.h"
 #include "node/server/peer_messages.h"
@@ -89,6 +90,7 @@ class PeerPort final : private PeerEvents {
   std::atomic<size_t> queued_answer_bytes_ = 0;  // of long answers that wait for an I/O thread
   std::map<ConnectionId, Outbox> outboxes_;
   std::map<ConnectionId, IncomingHandle> greeters_;
+  NoticeDelay notices_;
   size_t next_dialing_thread_ = 0;
   std::vector<std::shared_ptr<Listener>> listeners_;  // they run in the last shared thread
   size_t next_thread_ = 0;  // for the next incoming connection; belongs to that thread
