@@ -14,7 +14,7 @@ sys.path.append(str(TOP / "bench/cluster"))
 from slow_links import SlowLinks  # type: ignore[import]
 
 ROUND_TRIPS_MS = 0, 10, 50
-REPLICAS = 1, 3, 5, 7
+VOTERS = 1, 3, 5, 7
 
 
 def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json:
@@ -82,13 +82,13 @@ def measure_replicas(settings: Settings) -> list[Json]:
         return result | {"capacity": result["reads"] / max(result["cpu_s"][:-1])}
 
     with contextlib.ExitStack() as stack:
-        stores = [stack.enter_context(Tidemark(settings, size)) for size in REPLICAS]
+        stores = [stack.enter_context(Tidemark(settings, size)) for size in VOTERS]
         for store in stores:
             fill(store, settings.keys)
         results = []
         for title, flags in works.items():
             say(title)
-            contenders = {f"{store.size} replica{'s' * (store.size > 1)}": functools.partial(capacity, store, flags)
+            contenders = {f"{store.size} voter{'s' * (store.size > 1)}": functools.partial(capacity, store, flags)
                           for store in stores}
             results.append({"title": title, "rounds": in_turn(settings, contenders, "capacity")})
     return results

@@ -10,7 +10,15 @@ from measure import Contender, fill, in_turn, load, median, ratio, short
 from report import Report, table
 from settings import Json, Settings, say
 from sizes import overwrite
-from stores import Etcd, Redis, Store, Tidemark, TidemarkWithHttp, TidemarkWithTls
+from stores import (
+    Etcd,
+    Redis,
+    RedisWithTls,
+    Store,
+    Tidemark,
+    TidemarkWithHttp,
+    TidemarkWithTls,
+)
 
 
 @dataclasses.dataclass
@@ -28,7 +36,7 @@ def side(name: str, kind: Callable[[Settings], Store], **flags: Any) -> Side:
             if flags["work"] == "read":
                 fill(store, settings.keys)
             yield lambda: load(store, **flags)
-    return Side(name, start, "etcd" if kind is Etcd else "redis" if kind is Redis else "node")
+    return Side(name, start, "etcd" if kind is Etcd else "redis" if kind in (Redis, RedisWithTls) else "node")
 
 
 def grown(keys: int) -> Side:
@@ -41,7 +49,7 @@ def grown(keys: int) -> Side:
 
 
 Rows = dict[str, tuple[str, Side, Side]]
-ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls", "increments"]
+ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls", "redis-tls", "increments"]
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
 
 
@@ -62,6 +70,8 @@ def main_rows(settings: Settings) -> Rows:
         "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
         "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **TOKEN_READS),
                 side("plain TCP", Tidemark, **TOKEN_READS)),
+        "redis-tls": ("token reads with TLS", side("Tidemark", TidemarkWithTls, **TOKEN_READS),
+                      side("Redis GET with TLS", RedisWithTls, work="read")),
         "increments": ("increments of one counter", side("increments", Tidemark, work="increment", keys=1),
                        side("durable writes", Tidemark, work="write")),
     }

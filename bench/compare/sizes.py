@@ -63,13 +63,12 @@ def serves(store: Tidemark, node: int, key: int) -> bool:
 
 
 def restart(store: Tidemark, keys: int) -> float:
-    """The seconds from starting all nodes after SIGKILL until each has answered a linearizable read."""
-    store.kill_all()
+    """The seconds from starting a follower after SIGKILL until it has answered a linearizable read."""
+    node = store.order[-1]
+    store.kill(node)
     began = time.monotonic()
-    for node in store.order:
-        store.start(node)
-    for node in store.order:
-        store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", TIMEOUT_S)
+    store.start(node)
+    store.until(functools.partial(serves, store, node, keys - 1), "a read after the restart", TIMEOUT_S)
     store.settle()
     return time.monotonic() - began
 
@@ -114,7 +113,7 @@ def report_sizes(results: list[Json]) -> Report:
     rows = {"rate": "writes each second", "write_p99_ms": "their p99 in ms", "stall_ms": "the longest stall in ms",
             "cpu_us": "CPU for a write in µs", "snapshots": "snapshots meanwhile", "elections": "elections meanwhile",
             "errors": "failed writes", "memory_mib": "a node's memory in MiB", "peak_mib": "its peak in MiB",
-            "disk_mib": "a node's disk in MiB", "restart_s": "restart in s",
+            "disk_mib": "a node's disk in MiB", "restart_s": "a node's restart in s",
             "catch_up_s": "a new member's catch-up in s", "fill_s": "loading the keys in s",
             "fill_elections": "elections while loading"}
     groups = [f"{one['keys']:,} keys" for one in results]

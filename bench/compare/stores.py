@@ -73,6 +73,13 @@ class Store:
     def status(self, node: int) -> Status:
         raise NotImplementedError
 
+    def connect(self, node: int) -> socket.socket:
+        link = socket.create_connection((HOST, self.ports[node]), timeout=30)
+        if not self.tls:
+            return link
+        context = ssl.create_default_context(cafile=self.folder / "certs/client-ca.pem")
+        return context.wrap_socket(link, server_hostname="localhost")
+
     def add_node(self) -> int:
         for ports in self.ports, self.http_ports, self.peer_ports:
             ports.append(reserve_port(self.stack))
@@ -144,9 +151,6 @@ class Tidemark(Store):
                 "--peer-listen", f"{HOST}:{self.peer_ports[node]}", *([] if self.order else ["--bootstrap"]),
                 *self.settings.node_flags]
 
-    def connect(self, node: int) -> socket.socket:
-        return socket.create_connection((HOST, self.ports[node]), timeout=30)
-
     def ask(self, node: int, /, **body: object) -> Json:
         with self.connect(node) as link, link.makefile("rb") as replies:
             link.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
@@ -178,10 +182,6 @@ class TidemarkWithTls(Tidemark):
         own = self.folder / f"certs/n{node}"
         return [*super().command(node), f"--client-cert={own}-client.pem", f"--client-key={own}-client.key",
                 f"--peer-cert={own}.pem", f"--peer-key={own}.key", f"--peer-ca={self.folder}/certs/peer-ca.pem"]
-
-    def connect(self, node: int) -> socket.socket:
-        context = ssl.create_default_context(cafile=self.folder / "certs/client-ca.pem")
-        return context.wrap_socket(super().connect(node), server_hostname="localhost")
 
 
 class Etcd(Store):
@@ -224,7 +224,7 @@ class Redis(Store):
                 "--save", ""]
 
     def status(self, node: int) -> Status:
-        with socket.create_connection((HOST, self.ports[node]), timeout=30) as link:
+        with self.connect(node) as link:
             link.sendall(b"PING\r\n")
             return Status(link.recv(64) == b"+PONG\r\n", 0, 0)
 
@@ -235,6 +235,18 @@ class Redis(Store):
         if not (program := shutil.which(server.with_name(name)) or shutil.which(name)):
             raise Failed(f"{name} is neither beside {server} nor in PATH")
         return [program, "-h", HOST, "-p", self.ports[0]]
+
+
+class RedisWithTls(Redis):
+    tls = True
+
+    def prepare(self) -> None:
+        run(TOP / "tools/certs", self.folder / "certs", "n0")
+
+    def command(self, node: int) -> list[object]:
+        own = self.folder / "certs/n0-client"
+        return [*super().command(node), "--port", 0, "--tls-port", self.ports[node], "--tls-auth-clients", "no",
+                "--tls-cert-file", f"{own}.pem", "--tls-key-file", f"{own}.key"]
 
 
 class DurableRedis(Redis):
