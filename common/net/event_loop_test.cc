@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "common/net/clock.h"
 #include "common/net/io_thread.h"
@@ -58,6 +59,32 @@ TEST_F(EventLoopTest, EachWaitIsAnsweredOnceAlsoForWhatWasThereBefore) {
     EXPECT_EQ(near_->reads, waits);
     EXPECT_EQ(near_->writes, waits);
   }
+}
+
+TEST(EventLoopTryRun, RunsTasksInTheCallersThreadAndWakesTheLoopForTheirTimers) {
+  std::thread::id of_task;
+  std::promise<std::thread::id> of_timer;
+  IoThread thread;
+  EventLoop* const loop = thread.loop();
+  const auto task = [&] {
+    loop->Post([&] { of_task = std::this_thread::get_id(); });
+    loop->RunAfter(Duration(), [&] { of_timer.set_value(std::this_thread::get_id()); });
+  };
+  while (!loop->TryRun(task)) std::this_thread::yield();
+  EXPECT_EQ(of_task, std::this_thread::get_id());
+  std::future<std::thread::id> timer = of_timer.get_future();
+  ASSERT_EQ(timer.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  EXPECT_NE(timer.get(), std::this_thread::get_id());
+}
+
+TEST(EventLoopTryRun, RunsNothingWhileTheLoopHasWorkOrHasStopped) {
+  std::promise<void> tried;
+  IoThread thread;
+  thread.loop()->Post([done = tried.get_future().share()] { done.wait(); });
+  EXPECT_FALSE(thread.loop()->TryRun([] {}));
+  tried.set_value();
+  thread.Stop();
+  EXPECT_FALSE(thread.loop()->TryRun([] {}));
 }
 
 // Whoever has told a thread to refuse something must not find the next request accepted.

@@ -160,6 +160,7 @@ switched_sources(
         "//node/storage/files:system_error.cc",
         "//node/storage/wal:identity.cc",
         "//node/storage/wal:prepared_file.cc",
+        "//node/storage/wal:read_entries.cc",
         "//node/storage/wal:read_log.cc",
         "//node/storage/wal:record_replay.cc",
         "//node/storage/wal:segmented_log.cc",

@@ -78,7 +78,7 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
     ++flushes_;
     return Flush();
   }
-  loop()->RunAfter(delay, [this, kept = shared_from_this(), before = flushes_] {
+  io().loop->RunAfter(delay, [this, kept = shared_from_this(), before = flushes_] {
     if (flushes_ == before) Flush();
   });
 }

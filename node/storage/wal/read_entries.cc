@@ -31,6 +31,7 @@ class Portion {
     if (std::holds_alternative<raft::LogBase>(record)) entries_.resize(committed_);
     if (const auto* hint = std::get_if<server::CommitHint>(&record)) {
       committed_ = std::max(committed_, CountBefore(hint->index.Next()));
+      if (entries_.empty() && hint->index >= first_) wanted_ = 0;  // they cannot come any more
     }
   }
   // The entries so far are enough, but their hint may still have to come.

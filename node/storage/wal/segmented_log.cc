@@ -402,7 +402,7 @@ class SegmentedLog final : public LogStore {
     active_->set_path(name);
     named_ = true;
     absl::Status announced = Announce(former_.get(), former_header_);
-    // Only a start reads the log. The next segment gets these pages, which costs less than new
+    // The log is rarely read. The next segment gets these pages, which costs less than new
     // ones.
     if (former_ != nullptr) former_->Uncache();
     former_.reset();
