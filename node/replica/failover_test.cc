@@ -119,6 +119,17 @@ TEST_F(ReplicaFailover, ALongPollAfterItsOwnWriteMissesNoChange) {
   EXPECT_EQ(Listed(Await(poll).body), R"("x"=1 )");
 }
 
+TEST_F(ReplicaFailover, ALongPollWithABareIndexNeitherMissesNorRepeatsAChange) {
+  StartReady({.name = "r1", .upstreams = {"n2", "n3"}});
+  StartReady({.name = "r2", .upstreams = {"n2", "n3"}, .prefix = Text("a")});
+  fleet_.frozen = {"n2"};
+  protocol::ChangesRequest poll = ChangesOf("x", std::nullopt, 8'000, Within(1'000));
+  poll.last_write_index = Index(Set("x", "1").index);
+  const std::vector<int64_t> polls = {Send("r1", poll), Send("r2", poll)};
+  Set("x", "2");
+  for (const int64_t one : polls) EXPECT_EQ(Listed(Await(one).body), R"("x"=2 )");
+}
+
 TEST_F(ReplicaFailover, AnAbandonedPollSoonFreesItsPlaceUpstream) {
   StartReady({.name = "r1", .upstreams = {"n2"}, .prefix = Text("a")});
   const int64_t poll = Send("r1", ChangesOf("x", std::nullopt, 60'000));

@@ -238,7 +238,7 @@ void Forwards::Handle(UpstreamReply&& input) {
   if (!Answers(reply.body, forward.request.body)) {
     return Fail(std::move(forward), "the upstream has sent a reply that does not fit the request");
   }
-  if (TakePosition(&forward, reply.body)) return returned_.push_back(std::move(forward));
+  if (TakePosition(&forward, &reply.body)) return returned_.push_back(std::move(forward));
   if (IsWorthRepeating(forward, reply.body)) {
     const Time at = store_.now() + kFirstRepeatAfter * (int64_t{1} << forward.repeats++);
     OpenRequest& open = forward;
@@ -252,14 +252,17 @@ void Forwards::Handle(UpstreamReply&& input) {
 
 // Returns whether the request is a long poll that has yet to wait, from the position that it has
 // now.
-bool Forwards::TakePosition(Forward* forward, const ReplyBody& reply) const {
+bool Forwards::TakePosition(Forward* forward, ReplyBody* reply) const {
   protocol::ChangesRequest* const poll = forward->PollWithoutPosition();
-  const auto* const ok = std::get_if<protocol::ChangesOk>(&reply);
+  auto* const ok = std::get_if<protocol::ChangesOk>(reply);
   if (ok == nullptr) return false;
   if (poll == nullptr) {
     auto& sliced = std::get<protocol::ChangesRequest>(forward->request.body);
-    if (sliced.max_wait <= kLongestForwardedWait || !ok->page.changes.empty() || !ok->page.complete)
-      return false;
+    const size_t seen = std::erase_if(ok->page.changes, [&](const protocol::Change& one) {
+      return one.index <= forward->seen_to;
+    });
+    const bool goes_on = seen > 0 || (sliced.max_wait > kLongestForwardedWait && ok->page.complete);
+    if (!goes_on || !ok->page.changes.empty()) return false;
     sliced.watch.since = ok->page.since;
     sliced.watch.from_start = false;
     return true;

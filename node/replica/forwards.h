@@ -69,7 +69,7 @@ class Forwards {
   Forward Remove(Table::iterator at);
   void Fail(Forward&& forward, const std::string& why);
   void RepeatOrFail(Forward&& forward, const std::string& why);
-  bool TakePosition(Forward* forward, const protocol::ReplyBody& reply) const;
+  bool TakePosition(Forward* forward, protocol::ReplyBody* reply) const;
 
   const Options& options_;
   const server::StoreView& store_;

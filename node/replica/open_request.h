@@ -28,6 +28,9 @@ struct OpenRequest {
   // `position_due`.
   std::optional<protocol::Session> position_at_arrival;
   Time position_due;
+  // The client has seen the log up to here. A bare index is no position, so the poll may begin
+  // earlier, and must then leave those changes out.
+  protocol::LogIndex seen_to = 0;
 
   // Returns the request if it is a long poll for the changes from now on, and otherwise null.
   protocol::ChangesRequest* PollWithoutPosition();

@@ -133,9 +133,8 @@ void Reads::NotePosition(Read* poll) const {
       NeedIn(store_, poll->request, *DemandWithin("", poll->request.body));
   if (!need) return;
   const std::optional<protocol::Session>& session = poll->request.session;
-  const bool is_ahead = *need > store_.applied();
-  // A bare index is no position, and an earlier one would repeat what the client has seen.
-  if (is_ahead && (!session || session->index != need->value())) return;
+  const bool is_ahead = *need > store_.applied() && session && session->index == need->value();
+  poll->seen_to = need->value();
   poll->position_at_arrival = is_ahead ? session : store_.session();
   poll->position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
 }
@@ -332,7 +331,8 @@ std::optional<Reads::Wait> Reads::ServeChanges(Read* read, Index need, protocol:
                                              bound ? freshness_.index() : 0, changes_.horizon()});
     watch.since = store_.keyspace().history().At(now);
   }
-  const protocol::LogIndex after = std::max(watch.since ? watch.since->index : 0, read->quiet_to);
+  const protocol::LogIndex after =
+      std::max({watch.since ? watch.since->index : 0, read->quiet_to, read->seen_to});
   if (after < changes_.horizon()) return Forward(read, ForwardReason::kCompacted);
   server::ReplyPort port = clients_.For(RequestClass::kChanges);
   size_t visited = 0;
