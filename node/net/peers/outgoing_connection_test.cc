@@ -225,6 +225,18 @@ TEST_F(OutgoingTest, LargeQuestionsWaitWhileThePeerHasMuchToRead) {
   EXPECT_LT(before + after, 2 * kQuestions) << "they are repeated";
 }
 
+TEST_F(OutgoingTest, SendsADelayedCommitNoticeEvenIfNothingFollowsIt) {
+  const int fd = Connect();
+  ASSERT_GE(fd, 0);
+  for (uint64_t index = 1; index <= 10; ++index) {
+    n1_.Send({ToN2(raft::Body(raft::CommitNotice{Term(1), {Term(1), Index(index)}}))});
+  }
+  const size_t before = Reader(fd).CountBefore([](const server::PeerBody& body) {
+    return std::get<raft::CommitNotice>(std::get<raft::Body>(body)).committed.index == Index(10);
+  });
+  EXPECT_EQ(before, 9u);
+}
+
 TEST_F(OutgoingTest, SendsSnapshotsNoFasterThanAllowed) {
   constexpr size_t kPieces = 16;
   constexpr size_t kPieceBytes = 250'000;
