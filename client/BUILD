@@ -68,8 +68,7 @@ bundled_library(
         "//common/net:connection",
         "//common/net:sockets",
         "//common/text",
-        "//common/text:line_splitter",
-        "//common/text:text_file",
+        "//common/text:files",
         "//common/tls",
         "//third_party:absl",
     ],
@@ -120,7 +119,6 @@ bundled_library(
         "//common/text",
         "//protocol",
         "//protocol:codec",
-        "//protocol:session",
         "//third_party:absl",
     ],
 )
@@ -153,7 +151,7 @@ bundled_tests(
         "//common/json",
         "//common/net:connection",
         "//common/net:sockets",
-        "//protocol:session",
+        "//protocol:codec",
         "//third_party:gtest_main",
     ],
 )

@@ -16,67 +16,30 @@ exports_files(
 bundled_library(
     name = "cluster",
     srcs = [
+        "envelope.cc",
+        "network.cc",
+        "process.cc",
         "real_world.cc",
+        "service.cc",
+        "spawn.cc",
         "virtual_world.cc",
         "world.cc",
     ],
     hdrs = [
+        "envelope.h",
+        "network.h",
+        "process.h",
         "real_world.h",
+        "service.h",
+        "spawn.h",
         "virtual_world.h",
         "world.h",
     ],
     deps = [
-        ":envelope",
-        ":network",
-        ":process",
-        ":service",
         "//common/base",
         "//common/json",
-        "//common/text:file_name",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "service",
-    srcs = ["service.cc"],
-    hdrs = ["service.h"],
-    deps = [
-        "//common/base",
-        "//common/json",
-    ],
-)
-
-bundled_library(
-    name = "process",
-    srcs = [
-        "process.cc",
-        "spawn.cc",
-    ],
-    hdrs = [
-        "process.h",
-        "spawn.h",
-    ],
-    deps = [
-        "//common/base",
         "//common/text",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "network",
-    srcs = ["network.cc"],
-    hdrs = ["network.h"],
-    deps = ["//common/base"],
-)
-
-cc_library(
-    name = "envelope",
-    srcs = ["envelope.cc"],
-    hdrs = ["envelope.h"],
-    deps = [
-        "//common/json",
+        "//common/text:file_name",
         "//third_party:absl",
     ],
 )
@@ -103,7 +66,7 @@ cc_library(
     hdrs = ["node_program.h"],
     deps = [
         "//common/base",
-        "//common/process:workspace_path",
+        "//common/process",
         "//third_party:absl",
     ],
 )
@@ -124,14 +87,10 @@ bundled_tests(
     size = "small",
     deps = [
         ":cluster",
-        ":envelope",
-        ":network",
-        ":process",
-        ":service",
         ":temp_dir",
         "//cluster/testing:fake_node_path",
         "//common/base",
-        "//common/text:whole_file",
+        "//common/text:files",
         "//third_party:gtest_main",
     ],
 )

@@ -5,7 +5,7 @@ load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = ["//:protocol_users"])
 
-cc_library(
+bundled_library(
     name = "protocol",
     srcs = [
         "key_order.cc",
@@ -40,28 +40,7 @@ cc_library(
     ],
     deps = [
         ":protocol",
-        "//common/base:bytes",
-    ],
-)
-
-# Sessions as users see them.
-bundled_library(
-    name = "session",
-    srcs = [
-        "session_codec.cc",
-        "session_text.cc",
-    ],
-    hdrs = [
-        "session_codec.h",
-        "session_text.h",
-    ],
-    deps = [
-        ":fields",
-        ":protocol",
         "//common/base",
-        "//common/base:bytes",
-        "//common/json",
-        "//third_party:absl",
     ],
 )
 
@@ -72,6 +51,8 @@ bundled_library(
         "reply_names.cc",
         "reply_reader.cc",
         "request_codec.cc",
+        "session_codec.cc",
+        "session_text.cc",
         "txn_codec.cc",
     ],
     hdrs = [
@@ -81,16 +62,17 @@ bundled_library(
         "reply_names.h",
         "request_codec.h",
         "request_fields.h",
+        "session_codec.h",
+        "session_text.h",
         "txn_codec.h",
     ],
     deps = [
         ":fields",
         ":protocol",
-        ":session",
         "//common/base",
-        "//common/base:bytes",
         "//common/json",
         "//common/net:address",
+        "//third_party:absl",
     ],
 )
 
@@ -125,7 +107,6 @@ bundled_tests(
     deps = [
         ":codec",
         ":protocol",
-        ":session",
         "//common/base",
         "//common/json",
         "//third_party:gtest_main",

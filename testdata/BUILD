@@ -32,7 +32,7 @@ cc_test(
     deps = [
         "//common/base",
         "//common/json",
-        "//common/text:whole_file",
+        "//common/text:files",
         "//harness/transcript:files",
         "//harness/transcript:script",
         "//node/wire/testing:vocabulary",

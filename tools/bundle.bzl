@@ -9,7 +9,7 @@ load("@rules_cc//cc:cc_test.bzl", "cc_test")
 
 # The most sources of a unit. node/server takes 18 s of CPU as one unit, and 108 s file by file. Tests
 # are changed more often, so fewer of them are compiled again with one that changes.
-_UNIT = 25
+_UNIT = 50
 _UNIT_OF_TESTS = 20
 
 def _include_path(source):

@@ -1,4 +1,4 @@
-"""Keeps the labels working under which a release has documented its programs and tests."""
+"""Keeps the labels working under which a release has offered its programs, tests and libraries."""
 
 # buildifier: disable=unnamed-macro
 def moved(programs = {}, tests = {}):
@@ -12,3 +12,14 @@ def moved(programs = {}, tests = {}):
         native.alias(name = name, testonly = True, actual = label, tags = ["manual"])
     for name, label in tests.items():
         native.test_suite(name = name, tests = [label])
+
+# buildifier: disable=unnamed-macro
+def merged(into, names):
+    """Keeps the labels of public libraries that have become part of another one.
+
+    Args:
+      into: the library that has their sources now
+      names: their names in this package
+    """
+    for name in names:
+        native.alias(name = name, actual = into)

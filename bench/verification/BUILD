@@ -30,7 +30,7 @@ cc_test(
     ],
     visibility = ["//harness/explore:__pkg__"],
     deps = [
-        "//common/process:processors",
+        "//common/process",
         "//verification/explore:explorer",
         "//verification/explore:world",
     ],

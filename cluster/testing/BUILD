@@ -11,8 +11,8 @@ cc_library(
     srcs = ["served_cluster.cc"],
     hdrs = ["served_cluster.h"],
     deps = [
+        "//cluster",
         "//cluster:node_program",
-        "//cluster:process",
         "//cluster:temp_dir",
         "//common/base",
         "//common/json",
@@ -28,9 +28,9 @@ cc_binary(
     name = "fake_node",
     srcs = ["fake_node.cc"],
     deps = [
-        "//cluster:envelope",
+        "//cluster",
         "//common/json",
-        "//common/text:line_splitter",
+        "//common/text",
         "//third_party:absl",
     ],
 )

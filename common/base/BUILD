@@ -1,5 +1,6 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -7,12 +8,18 @@ bundled_library(
     name = "base",
     srcs = [
         "assert.cc",
+        "byte_fields.cc",
+        "byte_reader.cc",
         "fatal_message.cc",
         "siphash.cc",
     ],
     hdrs = [
         "assert.h",
+        "byte_fields.h",
+        "byte_reader.h",
+        "byte_writer.h",
         "concat.h",
+        "described.h",
         "fatal_message.h",
         "hash.h",
         "in_place.h",
@@ -26,31 +33,18 @@ bundled_library(
         "strong.h",
         "time.h",
     ],
+    deps = ["//third_party:absl"],
+)
+
+merged(
+    into = ":base",
+    names = ["bytes"],
 )
 
 cc_library(
     name = "abort_report",
     srcs = ["abort_report.cc"],
     hdrs = ["abort_report.h"],
-)
-
-# What goes to disks and over the network, field by field.
-bundled_library(
-    name = "bytes",
-    srcs = [
-        "byte_fields.cc",
-        "byte_reader.cc",
-    ],
-    hdrs = [
-        "byte_fields.h",
-        "byte_reader.h",
-        "byte_writer.h",
-        "described.h",
-    ],
-    deps = [
-        ":base",
-        "//third_party:absl",
-    ],
 )
 
 cc_library(
@@ -64,8 +58,8 @@ bundled_tests(
     size = "small",
     deps = [
         ":base",
-        "//common/text:line_splitter",
-        "//common/text:whole_file",
+        "//common/text",
+        "//common/text:files",
         "//third_party:gtest_main",
     ],
 )

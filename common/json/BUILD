@@ -42,7 +42,6 @@ bundled_library(
     ],
     deps = [
         "//common/base",
-        "//common/base:bytes",
         "//third_party:absl",
         "//third_party:json",
     ],

@@ -2,6 +2,7 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -44,10 +45,24 @@ bundled_library(
     ],
 )
 
-cc_library(
-    name = "event_loop",
-    srcs = ["event_loop.cc"],
-    hdrs = ["event_loop.h"],
+bundled_library(
+    name = "connection",
+    srcs = [
+        "connection.cc",
+        "event_loop.cc",
+        "io_thread.cc",
+        "lingering_socket.cc",
+        "listener.cc",
+    ],
+    hdrs = [
+        "connection.h",
+        "event_loop.h",
+        "io_thread.h",
+        "lingering_socket.h",
+        "listener.h",
+        "outgoing.h",
+    ],
+    copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     deps = [
         ":address",
         ":clock",
@@ -57,28 +72,9 @@ cc_library(
     ],
 )
 
-bundled_library(
-    name = "connection",
-    srcs = [
-        "connection.cc",
-        "io_thread.cc",
-        "lingering_socket.cc",
-        "listener.cc",
-    ],
-    hdrs = [
-        "connection.h",
-        "io_thread.h",
-        "lingering_socket.h",
-        "listener.h",
-        "outgoing.h",
-    ],
-    deps = [
-        ":clock",
-        ":event_loop",
-        ":sockets",
-        "//common/base",
-        "//third_party:absl",
-    ],
+merged(
+    into = ":connection",
+    names = ["event_loop"],
 )
 
 bundled_tests(
@@ -87,7 +83,6 @@ bundled_tests(
     deps = [
         ":address",
         ":connection",
-        ":event_loop",
         ":sockets",
         "//common/testing:await",
         "//third_party:gtest_main",

@@ -1,28 +1,40 @@
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
+load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
-cc_library(
-    name = "standard_streams",
-    srcs = ["standard_streams.cc"],
-    hdrs = ["standard_streams.h"],
-    deps = ["//common/base"],
-)
-
-cc_library(
-    name = "program",
+bundled_library(
+    name = "process",
     srcs = [
+        "cgroup.cc",
+        "cgroup.h",
+        "help_text.cc",
+        "memory.cc",
+        "names.cc",
+        "processors.cc",
         "program.cc",
+        "progress.cc",
+        "standard_streams.cc",
+        "typed_values.cc",
+        "workspace_path.cc",
     ],
     hdrs = [
         "command_line.h",
+        "help_text.h",
+        "memory.h",
+        "names.h",
+        "processors.h",
         "program.h",
+        "progress.h",
+        "standard_streams.h",
+        "typed_values.h",
+        "workspace_path.h",
     ],
+    copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
+    linkopts = ["-pthread"],
     deps = [
-        ":help_text",
-        ":standard_streams",
-        ":typed_values",
         "//common/base",
         "//common/text",
         "//third_party:absl",
@@ -30,52 +42,17 @@ cc_library(
     ],
 )
 
-cc_library(
-    name = "help_text",
-    srcs = ["help_text.cc"],
-    hdrs = ["help_text.h"],
-    deps = [
-        "//common/base",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "names",
-    srcs = ["names.cc"],
-    hdrs = ["names.h"],
-    deps = ["//common/text"],
-)
-
-cc_library(
-    name = "typed_values",
-    srcs = ["typed_values.cc"],
-    hdrs = ["typed_values.h"],
-    deps = [
-        "//common/base",
-        "//common/text",
-    ],
-)
-
-cc_library(
-    name = "workspace_path",
-    srcs = ["workspace_path.cc"],
-    hdrs = ["workspace_path.h"],
-    deps = [
-        ":names",
-        "//common/base",
-        "//common/text",
-    ],
-)
-
-cc_library(
-    name = "progress",
-    srcs = ["progress.cc"],
-    hdrs = ["progress.h"],
-    linkopts = ["-pthread"],
-    deps = [
-        "//common/base",
-        "//common/text",
+merged(
+    into = ":process",
+    names = [
+        "help_text",
+        "names",
+        "processors",
+        "program",
+        "progress",
+        "standard_streams",
+        "typed_values",
+        "workspace_path",
     ],
 )
 
@@ -85,26 +62,12 @@ cc_library(
     deps = ["//third_party:cli11"],
 )
 
-cc_library(
-    name = "processors",
-    srcs = [
-        "cgroup.cc",
-        "cgroup.h",
-        "memory.cc",
-        "processors.cc",
-    ],
-    hdrs = [
-        "memory.h",
-        "processors.h",
-    ],
-)
-
 cc_test(
     name = "processors_test",
     size = "small",
     srcs = ["processors_test.cc"],
     deps = [
-        ":processors",
+        ":process",
         "//third_party:gtest_main",
     ],
 )

@@ -23,13 +23,13 @@
 namespace tidemark {
 namespace {
 
-const char* name = "tidemark";
+const char* program_name = "tidemark";
 
 // Allocates no memory.
 void Say(const char* what, const char* detail, const char* advice) {
   char text[1024];
-  const int length =
-      std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", name, what, detail, advice);
+  const int length = std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", program_name, what,
+                                   detail, advice);
   TM_ASSERT(length > 0);
   PrintFatalMessage({text, std::min(static_cast<size_t>(length), sizeof text - 1)});
 }
@@ -72,14 +72,14 @@ const char* Advice(int code) {
 }  // namespace
 
 void BeginProgram(const char* program) {
-  name = program;
+  program_name = program;
   OccupyStandardDescriptors();
   std::signal(SIGXFSZ, SIG_IGN);
   std::set_terminate(EndUncaught);
 }
 
 void WarnOnStderr(const std::string& text) {
-  std::fprintf(stderr, "%s: warning: %s\n", name, OneLine(text).c_str());
+  std::fprintf(stderr, "%s: warning: %s\n", program_name, OneLine(text).c_str());
 }
 
 void RequireAddressSpace(size_t bytes) {

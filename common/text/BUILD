@@ -2,56 +2,41 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/moved.bzl", "merged")
 
 package(default_visibility = ["//visibility:public"])
 
-cc_library(
-    name = "xml_text",
-    srcs = ["xml_text.cc"],
-    hdrs = ["xml_text.h"],
-    deps = [":text"],
-)
-
-cc_library(
-    name = "line_splitter",
-    srcs = ["line_splitter.cc"],
-    hdrs = ["line_splitter.h"],
-    deps = ["//common/base"],
-)
-
-cc_library(
-    name = "streams",
-    srcs = ["streams.cc"],
-    hdrs = ["streams.h"],
-)
-
-cc_library(
-    name = "seekable_input",
-    srcs = ["seekable_input.cc"],
-    hdrs = ["seekable_input.h"],
+bundled_library(
+    name = "files",
+    srcs = [
+        "atomic_file.cc",
+        "seekable_input.cc",
+        "streams.cc",
+        "text_file.cc",
+        "whole_file.cc",
+    ],
+    hdrs = [
+        "atomic_file.h",
+        "seekable_input.h",
+        "streams.h",
+        "text_file.h",
+        "whole_file.h",
+    ],
     deps = [
-        ":atomic_file",
-        ":streams",
-        ":whole_file",
+        ":text",
         "//common/base",
         "//third_party:absl",
     ],
 )
 
-cc_library(
-    name = "packed_format",
-    srcs = ["packed_format.cc"],
-    hdrs = ["packed_format.h"],
-    deps = ["//common/base"],
-)
-
-cc_library(
-    name = "atomic_file",
-    srcs = ["atomic_file.cc"],
-    hdrs = ["atomic_file.h"],
-    deps = [
-        ":streams",
-        "//third_party:absl",
+merged(
+    into = ":files",
+    names = [
+        "atomic_file",
+        "seekable_input",
+        "streams",
+        "text_file",
+        "whole_file",
     ],
 )
 
@@ -66,55 +51,44 @@ cc_library(
     ],
 )
 
-cc_library(
-    name = "whole_file",
-    srcs = ["whole_file.cc"],
-    hdrs = ["whole_file.h"],
-    deps = [
-        "//common/base",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "text_file",
-    srcs = ["text_file.cc"],
-    hdrs = ["text_file.h"],
-    deps = [
-        ":line_splitter",
-        ":whole_file",
-        "//common/base",
-        "//third_party:absl",
-    ],
-)
-
+# Does no I/O.
 bundled_library(
     name = "text",
     srcs = [
         "character.cc",
+        "line_splitter.cc",
         "one_line.cc",
+        "packed_format.cc",
         "shell_word.cc",
+        "xml_text.cc",
     ],
     hdrs = [
         "character.h",
+        "line_splitter.h",
         "one_line.h",
+        "packed_format.h",
         "shell_word.h",
         "trimmed.h",
+        "xml_text.h",
     ],
     deps = ["//common/base"],
+)
+
+merged(
+    into = ":text",
+    names = [
+        "line_splitter",
+        "packed_format",
+        "xml_text",
+    ],
 )
 
 bundled_tests(
     name = "tests",
     size = "small",
     deps = [
-        ":atomic_file",
-        ":line_splitter",
-        ":streams",
+        ":files",
         ":text",
-        ":text_file",
-        ":whole_file",
-        ":xml_text",
         "//common/base",
         "//common/text/testing:saved_forms",
         "//third_party:gtest_main",

@@ -27,7 +27,7 @@ bundled_library(
         "//common/base",
         "//common/base:status_text",
         "//common/net:sockets",
-        "//common/text:text_file",
+        "//common/text:files",
         "//third_party:absl",
         "//third_party:openssl",
     ],

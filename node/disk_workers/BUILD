@@ -32,7 +32,7 @@ bundled_library(
         "//node/server:interface",
         "//node/storage",
         "//node/storage/files",
-        "//node/storage/snapshot:work",
+        "//node/storage/snapshot",
         "//third_party:absl",
     ],
 )

@@ -12,57 +12,33 @@ exports_files(
     visibility = ["//verification/mutants:__pkg__"],
 )
 
-cc_library(
+# What the log, disks and messages carry.
+bundled_library(
     name = "command",
-    srcs = ["commands/quote.cc"],
+    srcs = [
+        "commands/command_bytes.cc",
+        "commands/quote.cc",
+    ],
     hdrs = [
+        "commands/claims.h",
+        "commands/command_bytes.h",
         "commands/quote.h",
         "snapshot/slice.h",
         "snapshot/state_part.h",
     ],
-    deps = ["//protocol"],
-)
-
-# What the log, disks and messages carry.
-cc_library(
-    name = "command_bytes",
-    srcs = ["commands/command_bytes.cc"],
-    hdrs = [
-        "commands/claims.h",
-        "commands/command_bytes.h",
-    ],
     deps = [
-        ":command",
         "//common/base",
-        "//common/base:bytes",
         "//protocol",
         "//protocol:fields",
         "//third_party:absl",
     ],
 )
 
-cc_library(
-    name = "hash",
-    hdrs = ["hash.h"],
-    visibility = ["//visibility:private"],
-    deps = ["//common/base"],
-)
-
-cc_library(
-    name = "history",
-    srcs = ["history.cc"],
-    hdrs = ["history.h"],
-    deps = [
-        ":command",
-        ":hash",
-        "//common/base",
-        "//protocol",
-    ],
-)
-
 bundled_library(
-    name = "data",
+    name = "kv",
     srcs = [
+        "commands/limit_check.cc",
+        "commands/txn_check.cc",
         "data/arena.cc",
         "data/block_pool.cc",
         "data/data.cc",
@@ -70,8 +46,26 @@ bundled_library(
         "data/ordered_keys.cc",
         "data/sort_key.cc",
         "data/value_refs.cc",
+        "history.cc",
+        "keyspace.cc",
+        "membership.cc",
+        "snapshot/state_builder.cc",
+        "snapshot/state_copy.cc",
+        "state_machine.cc",
+        "state_txn.cc",
+        "state_versions.cc",
+        "writers/fated.cc",
+        "writers/kept_reads.cc",
+        "writers/operation_hash.cc",
+        "writers/outcomes.cc",
+        "writers/result_hash.cc",
+        "writers/writer_set.cc",
+        "writers/writer_set_copy.cc",
+        "writers/writers.cc",
     ],
     hdrs = [
+        "commands/limit_check.h",
+        "commands/txn_check.h",
         "data/arena.h",
         "data/block_pool.h",
         "data/data.h",
@@ -79,94 +73,25 @@ bundled_library(
         "data/item.h",
         "data/ordered_keys.h",
         "data/pooled_set.h",
-        "snapshot/run_both.h",
         "data/sort_key.h",
         "data/value_refs.h",
-    ],
-    visibility = ["//visibility:private"],
-    deps = [
-        ":command",
-        ":hash",
-        "//common/base",
-        "//protocol",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "outcomes",
-    srcs = [
-        "writers/kept_reads.cc",
-        "writers/operation_hash.cc",
-        "writers/outcomes.cc",
-        "writers/result_hash.cc",
-    ],
-    hdrs = [
+        "hash.h",
+        "history.h",
+        "keyspace.h",
+        "membership.h",
+        "snapshot/run_both.h",
+        "snapshot/state_builder.h",
+        "state_machine.h",
+        "writers/fated.h",
         "writers/kept_reads.h",
         "writers/operation_hash.h",
         "writers/outcomes.h",
         "writers/result_hash.h",
-    ],
-    visibility = ["//visibility:private"],
-    deps = [
-        ":command",
-        ":hash",
-        "//common/base",
-        "//protocol",
-    ],
-)
-
-bundled_library(
-    name = "writers",
-    srcs = [
-        "writers/fated.cc",
-        "writers/writer_set.cc",
-        "writers/writer_set_copy.cc",
-        "writers/writers.cc",
-    ],
-    hdrs = [
-        "writers/fated.h",
         "writers/writer_set.h",
         "writers/writers.h",
     ],
-    visibility = ["//visibility:private"],
     deps = [
         ":command",
-        ":hash",
-        ":outcomes",
-        "//common/base",
-        "//protocol",
-    ],
-)
-
-bundled_library(
-    name = "kv",
-    srcs = [
-        "keyspace.cc",
-        "commands/limit_check.cc",
-        "membership.cc",
-        "snapshot/state_builder.cc",
-        "snapshot/state_copy.cc",
-        "state_machine.cc",
-        "state_txn.cc",
-        "state_versions.cc",
-        "commands/txn_check.cc",
-    ],
-    hdrs = [
-        "keyspace.h",
-        "commands/limit_check.h",
-        "membership.h",
-        "snapshot/state_builder.h",
-        "state_machine.h",
-        "commands/txn_check.h",
-    ],
-    deps = [
-        ":command",
-        ":data",
-        ":hash",
-        ":history",
-        ":outcomes",
-        ":writers",
         "//common/base",
         "//protocol",
         "//third_party:absl",
@@ -184,8 +109,7 @@ cc_library(
     visibility = ["//visibility:private"],
     deps = [
         ":command",
-        ":outcomes",
-        ":writers",
+        ":kv",
         "//common/base",
         "//protocol",
     ],
@@ -199,7 +123,7 @@ cc_library(
     visibility = ["//visibility:private"],
     deps = [
         ":command",
-        ":writers",
+        ":kv",
         "//common/base",
         "//protocol",
     ],
@@ -237,17 +161,11 @@ bundled_tests(
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":command",
-        ":command_bytes",
         ":command_generator",
-        ":data",
-        ":hash",
-        ":history",
         ":kv",
-        ":outcomes",
         ":reference_model",
         ":store",
         ":txn_ops",
-        ":writers",
         "//common/base",
         "//protocol",
         "//third_party:absl",

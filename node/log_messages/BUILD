@@ -14,7 +14,7 @@ bundled_library(
     hdrs = ["server_notices.h"],
     deps = [
         "//common/base",
-        "//common/process:names",
+        "//common/process",
         "//node/logging:notice",
         "//node/raft:types",
         "//node/server:interface",

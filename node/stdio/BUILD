@@ -1,6 +1,5 @@
 # The front end on stdin and stdout: Maelstrom's lines, real or virtual time, and their end.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
 package(default_visibility = [
@@ -17,24 +16,26 @@ exports_files(
 bundled_library(
     name = "stdio",
     srcs = [
+        "auto_directory.cc",
         "line_reader.cc",
+        "seen_ids.cc",
         "stdio_driver.cc",
         "stdio_driver_end.cc",
     ],
     hdrs = [
+        "auto_directory.h",
         "line_reader.h",
+        "seen_ids.h",
         "stdio_driver.h",
     ],
     deps = [
-        ":seen_ids",
         "//common/base",
         "//common/json",
         "//common/net:clock",
-        "//common/text:line_splitter",
-        "//common/text:text_file",
+        "//common/text",
+        "//common/text:files",
         "//node/disk_workers",
-        "//node/host:local_node",
-        "//node/host:start",
+        "//node/host",
         "//node/log_messages",
         "//node/logging",
         "//node/raft",
@@ -51,34 +52,11 @@ bundled_library(
     ],
 )
 
-cc_library(
-    name = "auto_directory",
-    srcs = ["auto_directory.cc"],
-    hdrs = ["auto_directory.h"],
-    deps = [
-        "//common/text:whole_file",
-        "//node/storage/files",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "seen_ids",
-    srcs = ["seen_ids.cc"],
-    hdrs = ["seen_ids.h"],
-    deps = [
-        "//common/base",
-        "//third_party:absl",
-    ],
-)
-
 bundled_tests(
     name = "tests",
     size = "small",
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
-        ":auto_directory",
-        ":seen_ids",
         ":stdio",
         "//common/base",
         "//node/storage/files",

@@ -16,10 +16,9 @@ bundled_library(
     deps = [
         "//common/base",
         "//common/base:status_text",
+        "//common/process",
         "//common/process:cli_app",
         "//common/process:counts",
-        "//common/process:processors",
-        "//common/process:progress",
         "//common/text",
         "//harness:commands",
         "//harness/report",

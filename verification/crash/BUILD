@@ -28,8 +28,6 @@ bundled_library(
     ],
     deps = [
         "//cluster",
-        "//cluster:envelope",
-        "//cluster:process",
         "//common/base",
         "//common/json",
         "//third_party:absl",
@@ -169,9 +167,7 @@ bundled_tests(
     deps = [
         ":crash",
         "//cluster",
-        "//cluster:envelope",
         "//cluster:node_program",
-        "//cluster:process",
         "//cluster:temp_dir",
         "//common/base",
         "//common/json",

@@ -33,7 +33,7 @@ cc_library(
         "//node/net:hello",
         "//node/recorder",
         "//node/wire:gateway",
-        "//node/wire/peer:frame",
+        "//node/wire/peer",
         "//node/wire/testing:random_messages",
         "//node/wire/testing:sealed_frame",
         "//protocol:codec",

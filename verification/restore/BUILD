@@ -14,7 +14,7 @@ cc_library(
     deps = [
         "//common/base",
         "//node/backup",
-        "//node/host:local_node",
+        "//node/host",
         "//node/storage/testing:simulated_file_system",
         "//protocol",
         "//protocol:backup_pieces",
@@ -43,7 +43,7 @@ bundled_tests(
         "//node/server",
         "//node/storage",
         "//node/storage/files",
-        "//node/storage/snapshot:format",
+        "//node/storage/snapshot",
         "//protocol:backup_pieces",
         "//protocol:codec",
         "//third_party:gtest_main",

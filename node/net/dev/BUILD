@@ -25,7 +25,7 @@ bundled_library(
         "//common/net:clock",
         "//common/net:sockets",
         "//common/text",
-        "//node/host:start",
+        "//node/host",
         "//node/logging",
         "//node/monitoring",
         "//node/storage/files",

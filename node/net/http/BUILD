@@ -78,7 +78,6 @@ bundled_library(
         "//protocol",
         "//protocol:backup_pieces",
         "//protocol:codec",
-        "//protocol:session",
         "//third_party:absl",
     ],
 )

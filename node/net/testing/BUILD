@@ -12,7 +12,7 @@ cc_library(
         "//node/net:hello",
         "//node/net:peers",
         "//node/server:interface",
-        "//node/wire/peer:frame",
+        "//node/wire/peer",
         "//node/wire/testing:sealed_frame",
         "//third_party:absl",
     ],

@@ -20,11 +20,11 @@ bundled_library(
         "//common/base",
         "//node/host",
         "//node/kv",
-        "//node/kv:command_bytes",
+        "//node/kv:command",
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
-        "//node/wire/disk:state_codec",
+        "//node/wire/disk",
         "//third_party:absl",
     ],
 )
@@ -35,7 +35,6 @@ cc_library(
     deps = [
         ":cluster",
         "//node/kv:command",
-        "//node/kv:command_bytes",
         "//node/server:interface",
         "//protocol",
         "//third_party:gtest_main",

@@ -1,5 +1,3 @@
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
-
 # Snapshots on disk: their format, the files that hold them, and the work that is done on them.
 load("//:tools/bundle.bzl", "bundled_library")
 
@@ -12,73 +10,44 @@ exports_files(
 )
 
 bundled_library(
-    name = "format",
-    srcs = [
-        "snapshot_draft.cc",
-        "snapshot_format.cc",
-        "snapshot_names.cc",
-        "snapshot_reader.cc",
-        "snapshot_writer.cc",
-    ],
-    hdrs = [
-        "snapshot_checksum.h",
-        "snapshot_draft.h",
-        "snapshot_format.h",
-        "snapshot_names.h",
-        "snapshot_reader.h",
-        "snapshot_writer.h",
-    ],
-    deps = [
-        "//common/base",
-        "//node/raft:types",
-        "//node/server:interface",
-        "//node/storage/files",
-        "//node/storage/wal:format",
-        "//node/wire/disk:binary",
-        "//third_party:absl",
-        "//third_party:xxhash",
-        "//third_party:zstd",
-    ],
-)
-
-bundled_library(
-    name = "files",
+    name = "snapshot",
     srcs = [
         "open_snapshots.cc",
         "snapshot_directory.cc",
         "snapshot_directory.h",
+        "snapshot_draft.cc",
+        "snapshot_format.cc",
         "snapshot_load.cc",
+        "snapshot_names.cc",
+        "snapshot_reader.cc",
+        "snapshot_work.cc",
+        "snapshot_writer.cc",
     ],
     hdrs = [
         "background.h",
         "open_snapshots.h",
+        "snapshot_checksum.h",
+        "snapshot_draft.h",
+        "snapshot_format.h",
         "snapshot_load.h",
+        "snapshot_names.h",
+        "snapshot_reader.h",
         "snapshot_store.h",
+        "snapshot_work.h",
+        "snapshot_writer.h",
     ],
     deps = [
-        ":format",
         "//common/base",
         "//node/kv",
         "//node/kv:command",
         "//node/raft:types",
+        "//node/server:interface",
         "//node/storage/files",
-        "//node/storage/wal:format",
-        "//node/wire/disk:state_codec",
+        "//node/storage/wal",
+        "//node/wire/disk",
         "//protocol",
         "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "work",
-    srcs = ["snapshot_work.cc"],
-    hdrs = ["snapshot_work.h"],
-    deps = [
-        ":files",
-        "//node/kv",
-        "//node/raft:types",
-        "//node/server:interface",
-        "//node/wire/disk:state_codec",
-        "//third_party:absl",
+        "//third_party:xxhash",
+        "//third_party:zstd",
     ],
 )

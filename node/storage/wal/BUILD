@@ -10,55 +10,39 @@ exports_files(
 )
 
 bundled_library(
-    name = "format",
-    srcs = [
-        "frame.cc",
-        "segment.cc",
-        "segment_reader.cc",
-    ],
-    hdrs = [
-        "format.h",
-        "frame.h",
-        "segment.h",
-        "segment_reader.h",
-        "zeros.h",
-    ],
-    deps = [
-        "//common/base",
-        "//common/process:names",
-        "//node/raft:types",
-        "//node/storage/files",
-        "//third_party:absl",
-        "//third_party:xxhash",
-    ],
-)
-
-bundled_library(
     name = "wal",
     srcs = [
+        "frame.cc",
         "highest_entry.h",
         "identity.cc",
         "prepared_file.cc",
         "prepared_file.h",
         "read_log.cc",
         "record_replay.cc",
+        "segment.cc",
+        "segment_reader.cc",
         "segmented_log.cc",
     ],
     hdrs = [
+        "format.h",
+        "frame.h",
         "identity.h",
         "log_store.h",
         "read_log.h",
         "record_replay.h",
+        "segment.h",
+        "segment_reader.h",
         "segmented_log.h",
+        "zeros.h",
     ],
     deps = [
-        ":format",
         "//common/base",
+        "//common/process",
         "//common/text:file_name",
         "//node/raft:types",
         "//node/server:interface",
         "//node/storage/files",
-        "//node/wire/disk:binary",
+        "//node/wire/disk",
         "//third_party:absl",
         "//third_party:xxhash",
     ],

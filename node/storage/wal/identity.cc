@@ -14,11 +14,11 @@
 namespace tidemark::storage {
 namespace {
 
-constexpr std::string_view kMagic = "TMARKIDY";
-constexpr size_t kVersionAt = 8;
+constexpr std::string_view kIdentityMagic = "TMARKIDY";
+constexpr size_t kIdentityVersionAt = 8;
 constexpr size_t kCountAt = 12;
-constexpr size_t kIncarnationAt = 16;
-constexpr size_t kClusterAt = 24;
+constexpr size_t kIdentityIncarnationAt = 16;
+constexpr size_t kIdentityClusterAt = 24;
 constexpr size_t kNamesAt = 28;
 constexpr size_t kChecksumBytes = 8;
 // Much larger than any real identity. A larger file is not read.
@@ -45,18 +45,18 @@ bool TakeName(std::string_view* bytes, std::string* name) {
 absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
   if (bytes.size() < kNamesAt + kChecksumBytes) return absl::DataLossError("it is cut short");
   const std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
-  if (body.substr(0, kMagic.size()) != kMagic) {
+  if (body.substr(0, kIdentityMagic.size()) != kIdentityMagic) {
     return absl::DataLossError("it does not begin as an identity does");
   }
   if (GetInteger<uint64_t>(bytes, body.size()) != Checksum(body)) {
     return absl::DataLossError("it does not match its checksum");
   }
-  if (const auto version = GetInteger<uint32_t>(body, kVersionAt); !ReadsFormat(version)) {
+  if (const auto version = GetInteger<uint32_t>(body, kIdentityVersionAt); !ReadsFormat(version)) {
     return OtherFormat(version);
   }
   Identity identity;
-  identity.owner.incarnation = Incarnation(GetInteger<uint64_t>(body, kIncarnationAt));
-  identity.cluster = ClusterId(GetInteger<uint32_t>(body, kClusterAt));
+  identity.owner.incarnation = Incarnation(GetInteger<uint64_t>(body, kIdentityIncarnationAt));
+  identity.cluster = ClusterId(GetInteger<uint32_t>(body, kIdentityClusterAt));
   std::string_view names = body.substr(kNamesAt);
   bool whole = TakeName(&names, &identity.owner.id);
   const auto count = GetInteger<uint32_t>(body, kCountAt);
@@ -74,7 +74,7 @@ std::string DirectoryName(const NodeId& node_id) { return FileNameFor(node_id); 
 std::string IdentityPath(const std::string& node_dir) { return node_dir + "/identity"; }
 
 std::string EncodeIdentity(const Identity& identity) {
-  std::string bytes(kMagic);
+  std::string bytes(kIdentityMagic);
   AppendInteger(kOldestFormat, &bytes);
   AppendInteger(static_cast<uint32_t>(identity.node_ids.size()), &bytes);
   AppendInteger(identity.owner.incarnation.value(), &bytes);

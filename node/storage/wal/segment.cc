@@ -29,7 +29,7 @@ constexpr size_t kClusterAt = 80;
 constexpr size_t kChecksumAt = 88;
 static_assert(kChecksumAt + sizeof(uint64_t) == kSegmentHeaderBytes);
 
-uint64_t Checksum(std::string_view header) { return XXH3_64bits(header.data(), kChecksumAt); }
+uint64_t HeaderChecksum(std::string_view header) { return XXH3_64bits(header.data(), kChecksumAt); }
 
 absl::Status CheckBounds(const SegmentHeader& header) {
   const uint64_t end = header.start + header.size;
@@ -57,7 +57,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   PutInteger(header.before.index.value(), &bytes[kBeforeIndexAt]);
   PutInteger(header.incarnation.value(), &bytes[kIncarnationAt]);
   PutInteger(header.cluster.value(), &bytes[kClusterAt]);
-  PutInteger(Checksum(bytes), &bytes[kChecksumAt]);
+  PutInteger(HeaderChecksum(bytes), &bytes[kChecksumAt]);
   return bytes;
 }
 
@@ -66,7 +66,7 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (bytes.substr(0, kMagic.size()) != kMagic) {
     return absl::DataLossError("it does not begin as a segment of a log does");
   }
-  if (GetInteger<uint64_t>(bytes, kChecksumAt) != Checksum(bytes)) {
+  if (GetInteger<uint64_t>(bytes, kChecksumAt) != HeaderChecksum(bytes)) {
     return absl::DataLossError("its header does not match its checksum");
   }
   if (const auto version = GetInteger<uint32_t>(bytes, kVersionAt); !ReadsFormat(version)) {

@@ -1,58 +1,33 @@
 # What a node keeps on its disk: records, and the state in snapshots.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
 
-cc_library(
-    name = "state_codec",
-    srcs = ["state_codec.cc"],
+bundled_library(
+    name = "disk",
+    srcs = [
+        "binary.cc",
+        "record_text.cc",
+        "state_codec.cc",
+    ],
     hdrs = [
+        "binary.h",
+        "record_fields.h",
+        "record_text.h",
         "state_codec.h",
         "state_fields.h",
     ],
     deps = [
         "//common/base",
-        "//common/base:bytes",
-        "//node/kv:command",
-        "//node/kv:command_bytes",
-        "//protocol:fields",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "binary",
-    srcs = ["binary.cc"],
-    hdrs = [
-        "binary.h",
-        "record_fields.h",
-    ],
-    deps = [
-        "//common/base",
-        "//common/base:bytes",
-        "//node/raft:types",
-        "//node/server:interface",
-        "//node/wire/peer:messages",
-        "//third_party:absl",
-    ],
-)
-
-# Records for people.
-cc_library(
-    name = "record_text",
-    srcs = ["record_text.cc"],
-    hdrs = ["record_text.h"],
-    deps = [
-        ":binary",
-        "//common/base",
         "//common/json",
+        "//node/kv:command",
         "//node/raft:types",
         "//node/server:interface",
         "//node/wire/peer",
-        "//node/wire/peer:messages",
+        "//protocol:fields",
+        "//third_party:absl",
     ],
 )
 
@@ -65,14 +40,11 @@ bundled_tests(
     size = "small",
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
-        ":binary",
-        ":state_codec",
+        ":disk",
         "//common/base",
-        "//common/base:bytes",
         "//common/json",
         "//node/kv",
         "//node/kv:command",
-        "//node/kv:command_bytes",
         "//node/wire/testing:random_messages",
         "//protocol",
         "//third_party:absl",

@@ -9,7 +9,7 @@ bundled_library(
     name = "scripted",
     srcs = glob(["*_test.cc"]),
     deps = [
-        "//node/kv:command_bytes",
+        "//node/kv:command",
         "//node/raft:types",
         "//node/raft/testing:members",
         "//node/raft/testing:node_under_test",

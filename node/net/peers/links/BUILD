@@ -43,7 +43,7 @@ bundled_library(
         "//node/raft:types",
         "//node/server",
         "//node/server:interface",
-        "//node/wire/peer:frame",
+        "//node/wire/peer",
         "//protocol",
         "//third_party:absl",
     ],
