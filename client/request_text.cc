@@ -151,15 +151,15 @@ protocol::RequestBody ToRequest(const RywRead& read, const SessionState& session
 
 Call ScanCall(const Scan& scan, bool count_only, SessionState* session) {
   const protocol::ScanRequest request{
-      .scan = {.prefix = TextOrNone(scan.prefix),
-               .start = TextOrNone(scan.start),
-               .end = TextOrNone(scan.end),
-               .after = TextOrNone(scan.after),
-               .limit = count_only ? protocol::kDefaultPageLimit : scan.limit,
-               .reverse = scan.reverse,
-               .keys_only = scan.keys_only && !count_only,
-               .count_only = count_only,
-               .meta = scan.meta && !count_only},
+      .scan = protocol::Scan{.prefix = TextOrNone(scan.prefix),
+                             .start = TextOrNone(scan.start),
+                             .end = TextOrNone(scan.end),
+                             .after = TextOrNone(scan.after),
+                             .limit = count_only ? protocol::kDefaultPageLimit : scan.limit,
+                             .reverse = scan.reverse,
+                             .keys_only = scan.keys_only && !count_only,
+                             .count_only = count_only,
+                             .meta = scan.meta && !count_only},
       .last_write_index = Index(session->last_write_index()),
       .prefer_follower = scan.prefer_follower,
       .max_wait = DurationOf(scan.max_wait),
@@ -228,12 +228,13 @@ Call CallOf(const BatchRead& request, SessionState* session) {
     return {.problem = Concat("a batch read takes from 1 to ", protocol::kMaxBatchKeys,
                               " keys, not ", request.keys.size())};
   }
-  protocol::ScanRequest batch{.scan = {.meta = request.meta},
+  protocol::BatchRead read{.meta = request.meta};
+  for (const Json& key : request.keys) read.keys.push_back(key.text());
+  protocol::ScanRequest batch{.scan = std::move(read),
                               .last_write_index = Index(session->last_write_index()),
                               .prefer_follower = request.prefer_follower,
                               .max_wait = DurationOf(request.max_wait),
                               .bounds = BoundsOf(request)};
-  for (const Json& key : request.keys) batch.scan.keys.push_back(key.text());
   return {.body = protocol::RequestText(std::move(batch)),
           .session = session,
           .level = kBatchLevel,

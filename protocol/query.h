@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "protocol/session.h"
@@ -36,11 +37,18 @@ struct Scan {
   bool keys_only = false;
   bool count_only = false;  // no items, and `limit` does not apply
   bool meta = false;
-  // If there are any, this is a batch read of them, and of the fields above only `meta` applies.
-  std::vector<std::string> keys;
-  constexpr bool is_batch() const { return !keys.empty(); }
   bool operator==(const Scan&) const = default;
 };
+
+// Selects from 1 to kMaxBatchKeys keys by name.
+struct BatchRead {
+  std::vector<std::string> keys;
+  bool meta = false;
+  bool operator==(const BatchRead&) const = default;
+};
+
+// The keys of a page.
+using Selection = std::variant<Scan, BatchRead>;
 
 struct PageItem {
   std::string key;

@@ -6,9 +6,12 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "common/base/assert.h"
 #include "common/base/described.h"
+#include "common/base/overloaded.h"
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
 #include "protocol/key_order.h"
@@ -64,12 +67,8 @@ void DescribeBatchKeys(Visitor& visit, FieldRef<Visitor, std::vector<std::string
 }
 
 template <typename Visitor>
-void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
-  auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta, keys] = scan;
-  if (OfClients<Visitor> && !keys.empty()) {  // the type has said that it is a batch read
-    DescribeBatchKeys(visit, keys);
-    return DescribeFlag(visit, "meta", meta);
-  }
+void DescribeScan(Visitor& visit, FieldRef<Visitor, Scan> scan) {
+  auto& [prefix, start, end, after, limit, reverse, keys_only, count_only, meta] = scan;
   DescribePrefix(visit, prefix);
   DescribeAddedValue(visit, "start", start);
   DescribeAddedValue(visit, "end", end);
@@ -89,7 +88,39 @@ void Describe(Visitor& visit, FieldRef<Visitor, Scan> scan) {
   DescribeFlag(visit, "keys_only", keys_only);
   DescribeFlag(visit, "count_only", count_only);
   DescribeFlag(visit, "meta", meta);
-  if (!OfClients<Visitor>) DescribeBatchKeys(visit, keys);
+}
+
+// A client names the case in the `type` of its request. The other forms have no tag: they have the
+// fields of a scan, and then keys if it is a batch read.
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, Selection> selection) {
+  if constexpr (OfClients<Visitor>) {
+    std::visit(Overloaded{[&](FieldRef<Visitor, Scan> scan) { DescribeScan(visit, scan); },
+                          [&](FieldRef<Visitor, BatchRead> batch) {
+                            auto& [keys, meta] = batch;
+                            DescribeBatchKeys(visit, keys);
+                            DescribeFlag(visit, "meta", meta);
+                          }},
+               selection);
+  } else if constexpr (Visitor::kFills) {
+    Scan& scan = selection.template emplace<Scan>();
+    std::vector<std::string> keys;
+    DescribeScan(visit, scan);
+    DescribeBatchKeys(visit, keys);
+    if (!keys.empty()) selection = BatchRead{std::move(keys), scan.meta};
+  } else {
+    std::visit(Overloaded{[&](const Scan& scan) {
+                            DescribeScan(visit, scan);
+                            DescribeBatchKeys(visit, std::vector<std::string>());
+                          },
+                          [&](const BatchRead& batch) {
+                            const auto& [keys, meta] = batch;
+                            TM_ASSERT(!keys.empty());  // it would be read as a scan of all keys
+                            DescribeScan(visit, Scan{.meta = meta});
+                            DescribeBatchKeys(visit, keys);
+                          }},
+               selection);
+  }
 }
 
 template <typename Visitor>

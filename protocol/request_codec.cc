@@ -75,7 +75,6 @@ class RequestReader : public JsonFieldReader {
   void Values(std::string_view name, std::vector<std::string>& values, size_t high) {
     const Checked list = object().Field(name);
     const size_t size = list.Items(1, high);
-    values.clear();
     for (size_t i = 0; i < size && list.ok(); ++i) values.push_back(list.Item(i).Canonical());
   }
   // A session token, as an object or a text. `{}` is none.
@@ -142,7 +141,7 @@ void DecodePart(const Checked& body, RequestBody* request) {
 
 void DecodeBatchRead(const Checked& body, RequestBody* request) {
   auto& batch = request->emplace<ScanRequest>();
-  batch.scan.keys.emplace_back();
+  batch.scan.emplace<BatchRead>();
   DecodeFields(body, batch);
 }
 

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "common/base/described.h"
+#include "common/base/overloaded.h"
 #include "protocol/client_fields.h"
 #include "protocol/command_fields.h"
 #include "protocol/feed_fields.h"
@@ -52,7 +53,11 @@ constexpr std::string_view TypeOf(ChangeMember::Kind kind) {
 constexpr std::string_view TypeOf(const ChangeMember* change) { return TypeOf(change->kind); }
 inline constexpr std::string_view kBatchRead = "batch_read";
 constexpr std::string_view TypeOf(const ScanRequest* request) {
-  return request != nullptr && request->scan.is_batch() ? kBatchRead : LabelOf(request).name;
+  const std::string_view scan = LabelOf(request).name;
+  if (request == nullptr) return scan;
+  return std::visit(
+      Overloaded{[scan](const Scan&) { return scan; }, [](const BatchRead&) { return kBatchRead; }},
+      request->scan);
 }
 inline std::string_view TypeOf(const WriteRequest* write) {
   return std::visit([](const auto& operation) { return TypeOf(&operation); }, write->operation);

@@ -86,7 +86,7 @@ struct RywReadRequest {
 
 // A scan or a batch read. It is decided as a RywReadRequest is, but never proved.
 struct ScanRequest {
-  Scan scan;
+  Selection scan;
   Index last_write_index;
   bool prefer_follower = true;
   std::optional<Duration> max_wait;
@@ -285,7 +285,7 @@ struct ScanOk {
   Session since;  // the state that the page shows
   Served served;
   ReadBounds bounds;
-  bool is_batch = false;
+  bool is_batch = false;  // clients get it as a batch_read_ok
   bool operator==(const ScanOk&) const = default;
 };
 struct ChangesOk {

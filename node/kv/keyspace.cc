@@ -37,7 +37,7 @@ std::optional<KeyMeta> Keyspace::MetaOf(const Item& item) const {
   return meta;
 }
 
-Page Keyspace::ReadBatch(const protocol::Scan& batch) const {
+Page Keyspace::ReadBatch(const protocol::BatchRead& batch) const {
   std::vector<const Item*> items;
   items.reserve(batch.keys.size());
   uint64_t bytes = 0;
@@ -61,7 +61,6 @@ Page Keyspace::ReadBatch(const protocol::Scan& batch) const {
 // The size of the page bounds the time that this takes.
 Page Keyspace::Scan(const protocol::Scan& scan) const {
   TM_ASSERT(scan.limit > 0);
-  if (scan.is_batch()) return ReadBatch(scan);
   Page page;
   if (scan.count_only) {
     const KeyCount counted = data_.CountKeys(scan, kMaxCounted);

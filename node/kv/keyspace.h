@@ -32,6 +32,7 @@ class Keyspace {
   // The first page of what `scan` selects: at least one key if there is any, and otherwise no more
   // than limits().answer bytes. A count is by pages too. REQUIRES: this is not a fork.
   protocol::Page Scan(const protocol::Scan& scan) const;
+  protocol::Page ReadBatch(const protocol::BatchRead& batch) const;
 
   // The time of this state, which only ticks move, and how many keys are to expire.
   uint64_t clock_ms() const { return versions_ ? versions_->clock_ms : 0; }
@@ -62,9 +63,6 @@ class Keyspace {
   History history_;
   Limits limits_;
   std::optional<Versions> versions_;
-
- private:
-  protocol::Page ReadBatch(const protocol::Scan& batch) const;
 };
 
 }  // namespace tidemark::kv

@@ -17,12 +17,13 @@ bool IsWithin(std::string_view prefix, std::string_view key) {
   return prefix.empty() || protocol::HasKeyPrefix(key, prefix);
 }
 
+bool IsWithin(std::string_view prefix, const protocol::BatchRead& batch) {
+  return std::ranges::all_of(batch.keys,
+                             [prefix](const std::string& key) { return IsWithin(prefix, key); });
+}
+
 // The keys with a prefix are adjacent, so the two ends of a range decide.
 bool IsWithin(std::string_view prefix, const protocol::Scan& scan) {
-  if (scan.is_batch()) {
-    return std::ranges::all_of(scan.keys,
-                               [prefix](const std::string& key) { return IsWithin(prefix, key); });
-  }
   if (!scan.prefix.empty()) return IsWithin(prefix, scan.prefix);
   return IsWithin(prefix, scan.start) && IsWithin(prefix, scan.end);
 }
@@ -39,10 +40,11 @@ std::optional<Demand> DemandWithin(std::string_view prefix, const protocol::Requ
                           read.explain};
           },
           [&](const protocol::ScanRequest& read) -> Result {
-            if (!IsWithin(prefix, read.scan)) return std::nullopt;
-            return Demand{&read.bounds,        read.last_write_index, read.prefer_follower,
-                          read.max_wait,       read.explain,          nullptr,
-                          read.scan.is_batch()};
+            const auto is_within = [prefix](const auto& keys) { return IsWithin(prefix, keys); };
+            if (!std::visit(is_within, read.scan)) return std::nullopt;
+            return Demand{&read.bounds,  read.last_write_index, read.prefer_follower,
+                          read.max_wait, read.explain,          nullptr,
+                          &read.scan};
           },
           [&](const protocol::ChangesRequest& read) -> Result {
             const protocol::Watch& watch = read.watch;

@@ -19,7 +19,7 @@ struct Demand {
   std::optional<Duration> max_wait;  // for the copy to catch up
   bool explain = false;
   const protocol::Watch* watch = nullptr;
-  bool is_batch = false;
+  const protocol::Selection* scan = nullptr;
 };
 
 // Returns nullopt unless `request` is such a read, and all that it selects has `prefix`.

@@ -6,6 +6,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "node/replica/coverage.h"
+#include "node/server/reads/listing.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
 
@@ -101,8 +102,7 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
             return holds_alternative<protocol::MembersOk>(reply);
           },
           [&](const protocol::ScanRequest& scan) {
-            return scanned != nullptr && scanned->is_batch == scan.scan.is_batch() &&
-                   (!scanned->is_batch || scanned->page.items.size() == scan.scan.keys.size());
+            return scanned != nullptr && server::Answers(*scanned, scan.scan);
           },
           [&](const protocol::ChangesRequest& changes) {
             const auto has_since = [](const protocol::Change& change) {

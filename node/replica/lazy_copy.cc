@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "common/text/one_line.h"
 #include "node/server/sizes.h"
 #include "protocol/key_order.h"
@@ -18,12 +19,19 @@ constexpr size_t kMaxListedReads = 100;
 
 bool ScanSelects(const protocol::Scan& scan, const std::string& key) {
   using protocol::KeyLess;
-  if (scan.is_batch()) return std::ranges::count(scan.keys, key) > 0;
   return (scan.prefix.empty() || protocol::HasKeyPrefix(key, scan.prefix)) &&
          (scan.start.empty() || !KeyLess(key, scan.start)) &&
          (scan.end.empty() || KeyLess(key, scan.end)) &&
          (scan.after.empty() ||
           (scan.reverse ? KeyLess(key, scan.after) : KeyLess(scan.after, key)));
+}
+
+bool IsSelected(const protocol::Selection& selection, const std::string& key) {
+  return std::visit(Overloaded{[&](const protocol::Scan& scan) { return ScanSelects(scan, key); },
+                               [&](const protocol::BatchRead& batch) {
+                                 return std::ranges::count(batch.keys, key) > 0;
+                               }},
+                    selection);
 }
 
 // Removes the entries up to `index` and returns them.
@@ -102,7 +110,7 @@ void LazyCopy::NoteIfOutdated(const protocol::RequestBody& read, Index need) {
   const protocol::FeedChange* missed = nullptr;
   for (const Queued& queued : queue_) {
     for (const protocol::FeedChange& change : queued.page.changes) {
-      if (scan != nullptr ? ScanSelects(scan->scan, change.key)
+      if (scan != nullptr ? IsSelected(scan->scan, change.key)
                           : change.key == std::get<protocol::RywReadRequest>(read).key) {
         missed = &change;
       }

@@ -104,8 +104,11 @@ void Reads::Add(OpenRequest&& open) {
 }
 
 bool Reads::HasCopyFor(const Demand& demand) const {
+  const raft::Level level =
+      demand.scan != nullptr ? server::LevelFor(*demand.scan) : server::kQueryLevel;
+  // A copy with versions proves kQueryLevel, even before an upstream has told the level.
   return store_.has_versions() &&
-         (!demand.is_batch || freshness_.level() >= server::kBatchLevel.value());
+         (level == server::kQueryLevel || freshness_.level() >= level.value());
 }
 
 // On a full link, the feed can bring a value long before all the replies that contain it.

@@ -34,7 +34,7 @@ struct ForwardRead {
   bool meta = false;
   std::optional<Duration> max_staleness;  // counts back from the question's arrival
   // One of these may stand in the place of the key. The leader does not wait for a change.
-  std::optional<protocol::Scan> scan;
+  std::optional<protocol::Selection> scan;
   std::optional<protocol::Watch> watch;
 
   bool needs_level_2() const { return meta || max_staleness || scan || watch; }

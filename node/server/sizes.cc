@@ -78,10 +78,18 @@ size_t PageBytes(const protocol::FeedOk& page) {
 
 }  // namespace
 
-size_t HeldBytes(const protocol::Scan& scan) {
-  size_t sum = scan.prefix.size() + scan.start.size() + scan.end.size() + scan.after.size();
-  for (const std::string& key : scan.keys) sum += sizeof(std::string) + key.size();
-  return sum;
+size_t HeldBytes(const protocol::Selection& selection) {
+  return std::visit(Overloaded{[](const protocol::Scan& scan) {
+                                 return scan.prefix.size() + scan.start.size() + scan.end.size() +
+                                        scan.after.size();
+                               },
+                               [](const protocol::BatchRead& batch) {
+                                 size_t sum = 0;
+                                 for (const std::string& key : batch.keys)
+                                   sum += sizeof(std::string) + key.size();
+                                 return sum;
+                               }},
+                    selection);
 }
 
 size_t HeldBytes(const protocol::Operation& operation) {

@@ -13,7 +13,7 @@ namespace tidemark::server {
 // The bytes that a request takes while it is open: its texts and the structs around them.
 size_t HeldBytes(const protocol::ClientRequest& request);
 size_t HeldBytes(const protocol::Operation& operation);
-size_t HeldBytes(const protocol::Scan& scan);
+size_t HeldBytes(const protocol::Selection& selection);
 
 // The bytes that a reply or an answer takes until it is sent.
 size_t AnswerBytes(const protocol::ReplyBody& body);

@@ -44,7 +44,9 @@ protocol::ReplyBody ReplyTo(const protocol::RequestBody& request, bool fails) {
     return protocol::RywReadOk{read->key, served, protocol::KeyMeta{kState.index, kState.stamp, 5}};
   }
   if (const auto* scan = std::get_if<protocol::ScanRequest>(&request)) {
-    return protocol::ScanOk{{{}, 0, std::max(scan->scan.after, scan->scan.prefix)}, kState, served};
+    const auto* const range = std::get_if<protocol::Scan>(&scan->scan);
+    return protocol::ScanOk{
+        {{}, 0, range != nullptr ? std::max(range->after, range->prefix) : ""}, kState, served};
   }
   if (const auto* changes = std::get_if<protocol::ChangesRequest>(&request)) {
     const std::string key = std::max<std::string>(changes->watch.key, "\"\"");

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "common/json/excerpt.h"
 
 namespace tidemark::net {
@@ -13,10 +14,9 @@ namespace {
 
 constexpr std::string_view kEmptyKey = R"("")";
 
-bool IsProbe(const protocol::ScanRequest& request) {
-  return request.bounds.max_staleness == Duration() &&
-         request.scan ==
-             protocol::Scan{.prefix = std::string(kEmptyKey), .limit = 1, .keys_only = true};
+bool IsProbe(const protocol::Scan& scan, const protocol::ReadBounds& bounds) {
+  return bounds.max_staleness == Duration() &&
+         scan == protocol::Scan{.prefix = std::string(kEmptyKey), .limit = 1, .keys_only = true};
 }
 
 Access AccessFor(protocol::TxnOp::Kind kind) {
@@ -44,20 +44,9 @@ class KeyCheck {
   Permission operator()(const protocol::ReadRequest& read) const { return Read(read.key); }
   Permission operator()(const protocol::RywReadRequest& read) const { return Read(read.key); }
   Permission operator()(protocol::ScanRequest& request) const {
-    protocol::Scan& scan = request.scan;
-    for (const std::string& key : scan.keys) {
-      if (!rights_.Allows(Access::kRead, key)) return Key(Access::kRead, key, "keys: ");
-    }
-    if (scan.is_batch()) return {};
-    if (IsProbe(request) && !rights_.Allows(Access::kRead, scan.prefix)) {
-      scan.start = scan.end = std::exchange(scan.prefix, "");
-    }
-    // `after` only narrows the range.
-    if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
-    if (rights_.AllowsRange(scan.start, scan.end)) return {};
-    return Outside(Access::kRead, rights_.Allows(Access::kRead, scan.start)
-                                      ? "end: the range reaches"
-                                      : "start: the range begins");
+    return std::visit(Overloaded{[&](protocol::Scan& scan) { return Range(scan, request.bounds); },
+                                 [&](const protocol::BatchRead& batch) { return Batch(batch); }},
+                      request.scan);
   }
   Permission operator()(const protocol::ChangesRequest& request) const {
     const protocol::Watch& watch = request.watch;
@@ -103,6 +92,25 @@ class KeyCheck {
   Permission Read(const std::string& key) const {
     if (key == kEmptyKey) return {.hides_value = !rights_.Allows(Access::kRead, key)};
     return Key(Access::kRead, key);
+  }
+
+  Permission Range(protocol::Scan& scan, const protocol::ReadBounds& bounds) const {
+    if (IsProbe(scan, bounds) && !rights_.Allows(Access::kRead, scan.prefix)) {
+      scan.start = scan.end = std::exchange(scan.prefix, "");
+    }
+    // `after` only narrows the range.
+    if (scan.start.empty() && scan.end.empty()) return Prefix(scan.prefix);
+    if (rights_.AllowsRange(scan.start, scan.end)) return {};
+    return Outside(Access::kRead, rights_.Allows(Access::kRead, scan.start)
+                                      ? "end: the range reaches"
+                                      : "start: the range begins");
+  }
+
+  Permission Batch(const protocol::BatchRead& batch) const {
+    for (const std::string& key : batch.keys) {
+      if (!rights_.Allows(Access::kRead, key)) return Key(Access::kRead, key, "keys: ");
+    }
+    return {};
   }
 
   Permission Key(Access access, const std::string& key, std::string_view field = "") const {

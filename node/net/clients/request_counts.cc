@@ -2,6 +2,8 @@
 
 #include <variant>
 
+#include "common/base/overloaded.h"
+
 namespace tidemark::net {
 namespace {
 
@@ -18,7 +20,9 @@ struct TypeOfPart {
     return read.key == kProbedKey ? kProbe : kRywRead;
   }
   RequestType operator()(const protocol::ScanRequest& request) const {
-    return request.scan.is_batch() ? kBatchRead : kScan;
+    return std::visit(Overloaded{[](const protocol::Scan&) { return kScan; },
+                                 [](const protocol::BatchRead&) { return kBatchRead; }},
+                      request.scan);
   }
   RequestType operator()(const protocol::ChangesRequest&) const { return kChanges; }
   RequestType operator()(const protocol::TransferRequest&) const { return kTransfer; }

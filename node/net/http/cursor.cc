@@ -73,7 +73,7 @@ class CursorSearch : public std::enable_shared_from_this<CursorSearch> {
 
  private:
   static protocol::Scan& ScanOf(protocol::ClientRequest* request) {
-    return std::get<protocol::ScanRequest>(request->body).scan;
+    return std::get<protocol::Scan>(std::get<protocol::ScanRequest>(request->body).scan);
   }
 
   // It stays within the range of the request, which may be all that the client may read.

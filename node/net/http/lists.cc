@@ -198,7 +198,8 @@ void GetKeys(Exchange* exchange) {
     request = Translate(exchange, "scan", {{"after", after->root()}});
   }
   if (!request) return;
-  const bool count_only = std::get<protocol::ScanRequest>(request->body).scan.count_only;
+  const bool count_only =
+      std::get<protocol::Scan>(std::get<protocol::ScanRequest>(request->body).scan).count_only;
   const auto answer = [count_only](protocol::Reply&& reply, Exchange* again) {
     AnswerScan(count_only, std::move(reply), again);
   };

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "node/kv/commands/quote.h"
+#include "node/server/node_view.h"
 #include "node/server/sizes.h"
 
 namespace tidemark::server {
@@ -18,6 +21,20 @@ constexpr size_t kWorkPerWatch = 256;
 // scans.
 constexpr size_t kSmallPage = 100;
 
+bool HasBatchReply(const protocol::Selection& selection) {
+  return std::visit(Overloaded{[](const protocol::Scan&) { return false; },
+                               [](const protocol::BatchRead&) { return true; }},
+                    selection);
+}
+
+bool HasItemsFor(const protocol::Selection& selection, const protocol::Page& page) {
+  return std::visit(Overloaded{[&](const protocol::Scan&) { return true; },
+                               [&](const protocol::BatchRead& batch) {
+                                 return page.items.size() == batch.keys.size();
+                               }},
+                    selection);
+}
+
 }  // namespace
 
 size_t Listing::TextBytes() const {
@@ -25,13 +42,22 @@ size_t Listing::TextBytes() const {
   return HeldBytes(*scan);
 }
 
-RequestClass ClassOf(const protocol::Scan& scan) {
-  const bool is_large =
-      scan.is_batch() ? scan.keys.size() > kSmallPage : scan.count_only || scan.limit > kSmallPage;
+raft::Level LevelFor(const protocol::Selection& selection) {
+  return std::visit(Overloaded{[](const protocol::Scan&) { return kQueryLevel; },
+                               [](const protocol::BatchRead&) { return kBatchLevel; }},
+                    selection);
+}
+
+RequestClass ClassOf(const protocol::Selection& selection) {
+  const bool is_large = std::visit(
+      Overloaded{
+          [](const protocol::Scan& scan) { return scan.count_only || scan.limit > kSmallPage; },
+          [](const protocol::BatchRead& batch) { return batch.keys.size() > kSmallPage; }},
+      selection);
   return is_large ? RequestClass::kScan : RequestClass::kRead;
 }
 
-RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
+RequestClass ClassOf(const std::optional<protocol::Selection>& scan,
                      const std::optional<protocol::Watch>& watch) {
   if (watch) return RequestClass::kChanges;
   return scan ? ClassOf(*scan) : RequestClass::kRead;
@@ -59,18 +85,27 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits) {
 
 bool Answers(const ReadServed& served, const Listing& listing) {
   if (!served.session) return false;
-  if (listing.is_batch() && served.page && served.page->next.empty()) {
-    return served.page->items.size() == listing.scan->keys.size();
-  }
-  return listing.scan ? served.page.has_value() : served.changes || served.compacted;
+  if (!listing.scan) return served.changes || served.compacted;
+  return served.page &&
+         (IsTooLarge(*listing.scan, *served.page) || HasItemsFor(*listing.scan, *served.page));
 }
 
-protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
+bool Answers(const protocol::ScanOk& ok, const protocol::Selection& selection) {
+  return ok.is_batch == HasBatchReply(selection) && HasItemsFor(selection, ok.page);
+}
+
+bool IsTooLarge(const protocol::Selection& selection, const protocol::Page& page) {
+  return std::visit(Overloaded{[&](const protocol::Scan&) { return false; },
+                               [&](const protocol::BatchRead&) { return !page.next.empty(); }},
+                    selection);
+}
+
+protocol::ReplyBody ScanReply(const protocol::Selection& selection, ReadServed&& found,
                               protocol::Served&& served, const protocol::ReadBounds& bounds,
                               const Limits& limits) {
-  if (!scan.is_batch() || found.page->next.empty()) {
+  if (!IsTooLarge(selection, *found.page)) {
     return protocol::ScanOk{*std::move(found.page), *found.session, std::move(served), bounds,
-                            scan.is_batch()};
+                            HasBatchReply(selection)};
   }
   return protocol::Error{.code = protocol::ErrorCode::kPreconditionFailed,
                          .text = Concat("keys: with key ", kv::Quote(found.page->next),
@@ -82,8 +117,13 @@ protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
                          .key = std::move(found.page->next)};
 }
 
-ReadServed ListKeys(const StoreView& node, const protocol::Scan& scan, size_t* work) {
-  ReadServed served{.session = node.session(), .page = node.keyspace().Scan(scan)};
+ReadServed ListKeys(const StoreView& node, const protocol::Selection& selection, size_t* work) {
+  ReadServed served{.session = node.session()};
+  served.page = std::visit(
+      Overloaded{
+          [&](const protocol::Scan& scan) { return node.keyspace().Scan(scan); },
+          [&](const protocol::BatchRead& batch) { return node.keyspace().ReadBatch(batch); }},
+      selection);
   *work = served.page->count * kWorkPerVisit;
   return served;
 }

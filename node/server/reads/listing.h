@@ -19,18 +19,20 @@ namespace tidemark::server {
 
 // It has one of `scan` and `watch`.
 struct Listing {
-  std::optional<protocol::Scan> scan;
+  std::optional<protocol::Selection> scan;
   std::optional<protocol::Watch> watch;
   Time until;               // of a watch: so long it waits for a change
   bool has_waited = false;  // for a change, so it has its place among those that may wait
 
-  bool is_batch() const { return scan && scan->is_batch(); }
   size_t TextBytes() const;
 };
 
-RequestClass ClassOf(const protocol::Scan& scan);
+// Returns the level from which all members understand `selection`.
+raft::Level LevelFor(const protocol::Selection& selection);
+
+RequestClass ClassOf(const protocol::Selection& selection);
 // Returns the class of a read that has this scan, this watch, or neither.
-RequestClass ClassOf(const std::optional<protocol::Scan>& scan,
+RequestClass ClassOf(const std::optional<protocol::Selection>& scan,
                      const std::optional<protocol::Watch>& watch);
 
 // Shortens a page until a message between nodes can hold it. Returns false if that is impossible.
@@ -38,15 +40,19 @@ bool FitIntoMessage(ReadServed* served, const Limits& limits);
 
 // Returns whether `served`, which comes from a peer, is an answer to such a question.
 bool Answers(const ReadServed& served, const Listing& listing);
+bool Answers(const protocol::ScanOk& ok, const protocol::Selection& selection);
 
-// Returns the reply to `scan`, for which ListKeys has `found` a page.
-protocol::ReplyBody ScanReply(const protocol::Scan& scan, ReadServed&& found,
+// Returns whether `page` is incomplete, and the client cannot ask for the rest.
+bool IsTooLarge(const protocol::Selection& selection, const protocol::Page& page);
+
+// Returns the reply to `selection`, for which ListKeys has `found` a page.
+protocol::ReplyBody ScanReply(const protocol::Selection& selection, ReadServed&& found,
                               protocol::Served&& served, const protocol::ReadBounds& bounds,
                               const Limits& limits);
 
 // These answer from the applied state, which must have index 1. `*work` is what the answer has cost
 // beyond its bytes, in bytes of an AnswerBudget.
-ReadServed ListKeys(const StoreView& node, const protocol::Scan& scan, size_t* work);
+ReadServed ListKeys(const StoreView& node, const protocol::Selection& selection, size_t* work);
 // A watch without a position begins after `now`, which is applied, as its position is.
 ReadServed ListChanges(const StoreView& node, const ChangeHistory& history,
                        const protocol::Watch& watch, Index now, size_t* work);

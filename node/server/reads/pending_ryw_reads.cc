@@ -427,8 +427,9 @@ void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&&
   if (pending == nullptr || (pending->listing && !Answers(served, *pending->listing))) return;
   // The error for a batch that is too large names the limit, which this node must know first. The
   // question is repeated.
-  const bool is_batch = pending->listing && pending->listing->is_batch();
-  if (is_batch && !served.page->next.empty() && node_.state().history().empty()) return;
+  const bool is_too_large = pending->listing && pending->listing->scan &&
+                            IsTooLarge(*pending->listing->scan, *served.page);
+  if (is_too_large && node_.state().history().empty()) return;
   windows_[PortFor(*pending).kind()].Answered(AnswerBytes(served));
   const std::unique_ptr<Pending> read = Remove(pending);
   ServedByLeader by{leader, read->reason};

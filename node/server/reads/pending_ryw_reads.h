@@ -115,7 +115,9 @@ class PendingRywReads {
       return listing != nullptr || request.meta || request.bounds != protocol::ReadBounds();
     }
     // REQUIRES: NeedsLevel2().
-    raft::Level level() const { return listing && listing->is_batch() ? kBatchLevel : kQueryLevel; }
+    raft::Level level() const {
+      return listing && listing->scan ? LevelFor(*listing->scan) : kQueryLevel;
+    }
     bool NeedsCluster() const {
       return from.in_session || listing != nullptr || request.bounds.max_staleness;
     }

@@ -151,7 +151,7 @@ void Clients::PageSeen(Call* call, const protocol::ScanOk& ok, const protocol::R
 
 void Clients::BatchSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply) {
   if (!CheckListed(*call, check::Function::kBatchRead, ok.bounds, ok.since)) return;
-  const protocol::Scan& batch = call->extras->scan;
+  const protocol::BatchRead& batch = call->extras->batch;
   const uint64_t index = ok.since.index;
   std::vector<protocol::PageItem> right;
   uint64_t bytes = 0;

@@ -23,7 +23,7 @@ bool AnyFrom(const std::vector<Version>& versions, uint64_t floor, const Holds& 
 }
 
 // Returns whether the answer to `batch` would exceed `max_bytes` if each key had its longest value.
-bool MayExceed(const safety::ReferenceExecutor& reference, const protocol::Scan& batch,
+bool MayExceed(const safety::ReferenceExecutor& reference, const protocol::BatchRead& batch,
                uint64_t max_bytes) {
   uint64_t bytes = 0;
   for (const std::string& key : batch.keys) {
@@ -187,8 +187,8 @@ bool Clients::FitsExtras(const Call& call, const protocol::Error& error) const {
   if (error.reason == Reason::kNotAnInteger) return call.refusal == Refusal::kNotAnInteger;
   if (error.reason == Reason::kOverflow) return call.refusal == Refusal::kOverflow;
   if (error.reason == Reason::kTooLarge && call.function == check::Function::kBatchRead) {
-    return std::ranges::count(extras.scan.keys, error.key) > 0 &&
-           MayExceed(*reference_, extras.scan, error.limit->bytes);
+    return std::ranges::count(extras.batch.keys, error.key) > 0 &&
+           MayExceed(*reference_, extras.batch, error.limit->bytes);
   }
   if (error.reason == Reason::kStale) return extras.bounds.max_staleness.has_value();
   if (error.reason == Reason::kBehind) return extras.bounds.if_behind.has_value();

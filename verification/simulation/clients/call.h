@@ -31,6 +31,7 @@ struct Extras {
   protocol::ReadBounds bounds;
   std::optional<protocol::Staleness> stale;  // what the answer has said of itself
   protocol::Scan scan;
+  protocol::BatchRead batch;
   protocol::Watch watch;
   Duration waits;                     // for a change
   bool since_may_be_refused = false;  // it is made up, or of a history that was replaced

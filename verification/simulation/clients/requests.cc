@@ -259,8 +259,10 @@ protocol::RequestBody Clients::BodyOf(const Call& call) const {
       return protocol::RywReadRequest{call.key, need,        prefer_follower, MaxWaitOf(call),
                                       explain,  extras.meta, extras.bounds};
     case Function::kScan:
-    case Function::kBatchRead:
       return protocol::ScanRequest{extras.scan,     need,    prefer_follower,
+                                   MaxWaitOf(call), explain, extras.bounds};
+    case Function::kBatchRead:
+      return protocol::ScanRequest{extras.batch,    need,    prefer_follower,
                                    MaxWaitOf(call), explain, extras.bounds};
     case Function::kChanges:
       return protocol::ChangesRequest{extras.watch, need, extras.waits, extras.bounds};

@@ -180,9 +180,9 @@ void Clients::DrawLevel3(Call* call) const {
   if (Writes(call->function)) return DrawTxnOps(&random, call);
   if (call->function != Function::kRywRead && call->function != Function::kScan) return;
   call->function = Function::kBatchRead;
-  extras.scan = {.meta = extras.meta};
+  extras.batch = {.meta = extras.meta};
   for (int64_t n = random.Between(1, 5); n > 0; --n)
-    extras.scan.keys.push_back(DrawStoreKey(&random));
+    extras.batch.keys.push_back(DrawStoreKey(&random));
 }
 
 void Clients::DrawTxnOps(Random* random, Call* call) const {
