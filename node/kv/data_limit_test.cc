@@ -48,7 +48,7 @@ TEST_F(DataLimit, IsReachedButNotPassed) {
   EXPECT_EQ(store_->data_bytes(), kMax);
 }
 
-TEST_F(DataLimit, AllowsWhatDoesNotGrowEvenBeyondIt) {
+TEST_F(DataLimit, AllowsWritesThatDoNotGrowTheData) {
   store_.Do(SetLimit{1});
   EXPECT_EQ(store_.Do(Write{"a", "2222"}), done_);
   EXPECT_EQ(store_.Do(Write{"a", "2"}), done_);

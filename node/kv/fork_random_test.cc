@@ -99,7 +99,7 @@ void RunAhead(const std::vector<Step>& steps, LogIndex first, const CommandGener
   }
 }
 
-TEST(ForkRandomTest, AForkGoesWhereTheMachineWillGo) {
+TEST(ForkRandomTest, ForkMatchesTheMachineOnTheSameCommands) {
   ForkCounts counts;
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -53,7 +53,7 @@ class ForkTest : public testing::Test {
   StateMachine base_;
 };
 
-TEST_F(ForkTest, AFreshForkIsAsItsBase) {
+TEST_F(ForkTest, NewForkEqualsItsBase) {
   const StateMachine fork(&base_);
   EXPECT_EQ(Value(fork, "1"), "[1]");
   EXPECT_EQ(fork.size(), 2u);
@@ -61,7 +61,7 @@ TEST_F(ForkTest, AFreshForkIsAsItsBase) {
   EXPECT_EQ(fork.history().At(4), base_.history().At(4));
 }
 
-TEST_F(ForkTest, WhatIsChangedThereIsNotChangedInTheBase) {
+TEST_F(ForkTest, WritesDoNotChangeTheBase) {
   const uint64_t hash = base_.Hash();
   StateMachine fork(&base_);
   fork.Apply(5, Do(5, Txn{{{TxnOp::Kind::kAppend, "1", "2"}}}));
@@ -77,7 +77,7 @@ TEST_F(ForkTest, WhatIsChangedThereIsNotChangedInTheBase) {
   EXPECT_EQ(base_.Hash(), hash);
 }
 
-TEST_F(ForkTest, WhatIsDeletedThereStaysDeletedUntilItIsWrittenAgain) {
+TEST_F(ForkTest, DeletionHidesTheBasesValue) {
   StateMachine fork(&base_);
   EXPECT_EQ(fork.Apply(5, Do(5, Delete{"1"})).outcome.result, Result(Done{}));
   EXPECT_EQ(Value(fork, "1"), "(missing)");
@@ -90,21 +90,21 @@ TEST_F(ForkTest, WhatIsDeletedThereStaysDeletedUntilItIsWrittenAgain) {
   EXPECT_EQ(fork.size(), 1u);
 }
 
-TEST_F(ForkTest, WhatTheBaseHasDoneIsNotDoneAgain) {
+TEST_F(ForkTest, DeduplicatesCommandsOfTheBase) {
   StateMachine fork(&base_);
   EXPECT_EQ(fork.Apply(5, Do(3, Write{"1", "[1]"})).outcome, (Outcome{3, Done{}}));
   EXPECT_EQ(fork.Apply(6, Do(3, Write{"1", "[2]"})).outcome, (Outcome{6, SeqReused{}}));
   EXPECT_EQ(fork.Hash(), base_.Hash());
 }
 
-TEST_F(ForkTest, WhatIsDroppedThereIsForgottenThere) {
+TEST_F(ForkTest, DropsOutcomesOnlyInTheFork) {
   StateMachine fork(&base_);
   fork.Apply(5, Do(5, Delete{"9"}, 4));
   EXPECT_EQ(fork.Apply(6, Do(3, Write{"1", "[1]"})).outcome, (Outcome{6, OutcomeForgotten{}}));
   EXPECT_EQ(base_.Apply(5, Do(3, Write{"1", "[1]"})).outcome, (Outcome{3, Done{}}));
 }
 
-TEST_F(ForkTest, TheOldestGoesThereToo) {
+TEST_F(ForkTest, EvictsTheOldestWriterOnlyInTheFork) {
   StateMachine fork(&base_);
   fork.Apply(5, Command{{}, OpenWriter{"n2", 7, 1}});
   fork.Apply(6, Command{{}, OpenWriter{"n3", 7, 1}});
@@ -114,7 +114,7 @@ TEST_F(ForkTest, TheOldestGoesThereToo) {
   EXPECT_EQ(base_.writers().nodes().outcomes(), 2u);
 }
 
-TEST_F(ForkTest, ATermThatBeginsThereIsItsOwn) {
+TEST_F(ForkTest, NewTermDoesNotChangeTheBase) {
   StateMachine fork(&base_);
   fork.BeginTerm(5, 2, 22);
   EXPECT_EQ(fork.Apply(6, Do(5, Delete{"9"})).session, (Session{9, 6, 2, 22}));
@@ -123,7 +123,7 @@ TEST_F(ForkTest, ATermThatBeginsThereIsItsOwn) {
 
 // Whether a session is valid is found out in a fork, so a fork must use the limits that will apply
 // when its entries are applied to the base.
-TEST_F(ForkTest, LimitsAreThoseOfWhatIsAppliedThere) {
+TEST_F(ForkTest, UsesTheLimitsAppliedInTheFork) {
   StateMachine fork(&base_);
   const std::string longer(20, '1');
   fork.Configure(5, 9, {.key = 16, .value = 16});

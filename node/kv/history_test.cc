@@ -23,7 +23,7 @@ History Sample() {
   return history;
 }
 
-TEST(HistoryTest, ASessionIsOfTheTermThatItsIndexStandsIn) {
+TEST(HistoryTest, SessionHasTheTermOfItsIndex) {
   const History history = Sample();
   EXPECT_EQ(history.At(3), (Session{kCluster, 3, 2, 20}));
   EXPECT_EQ(history.At(6), (Session{kCluster, 6, 2, 20}));
@@ -46,7 +46,7 @@ struct JudgeCase {
   Verdict verdict;
 };
 
-TEST(HistoryTest, WhatItSaysToASession) {
+TEST(HistoryTest, ValidatesSessionTokens) {
   const JudgeCase cases[] = {
       {"the last of a term", {kCluster, 6, 2, 20}, Verdict::kHolds},
       {"the first of a term", {kCluster, 7, 5, 50}, Verdict::kHolds},
@@ -73,7 +73,7 @@ TEST(HistoryTest, TheClusterIsTheLastOneSet) {
   EXPECT_EQ(history.Judge({kCluster, 3, 2, 20}, 9), Verdict::kOtherCluster);
 }
 
-TEST(HistoryTest, AForkGoesOnWhereItsBaseEnds) {
+TEST(HistoryTest, ForkExtendsItsBase) {
   const History base = Sample();
   History fork(&base);
   EXPECT_EQ(fork.At(6), base.At(6));
@@ -86,7 +86,7 @@ TEST(HistoryTest, AForkGoesOnWhereItsBaseEnds) {
   EXPECT_EQ(base.At(10), (Session{kCluster, 10, 5, 50})) << "the base does not know";
 }
 
-TEST(HistoryTest, EqualHistoriesHaveEqualHashesAndOthersOthers) {
+TEST(HistoryTest, HashesAreEqualOnlyForEqualHistories) {
   const History base = Sample();
   History fork(&base);
   History same = Sample();

@@ -85,7 +85,7 @@ TEST_F(MembershipTest, BeginsWithTheFounders) {
   EXPECT_EQ(StateMachine().membership(), Membership());
 }
 
-TEST_F(MembershipTest, ChangesAsOperatorsSay) {
+TEST_F(MembershipTest, AppliesAddPromoteDemoteAndRemove) {
   EXPECT_EQ(Do(MemberChange::kAdd, "n5"), Result(Done{}));
   EXPECT_EQ(Do(Learner("n4")), Result(Done{}));
   EXPECT_EQ(Members(), "n1 n2 n3 (n4) n5");
@@ -106,7 +106,7 @@ TEST_F(MembershipTest, KeepsTheAddressesOfANewMember) {
   EXPECT_EQ(*added, (WantedMember{"n4", MemberRole::kVoter, "four:1", "four:2", ""}));
 }
 
-TEST_F(MembershipTest, IsNotChangedByWhatIsImpossible) {
+TEST_F(MembershipTest, RejectsInvalidChanges) {
   const uint64_t hash = machine_.membership_hash();
   EXPECT_EQ(Do(MemberChange::kAdd, "n1"), Result(MemberRefused{WhyRefused::kIsMember}));
   EXPECT_EQ(Do(MemberChange::kReplace, "n1", "n2"), Result(MemberRefused{WhyRefused::kIsMember}));
@@ -169,7 +169,7 @@ TEST_F(MembershipTest, ForgetsAReplacedNodeOnceItHasLeft) {
 }
 
 // n4 was to replace n3 and never came.
-TEST_F(MembershipTest, KnowsWhoReplacesAReplacement) {
+TEST_F(MembershipTest, TracksChainedReplacements) {
   Do(MemberChange::kReplace, "n3", "n4");
   Do(MemberChange::kReplace, "n4", "n5");
   EXPECT_EQ(Members(), "n1 n2 n3>n5 n4>n5 n5");
@@ -179,7 +179,7 @@ TEST_F(MembershipTest, KnowsWhoReplacesAReplacement) {
   EXPECT_EQ(Members(), "n1 n2 n5");
 }
 
-TEST_F(MembershipTest, IsThatOfTheFounderAgainInAForcedCluster) {
+TEST_F(MembershipTest, ResetsToTheFounderInAForcedCluster) {
   Do(MemberChange::kAdd, "n4");
   ++last_;
   machine_.Configure(last_, 10, Limits());

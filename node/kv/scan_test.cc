@@ -96,7 +96,7 @@ class Scanned {
   std::map<std::string, std::string, decltype(&KeyLess)> keys_{&KeyLess};
 };
 
-TEST(OrderedScans, ShowWhatASortedListHas) {
+TEST(OrderedScans, MatchASortedList) {
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Scanned scanned(seed);

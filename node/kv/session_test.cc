@@ -40,7 +40,7 @@ class SessionTest : public testing::Test {
   StateMachine machine_;
 };
 
-TEST_F(SessionTest, AnAnswerCarriesTheSessionOfItsPlace) {
+TEST_F(SessionTest, ResultCarriesTheTokenOfItsIndex) {
   EXPECT_EQ(machine_.Apply(3, AWrite(0, std::nullopt)), (ApplyResult{{3, Done{}}, Here(3)}));
   EXPECT_EQ(machine_.Apply(4, AWrite(1, Here(3))), (ApplyResult{{4, Done{}}, Here(4)}));
   machine_.BeginTerm(5, 4, 44);
@@ -48,13 +48,13 @@ TEST_F(SessionTest, AnAnswerCarriesTheSessionOfItsPlace) {
             (ApplyResult{{6, Done{}}, Session{kCluster, 6, 4, 44}}));
 }
 
-TEST_F(SessionTest, WhatStandsAtItsOwnPlaceIsNotYetSeen) {
+TEST_F(SessionTest, TokenOfTheWritesOwnIndexIsFromTheFuture) {
   EXPECT_EQ(machine_.Apply(3, AWrite(0, Here(3))),
             (ApplyResult{{3, SessionRefused{Verdict::kFromFuture}}, std::nullopt}));
   EXPECT_EQ(machine_.Apply(4, AWrite(1, Here(3))), (ApplyResult{{4, Done{}}, Here(4)}));
 }
 
-TEST_F(SessionTest, WhoIsRefusedHasDoneNothingAndGetsNoSession) {
+TEST_F(SessionTest, RejectedWriteHasNoEffectAndNoToken) {
   const ApplyResult refused{{3, SessionRefused{Verdict::kLostHistory}}, std::nullopt};
   EXPECT_EQ(machine_.Apply(3, AWrite(0, Session{kCluster, 2, 1, 12})), refused);
   EXPECT_EQ(machine_.size(), 0u);
@@ -62,7 +62,7 @@ TEST_F(SessionTest, WhoIsRefusedHasDoneNothingAndGetsNoSession) {
             (ApplyResult{{4, SessionRefused{Verdict::kOtherCluster}}, std::nullopt}));
 }
 
-TEST_F(SessionTest, ARefusalIsRememberedAndARetryHasTheSessionOfItsOwnPlace) {
+TEST_F(SessionTest, RefusalIsRememberedAndRetryGetsTheTokenOfItsOwnIndex) {
   const SessionRefused future{Verdict::kFromFuture};
   EXPECT_EQ(machine_.Apply(3, AWrite(0, Here(5))), (ApplyResult{{3, future}, std::nullopt}));
   EXPECT_EQ(machine_.Apply(4, AWrite(0, std::nullopt)), (ApplyResult{{3, future}, Here(4)}));
@@ -70,7 +70,7 @@ TEST_F(SessionTest, ARefusalIsRememberedAndARetryHasTheSessionOfItsOwnPlace) {
   EXPECT_EQ(machine_.Apply(6, AWrite(0, Here(5))), (ApplyResult{{3, future}, Here(6)}));
 }
 
-TEST_F(SessionTest, WhatWasDoneIsToldToOneWhoWouldBeRefusedByNow) {
+TEST_F(SessionTest, RetryGetsItsOutcomeEvenIfItsTokenIsNowInvalid) {
   machine_.Apply(3, AWrite(0, Here(2)));
   machine_.Configure(4, kCluster + 1, Limits());
   EXPECT_EQ(machine_.Apply(5, AWrite(0, Here(2))), (ApplyResult{{3, Done{}}, std::nullopt}));
@@ -92,7 +92,7 @@ TEST_F(SessionTest, ARefusalIsKnownWhateverTheRetryHasSeen) {
 }
 
 // Otherwise the client's later reads would miss what its session stands for.
-TEST_F(SessionTest, ARetryWhoseSessionDoesNotHoldIsToldWhatIsKnownAndGetsNone) {
+TEST_F(SessionTest, RetryWithAnInvalidTokenGetsItsOutcomeButNoToken) {
   machine_.Apply(3, AWrite(0, Here(2)));
   const ApplyResult done{{3, Done{}}, std::nullopt};
   EXPECT_EQ(machine_.Known(AWrite(0, Session{kCluster + 1, 2, 1, 11})), done);
@@ -108,13 +108,13 @@ TEST_F(SessionTest, NothingIsKnownOfAWriteWithAnotherKey) {
   EXPECT_EQ(machine_.Known(other), std::nullopt);
 }
 
-TEST_F(SessionTest, WithoutATermThereIsNone) {
+TEST_F(SessionTest, NoTokenIsIssuedBeforeTheFirstTerm) {
   StateMachine machine;
   EXPECT_EQ(machine.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}}),
             (ApplyResult{{1, Opened{}}, std::nullopt}));
 }
 
-TEST_F(SessionTest, ItIsPartOfTheHash) {
+TEST_F(SessionTest, HashCoversClusterAndTerms) {
   StateMachine other(&machine_);
   EXPECT_EQ(machine_.Hash(), other.Hash());
   other.Configure(3, 1, Limits());

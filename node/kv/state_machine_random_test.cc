@@ -104,7 +104,7 @@ void RunAgainstModel(uint64_t seed, ResultCounts* counts) {
   ExpectSameData(machine, model);
 }
 
-TEST(StateMachineRandomTest, AnswersAsItsDumbModelDoes) {
+TEST(StateMachineRandomTest, MatchesTheReferenceModel) {
   ResultCounts counts;
   for (uint64_t seed = 1; seed <= 2000; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -116,7 +116,7 @@ TEST(StateMachineRandomTest, AnswersAsItsDumbModelDoes) {
 
 // Apply updates the hash step by step. The result must equal the hash of the same state when it is
 // written directly.
-TEST(StateMachineRandomTest, TheHashIsThatOfTheStateAndNotOfTheRoadToIt) {
+TEST(StateMachineRandomTest, HashDependsOnlyOnTheState) {
   const LogIndex end = 1'000'000;
   const Command opening{{}, OpenWriter{"n1", 7, 1}};
   const Command last{{1, end, end}, Delete{"\"nothing\""}};

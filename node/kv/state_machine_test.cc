@@ -78,7 +78,7 @@ TEST_F(StateMachineTest, AWriteIsRead) {
 }
 
 // The bytes of all outcomes are limited, and the writer that was opened first pays for them.
-TEST(CasOfALargeValue, CostsNoOtherWriterItsPlace) {
+TEST(CasOfALargeValue, EvictsNoOtherWriter) {
   StateMachine machine(WriterLimits{.max_outcome_bytes = 5'000});
   machine.Apply(1, Command{{}, OpenWriter{"n1", 7, 1}});
   machine.Apply(2, Command{{}, OpenWriter{"n2", 8, 1}});
@@ -115,12 +115,12 @@ class ForgottenReads : public testing::Test {
   StateMachine machine_{WriterLimits{.max_outcome_bytes = 5'500}};
 };
 
-TEST_F(ForgottenReads, CostNoWriterItsPlace) {
+TEST_F(ForgottenReads, EvictNoWriter) {
   EXPECT_EQ(machine_.Apply(20, Command{{1, 3}, Write{"1", kLong}}).outcome, (Outcome{3, Done{}}));
   EXPECT_EQ(machine_.Apply(21, Command{{1, 4}, Write{"2", "3"}}).outcome, (Outcome{21, Done{}}));
 }
 
-TEST_F(ForgottenReads, AreThoseOfTheOldestTransactions) {
+TEST_F(ForgottenReads, OldestTransactionsLoseTheirReadsFirst) {
   EXPECT_EQ(Do(kFirst), (Outcome{kFirst, ReadsForgotten{}}));
   EXPECT_EQ(Do(kFirst + 7), (Outcome{kFirst + 7, ReadsForgotten{}}));
   EXPECT_EQ(Do(kFirst + 8), (Outcome{kFirst + 8, TxnDone{{Saw("1", kLong)}}}));
@@ -133,19 +133,19 @@ TEST_F(ForgottenReads, LeaveTheFateOfTheTransaction) {
             Result(Fated{Fated::Kind::kCommitted, kFirst}));
 }
 
-TEST_F(ForgottenReads, AreNeverThoseOfATransactionThatOnlyWrites) {
+TEST_F(ForgottenReads, WriteOnlyTransactionKeepsItsResult) {
   EXPECT_EQ(machine_.Apply(20, Command{{2, 4}, writing_}).outcome,
             (Outcome{4, TxnDone{writing_.ops}}));
 }
 
 // An earlier entry may still tell what was read.
-TEST_F(ForgottenReads, AreNotToldFromTheState) {
+TEST_F(ForgottenReads, AreNotAnsweredFromTheState) {
   EXPECT_EQ(machine_.Known(Command{{2, kFirst}, Txn{{R("1")}}}), std::nullopt);
   EXPECT_NE(machine_.Known(Command{{2, kFirst + 9}, Txn{{R("1")}}}), std::nullopt);
 }
 
 // The process that waited for the answers has ended.
-TEST_F(ForgottenReads, AreAllThoseOfAClosedWriter) {
+TEST_F(ForgottenReads, ClosingAWriterDropsAllItsReads) {
   EXPECT_GT(machine_.writers().nodes().bytes(), 3'000u);
   machine_.Apply(20, Command{{}, OpenWriter{"n2", 8, 2}});
   EXPECT_LT(machine_.writers().nodes().bytes(), 3'000u);
@@ -167,7 +167,7 @@ TEST_F(StateMachineTest, CasWritesWhereTheValueIsTheExpectedOne) {
   EXPECT_EQ(Value("1"), "3");
 }
 
-TEST_F(StateMachineTest, CasThatMeetsAnotherValueSaysWhichAndChangesNothing) {
+TEST_F(StateMachineTest, CasMismatchReturnsTheValueAndChangesNothing) {
   Do(Write{"1", "2"});
   EXPECT_EQ(Do(Cas{"1", "\"2\"", "3", true}), Result(CasMismatch{"2"}));
   EXPECT_EQ(Value("1"), "2");
@@ -313,7 +313,7 @@ TEST_F(StateMachineTest, AClosedWriterAndAnUnknownOneExecuteNothing) {
   EXPECT_EQ(machine_.size(), 0u);
 }
 
-TEST_F(StateMachineTest, AnOpeningHandedInTwiceOpensOneWriter) {
+TEST_F(StateMachineTest, DuplicateOpeningOpensOneWriter) {
   const Command opening{{}, OpenWriter{"n1", 7, 2}};
   EXPECT_EQ(Apply(2, opening), (Outcome{2, Opened{}}));
   EXPECT_EQ(Apply(3, opening), (Outcome{3, OpeningVoid{}}));

@@ -73,7 +73,7 @@ TEST_F(Level3, AddReachesBothEndsOf64BitsAndNoMore) {
   EXPECT_EQ(store_->Get("n"), min_);
 }
 
-TEST_F(Level3, AddTakesNoOtherValue) {
+TEST_F(Level3, AddRejectsNonIntegers) {
   for (const char* value :
        {"1.0", "\"1\"", "1e2", "1E2", "null", "true", "[1]", "{}", "9223372036854775808",
         "-9223372036854775809", "18446744073709551616", "100000000000000000000000000"}) {
@@ -171,7 +171,7 @@ TEST_F(Level3, ARepetitionGetsTheFirstResult) {
   EXPECT_EQ(store_->Get("n"), "1");
 }
 
-TEST_F(Level3, AForkKnowsThemAndLeavesItsBase) {
+TEST_F(Level3, ForkExecutesNewOperationsWithoutChangingItsBase) {
   Do({W("a", "1"), W("b", "2"), W("c", "3")});
   const Page before = store_->Scan({.meta = true});
   StateMachine fork(store_.get());
@@ -183,7 +183,7 @@ TEST_F(Level3, AForkKnowsThemAndLeavesItsBase) {
   EXPECT_EQ(store_->Scan({.meta = true}), before);
 }
 
-TEST_F(Level3, TheDataLimitCountsWhatIsDeleted) {
+TEST_F(Level3, DataLimitCreditsDeletions) {
   Do({W("a", "9")});
   store_.Do(SetLimit{store_->data_bytes()});
   const Result full = DataFull{store_->data_bytes()};

@@ -54,7 +54,7 @@ TEST(KeyVersions, DecideConditions) {
   EXPECT_EQ(store.Do(Delete{"a", {.index = 0}}), Result(KeyMissing{}));
 }
 
-TEST(KeyVersions, OfATransactionsConditionAreThoseBeforeIt) {
+TEST(KeyVersions, ConditionsSeeVersionsFromBeforeTheTransaction) {
   Store store;
   store.Do(Write{"a", "1"});
   const Txn txn{
@@ -128,7 +128,7 @@ TEST(KeyVersions, NeedLevel2InTheLog) {
   EXPECT_EQ(LevelOf(Encode({{}, Tick{1}})), 2u);
 }
 
-TEST(KeyVersions, ThatNoStateHasAreRefusedInASnapshot) {
+TEST(KeyVersions, InvalidVersionsInASnapshotAreRejected) {
   const auto problem = [](std::optional<Versions> versions, const KeyVersion& version) {
     StateBuilder builder;
     absl::Status status =

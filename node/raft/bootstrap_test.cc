@@ -26,7 +26,7 @@ Events Awaits(std::vector<NodeId> silent, std::vector<NodeId> refusing) {
   return {AwaitsBootstrap{kThree, std::move(silent), std::move(refusing), "n1"}};
 }
 
-TEST(NotBootstrapped, TheFounderNamesWhoHasNotAnsweredAfterASecond) {
+TEST(NotBootstrapped, FounderReportsSilentPeersAfterASecond) {
   NodeUnderTest n1(0, {});
   EXPECT_THAT(n1.raft().bootstrap_awaits(), IsEmpty());
   Ask(&n1);
@@ -52,7 +52,7 @@ TEST(NotBootstrapped, TheFounderNamesWhoHasNotAnsweredAfterASecond) {
   EXPECT_THAT(n1.raft().bootstrap_awaits(), IsEmpty());
 }
 
-TEST(NotBootstrapped, TheFounderNamesWhoRefuses) {
+TEST(NotBootstrapped, FounderReportsPeersThatRefuse) {
   NodeUnderTest n1(0, {});
   Ask(&n1);
   n1.Persist();
@@ -64,7 +64,7 @@ TEST(NotBootstrapped, TheFounderNamesWhoRefuses) {
   EXPECT_THAT(n1.raft().bootstrap_awaits(), ElementsAre("n2"));
 }
 
-TEST(NotBootstrapped, TheOthersNameTheFounderUntilTheyHaveAgreed) {
+TEST(NotBootstrapped, OtherNodesAwaitTheFounderUntilTheyVote) {
   NodeUnderTest n2(Restored{}, Options(), kN2);
   Ask(&n2);
   n2.Advance(1'000);
@@ -147,7 +147,7 @@ TEST_F(Founder, AsksANodeAgainThatWasDisconnected) {
 }
 
 // n2 votes, receives entry 1, and receives the request again.
-TEST(NotBootstrapped, ARequestThatComesAgainIsNoEmptiedMembers) {
+TEST(NotBootstrapped, RepeatedRequestIsNotMistakenForAWipedMember) {
   NodeUnderTest n2(Restored{}, Options(), kN2);
   n2.Hear(kN1, RequestBootstrap{Term(1), kThree}, ClusterId());
   n2.Persist();
@@ -160,7 +160,7 @@ TEST(NotBootstrapped, ARequestThatComesAgainIsNoEmptiedMembers) {
 }
 
 // No node creates such a log. A broken peer sends one, and then the request.
-TEST(NotBootstrapped, ALogWithoutAConfigurationAgreesToNone) {
+TEST(NotBootstrapped, NodeWithALogButNoConfigurationRefusesToBootstrap) {
   NodeUnderTest n2(Restored{}, Options(), kN2);
   n2.Hear(kN1, Append(1, {}, {Noop(1, 1)}));
   n2.Persist();
@@ -195,7 +195,7 @@ TEST(MayNotBootstrap, JoinsACluster) {
 
 // --- Options::silent_until_contacted -------------------------------------------------------------
 
-TEST(Reticent, SaysNothingToWhomItHasNotHeard) {
+TEST(Reticent, SendsNothingToAPeerUntilContacted) {
   Options options;
   options.silent_until_contacted = true;
   NodeUnderTest n2(Restored{}, options, kN2);
@@ -207,7 +207,7 @@ TEST(Reticent, SaysNothingToWhomItHasNotHeard) {
   EXPECT_EQ(n2.Count<BootstrapWanted>(), 1u);
 }
 
-TEST(Reticent, StandsWhereItHasALog) {
+TEST(Reticent, CampaignsIfItHasALog) {
   Options options;
   options.silent_until_contacted = true;
   NodeUnderTest n2(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options, kN2);

@@ -103,7 +103,7 @@ TEST_F(NextLeaderAfterASnapshot, FinishesTheChange) {
   EXPECT_EQ(TextOf(*n1_.raft().log().configuration()), "n1 n4 n5 - n2 n3");
 }
 
-TEST(TruncatedConfiguration, IsNotInForceAnyMore) {
+TEST(TruncatedConfiguration, NoLongerApplies) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Append(2, At(1, 1), {Configured(2, 2, "n1 n4 n5 < n1 n2 n3")}));
   n1.Hear(kN3, Append(3, At(1, 1), {Noop(3, 2)}));
@@ -148,7 +148,7 @@ TEST(LastVote, EndsWhenTheConfigurationWithoutItIsCommitted) {
 
 // n1 stands with a vote that ends with entry 3. A snapshot, which n2 has sent earlier, shows that
 // this entry is committed. Then the pre-votes arrive.
-TEST(LastVote, MayEndWhileTheNodeStands) {
+TEST(LastVote, DemotionCommittedDuringACampaignEndsIt) {
   std::vector<EntryRef> log = Changing("(n1) n2 n3 < n1 n2 n3");
   log.push_back(Configured(1, 3, "(n1) n2 n3"));
   NodeUnderTest n1(LogOfMembers(log, 2));
@@ -163,7 +163,7 @@ TEST(LastVote, MayEndWhileTheNodeStands) {
 }
 
 // They may have become a voter, or a candidate, in entries that this node does not have yet.
-TEST(Vote, IsGivenWhateverTheConfigurationSays) {
+TEST(Vote, IsGrantedRegardlessOfTheConfiguration) {
   NodeUnderTest n3(HardState{Term(1), {}}, {Configured(1, 1, "n1 n2 (n3)")}, kN3);
   n3.Hear(kN4, RequestVote{Ballot::kElection, Term(2), At(1, 2)});
   n3.Persist();
@@ -194,7 +194,7 @@ class Remaining : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(Remaining, TellARemovedNodeOnceThatIsCommitted) {
+TEST_F(Remaining, NotifyARemovedNodeOnceItsRemovalCommits) {
   AskForAVote(kN3);
   EXPECT_EQ(n1_.Count<Removed>(), 0u);
   EXPECT_EQ(n1_.Count<Vote>(), 1u);
@@ -206,7 +206,7 @@ TEST_F(Remaining, TellARemovedNodeOnceThatIsCommitted) {
   EXPECT_EQ(n1_.Count<Removed>(), 0u) << "that is another one";
 }
 
-TEST_F(Remaining, HearTheRemovedLeaderUntilAnotherNodeLeads) {
+TEST_F(Remaining, FollowTheRemovedLeaderUntilAnotherNodeLeads) {
   n1_.Hear(kN3, Append(3, At(1, 3), {Noop(3, 4)}, 4));
   n1_.Persist();
   n1_.Forget();
@@ -216,7 +216,7 @@ TEST_F(Remaining, HearTheRemovedLeaderUntilAnotherNodeLeads) {
 }
 
 // The leader has the same name as the node that it has replaced.
-TEST_F(Remaining, DoNotTakeARemovedNodeForItsSuccessor) {
+TEST_F(Remaining, DoNotMistakeARemovedNodeForItsSuccessor) {
   Commit();
   n1_.Hear(kN3Again, Append(3, At(2, 4), {}, 4));
   AskForAVote(kN3);
@@ -243,7 +243,7 @@ TEST_F(Remaining, TellARemovedNodeThatKnowsOnlyTheirFormerIncarnations) {
   EXPECT_EQ(n1_.Count<WrongIncarnation>(), 2u);
 }
 
-TEST(RemovedNode, LearnsOfItFromItsLog) {
+TEST(RemovedNode, LearnsOfItsRemovalFromItsLog) {
   NodeUnderTest n1(1, {Bootstrap()});
   std::vector<EntryRef> entries = WithoutN1();
   entries.erase(entries.begin());
@@ -264,7 +264,7 @@ void ExpectSilence(NodeUnderTest* n1) {
   EXPECT_EQ(n1->raft().log().last_index(), Index(1));
 }
 
-TEST(RemovedNode, SaysNothingMoreNotEvenAfterARestart) {
+TEST(RemovedNode, StaysSilentEvenAfterARestart) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Removed{Index(7)});
   EXPECT_EQ(n1.events().front(), Event(WasRemoved{kCluster, Index(7)}));
@@ -276,7 +276,7 @@ TEST(RemovedNode, SaysNothingMoreNotEvenAfterARestart) {
   ExpectSilence(&again);
 }
 
-TEST(RemovedNode, IsTheOneThatIsMeant) {
+TEST(RemovedNode, IgnoresRemovalForAnotherClusterOrIncarnation) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Removed{Index(7)}, ClusterId(0xdef));
   n1.Do([](Raft* raft, Time now) {
@@ -290,7 +290,7 @@ TEST(RemovedNode, IsTheOneThatIsMeant) {
 }
 
 // n1 was to join, and was removed while it was still being sent a snapshot. It can be added again.
-TEST(RemovedNode, BeginsAnewIfItHasNoLog) {
+TEST(RemovedNode, TakesANewIncarnationIfItHasNoLog) {
   NodeUnderTest n1(0, {});
   n1.Hear(kN2, Append(2, At(1, 5), {}, 5));
   n1.Hear(kN2, Removed{Index(7)});
@@ -304,7 +304,7 @@ TEST(RemovedNode, BeginsAnewIfItHasNoLog) {
 }
 
 // Nobody asks a learner for anything, so it has to ask.
-TEST(RemovedNode, LearnsOfItAsALearnerToo) {
+TEST(RemovedNode, LearnerPollsVotersToLearnOfItsRemoval) {
   NodeUnderTest n1(1, {Configured(1, 1, "(n1) n2 n3")});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 2u);

@@ -22,33 +22,33 @@ class CommitNotices : public ::testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(CommitNotices, CommitsWhatItNamesAndDoesNotAnswer) {
+TEST_F(CommitNotices, AdvanceTheCommitIndexWithoutAReply) {
   n1_.Hear(kN2, CommitNotice{Term(2), {Term(1), Index(2)}});
   n1_.Persist();
   EXPECT_EQ(n1_.raft().commit_index(), Index(2));
   EXPECT_EQ(n1_.said(), 0u);
 }
 
-TEST_F(CommitNotices, DropsOneOfAnEntryThatItDoesNotHave) {
+TEST_F(CommitNotices, AreIgnoredForAMissingEntry) {
   n1_.Hear(kN2, CommitNotice{Term(2), {Term(2), Index(3)}});
   EXPECT_EQ(n1_.raft().commit_index(), Index(0));
   EXPECT_EQ(n1_.said(), 0u);
 }
 
 // This node's entry 2 is of term 1. The leader has committed another one there.
-TEST_F(CommitNotices, DropsOneThatOvertakesTheEntries) {
+TEST_F(CommitNotices, AreIgnoredIfTheEntryHasAnotherTerm) {
   n1_.Hear(kN2, CommitNotice{Term(2), {Term(2), Index(2)}});
   EXPECT_EQ(n1_.raft().commit_index(), Index(0));
 }
 
-TEST_F(CommitNotices, TakesItForAWordOfALeader) {
+TEST_F(CommitNotices, EstablishTheSenderAsLeader) {
   n1_.Hear(kN2, CommitNotice{Term(3), {Term(1), Index(1)}});
   EXPECT_EQ(n1_.raft().term(), Term(3));
   EXPECT_EQ(n1_.raft().leader(), "n2");
   EXPECT_EQ(n1_.raft().commit_index(), Index(1));
 }
 
-TEST_F(CommitNotices, TellsAnOlderLeaderOfTheNewerTerm) {
+TEST_F(CommitNotices, StaleLeaderGetsTheNewerTerm) {
   n1_.Hear(kN3, CommitNotice{Term(1), {Term(1), Index(2)}});
   n1_.Persist();
   ASSERT_NE(n1_.Last<NewerTerm>(), nullptr);
@@ -76,7 +76,7 @@ class CommitsAnnounced : public ::testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(CommitsAnnounced, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
+TEST_F(CommitsAnnounced, NotifiesIdleFollowersImmediately) {
   n1_.Propose();
   n1_.Persist();
   EXPECT_EQ(n1_.Count<CommitNotice>(), 0u);
@@ -91,7 +91,7 @@ TEST_F(CommitsAnnounced, TellsBothAtOnceWhereNoEntriesAreUnderWay) {
   EXPECT_EQ(n1_.said(), 4u);
 }
 
-TEST_F(CommitsAnnounced, LetsItRideOnTheEntriesThatAreUnderWay) {
+TEST_F(CommitsAnnounced, PiggybacksTheCommitIndexOnEntries) {
   n1_.Propose();
   n1_.Persist();
   n1_.Propose();
@@ -106,7 +106,7 @@ TEST_F(CommitsAnnounced, LetsItRideOnTheEntriesThatAreUnderWay) {
   EXPECT_EQ(n1_.Last<AppendEntries>()->commit_index, Index(4));
 }
 
-TEST_F(CommitsAnnounced, TellsOneThatIsToKnowThoughEntriesAreUnderWay) {
+TEST_F(CommitsAnnounced, NotifiesOnRequestDespiteEntriesInFlight) {
   n1_.Propose();
   n1_.Persist();
   n1_.Propose();
@@ -119,7 +119,7 @@ TEST_F(CommitsAnnounced, TellsOneThatIsToKnowThoughEntriesAreUnderWay) {
   EXPECT_EQ(n1_.Count<CommitNotice>(), 1u);
 }
 
-TEST_F(CommitsAnnounced, SaysItAgainWithHeartbeats) {
+TEST_F(CommitsAnnounced, HeartbeatsRepeatTheCommitIndex) {
   n1_.Propose();
   n1_.Persist();
   Acknowledge(kN2, 3);
@@ -134,7 +134,7 @@ TEST_F(CommitsAnnounced, SaysItAgainWithHeartbeats) {
 
 // --- Heartbeats ----------------------------------------------------------------------------------
 
-TEST_F(CommitsAnnounced, SparesNobodyAHeartbeatThatAReadWaitsFor) {
+TEST_F(CommitsAnnounced, SkipsNoHeartbeatWhileAReadWaits) {
   n1_.Advance(50);
   Acknowledge(kN2, 2);
   Acknowledge(kN3, 2);
@@ -148,7 +148,7 @@ TEST_F(CommitsAnnounced, SparesNobodyAHeartbeatThatAReadWaitsFor) {
   EXPECT_EQ(n1_.Count<AppendEntries>(), 2u);
 }
 
-TEST_F(CommitsAnnounced, SparesNobodyWhereElectionsAreQuick) {
+TEST_F(CommitsAnnounced, SkipsNoHeartbeatWithAShortElectionTimeout) {
   Options options;
   options.heartbeat = Duration::Millis(60);
   NodeUnderTest n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap()}}, options);

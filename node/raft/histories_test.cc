@@ -68,7 +68,7 @@ TEST(TwoHistories, HashesAreTheSameWithAndWithoutTheEntries) {
   }
 }
 
-TEST(TwoHistories, WhatIsNotCommittedIsReplaced) {
+TEST(TwoHistories, UncommittedEntriesAreReplaced) {
   const Log other = LedOn(kOtherStamp);
   NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, Behind(other, 4, 6));
@@ -80,7 +80,7 @@ TEST(TwoHistories, WhatIsNotCommittedIsReplaced) {
   EXPECT_EQ(n1.raft().log().HashAt(Index(6)), other.HashAt(Index(6)));
 }
 
-TEST(TwoHistories, ACommitNoticeOfTheOtherOneCommitsNothing) {
+TEST(TwoHistories, DivergentCommitNoticeCommitsNothing) {
   NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, CommitNotice{Term(3), At(2, 4), LedOn(kOtherStamp).HashAt(Index(4))});
   EXPECT_EQ(n1.raft().commit_index(), Index(1));
@@ -88,7 +88,7 @@ TEST(TwoHistories, ACommitNoticeOfTheOtherOneCommitsNothing) {
   EXPECT_EQ(n1.raft().commit_index(), Index(4));
 }
 
-TEST(TwoHistories, AHeartbeatContradictsWhatIsCommitted) {
+TEST(TwoHistories, HeartbeatRevealsDivergentCommittedEntries) {
   for (const uint64_t committed : {2, 4}) {
     NodeUnderTest n1 = Committed(committed);
     n1.Hear(kN2, Behind(LedOn(kOtherStamp), 4, 4));
@@ -98,7 +98,7 @@ TEST(TwoHistories, AHeartbeatContradictsWhatIsCommitted) {
   }
 }
 
-TEST(TwoHistories, DifferBelowTheBaseToo) {
+TEST(TwoHistories, DivergenceIsDetectedInTheCompactedLog) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
     for (const uint64_t prev : {1, 3}) {
       NodeUnderTest n1(
@@ -109,7 +109,7 @@ TEST(TwoHistories, DifferBelowTheBaseToo) {
   }
 }
 
-TEST(TwoHistories, AVoterRefusesWhoContradictsWhatItHasCommitted) {
+TEST(TwoHistories, VoterRejectsACandidateThatContradictsCommittedEntries) {
   for (const Ballot ballot : {Ballot::kPreVote, Ballot::kElection, Ballot::kTransfer}) {
     const auto grants = [ballot](uint64_t committed, const Log& candidates) {
       NodeUnderTest n1 = Committed(committed);
@@ -123,7 +123,7 @@ TEST(TwoHistories, AVoterRefusesWhoContradictsWhatItHasCommitted) {
   }
 }
 
-TEST(TwoHistories, ASnapshotOfTheOtherOneIsNotWrittenOverWhatIsCommitted) {
+TEST(TwoHistories, DivergentSnapshotDoesNotOverwriteCommittedEntries) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
     NodeUnderTest n1 = Committed(3);
     n1.Hear(kN2, InstallSnapshot{Term(3), 1, PieceOf(Taken(3, 6), 0), kBootId,
@@ -133,7 +133,7 @@ TEST(TwoHistories, ASnapshotOfTheOtherOneIsNotWrittenOverWhatIsCommitted) {
   }
 }
 
-TEST(TwoHistories, AnInstalledSnapshotIsComparedToo) {
+TEST(TwoHistories, InstalledSnapshotIsCheckedForDivergence) {
   NodeUnderTest n1 = Committed(3);
   n1.Do([](Raft* raft, Time now) {
     raft->SnapshotInstalled(now, Taken(3, 6), HashesOfLedOn(kOtherStamp));
@@ -141,7 +141,7 @@ TEST(TwoHistories, AnInstalledSnapshotIsComparedToo) {
   EXPECT_EQ(n1.last().contradicted, Index(3));
 }
 
-TEST(TwoHistories, ALogDoesNotContinueTheSnapshotOfTheOtherOne) {
+TEST(TwoHistories, LogDoesNotContinueADivergentSnapshot) {
   NodeUnderTest installs = Committed(1);
   installs.Do([](Raft* raft, Time now) {
     raft->SnapshotInstalled(now, Taken(2, 3), HashesOfLedOn(kOtherStamp));
@@ -156,13 +156,13 @@ TEST(TwoHistories, ALogDoesNotContinueTheSnapshotOfTheOtherOne) {
   }
 }
 
-TEST(TwoHistories, AnEntryOfTheOtherOneRefutesNoRollback) {
+TEST(TwoHistories, DivergentEntryDoesNotDisproveARollback) {
   NodeUnderTest n1 = Committed(1);
   n1.Hear(kN2, Rollback{Term(3), 1, At(2, 4), kBootId, LedOn(kOtherStamp).HashAt(Index(4))});
   EXPECT_EQ(n1.raft().lost_entry(), At(2, 4));
 }
 
-TEST(TwoHistories, ARemovalInTheOtherOneRemovesNobody) {
+TEST(TwoHistories, DivergentRemovalIsIgnored) {
   for (const uint32_t stamp : {kOwnStamp, kOtherStamp}) {
     NodeUnderTest n1 = Committed(3);
     n1.Hear(kN2, Removed{Index(6), LedOn(stamp).RecentTermsAt(Index(6))});

@@ -51,7 +51,7 @@ TEST_F(HungDisk, EndsALeadershipAfterThreeElectionTimeouts) {
   EXPECT_EQ(n1_.last().lost_reads.size(), 1u);
 }
 
-TEST_F(HungDisk, IsWaitedForFromTheFirstEntryOnThatItDoesNotAcknowledge) {
+TEST_F(HungDisk, TimeoutCountsFromTheFirstUnsyncedEntry) {
   for (uint64_t i = 3; i <= 32; ++i) {
     n1_.Propose();
     Run(50, i, i);
@@ -62,7 +62,7 @@ TEST_F(HungDisk, IsWaitedForFromTheFirstEntryOnThatItDoesNotAcknowledge) {
   EXPECT_FALSE(leads());
 }
 
-TEST_F(HungDisk, ThatAnswersAfterAWhileEndsNothing) {
+TEST_F(HungDisk, LeaderStaysIfItsDiskRecoversInTime) {
   for (uint64_t i = 3; i <= 10; ++i) {
     n1_.Propose();
     Run(1'400, i, i);
@@ -71,13 +71,13 @@ TEST_F(HungDisk, ThatAnswersAfterAWhileEndsNothing) {
   EXPECT_TRUE(leads());
 }
 
-TEST_F(HungDisk, IsNotSeenInALeaderThatIsIdle) {
+TEST_F(HungDisk, IsNotSuspectedInAnIdleLeader) {
   Run(10'000, 2, 2);
   EXPECT_TRUE(leads());
 }
 
 // n3's disk hangs, too. n2 alone cannot elect a leader.
-TEST_F(HungDisk, WithoutAMajorityOfOthersEndsNothing) {
+TEST_F(HungDisk, LeaderStaysIfTheOthersAreNoMajority) {
   n1_.Propose();
   Run(10'000, 3, 2);
   EXPECT_TRUE(leads());
@@ -86,7 +86,7 @@ TEST_F(HungDisk, WithoutAMajorityOfOthersEndsNothing) {
 }
 
 // n3 had the entry, but has not answered since. n2 alone cannot elect a leader.
-TEST_F(HungDisk, WhereTheOthersAreNotHeardEndsNothing) {
+TEST_F(HungDisk, LeaderStaysWhileTheOthersAreUnreachable) {
   n1_.Propose();
   Run(500, 3, 3);
   Run(2'000, 3, 0);
@@ -98,7 +98,7 @@ TEST_F(HungDisk, WhereTheOthersAreNotHeardEndsNothing) {
 }
 
 // All disks need seconds. The leader's is only the slowest.
-TEST_F(HungDisk, IsNotOneThatIsSlowAmongTheSlow) {
+TEST_F(HungDisk, LeaderWaitsLongerIfAllDisksAreSlow) {
   n1_.Propose();
   Run(4'000, 2, 2);
   Run(3'900, 3, 3);
@@ -107,7 +107,7 @@ TEST_F(HungDisk, IsNotOneThatIsSlowAmongTheSlow) {
   EXPECT_FALSE(leads());
 }
 
-TEST_F(HungDisk, KeepsANodeFromStanding) {
+TEST_F(HungDisk, PreventsCampaigning) {
   n1_.Propose();
   Run(2'000, 3, 3);
   ASSERT_FALSE(leads());
@@ -121,7 +121,7 @@ TEST_F(HungDisk, KeepsANodeFromStanding) {
 }
 
 // The candidate's own vote is being written. It stays a candidate, and asks for no pre-votes.
-TEST(HungDiskOfACandidate, LeavesItsOwnVoteAskedFor) {
+TEST(HungDiskOfACandidate, StartsNoNewElectionUntilItsVoteIsDurable) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Campaign();
   ASSERT_EQ(n1.raft().term(), Term(2));

@@ -34,13 +34,13 @@ TEST(Base, IsCommittedAndPartOfTheCluster) {
   EXPECT_FALSE(n1.Last<Vote>()->granted);
 }
 
-TEST(Base, OfANodeThatStandsGoesIntoItsRequest) {
+TEST(Base, IsTheLastPositionInAVoteRequest) {
   NodeUnderTest n1 = WithBase({});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Last<RequestVote>()->last, At(1, 5));
 }
 
-TEST(Base, AppendEntriesThatOverlapItGoOnBehindIt) {
+TEST(Base, OverlappingAppendAddsOnlyLaterEntries) {
   NodeUnderTest n1 = WithBase({});
   n1.Hear(kN2, Append(3, At(1, 3), {Noop(1, 4), Noop(1, 5), Noop(1, 6)}, 6));
   EXPECT_EQ(n1.raft().log().last(), At(1, 6));
@@ -49,7 +49,7 @@ TEST(Base, AppendEntriesThatOverlapItGoOnBehindIt) {
   EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(6));
 }
 
-TEST(Base, AppendEntriesBelowItAreThereAlready) {
+TEST(Base, AppendOfCompactedEntriesIsAcknowledged) {
   NodeUnderTest n1 = WithBase({Noop(1, 6)});
   n1.Hear(kN2, Append(3, {}, {Bootstrap(), Noop(1, 2)}, 6));
   EXPECT_EQ(std::get<Appended>(n1.Last<AppendReply>()->result).match_index, Index(2));
@@ -67,14 +67,14 @@ TEST(Base, AppendEntriesThatContradictItChangeNothing) {
   EXPECT_EQ(n1.raft().log().last(), At(1, 6));
 }
 
-TEST(Base, ALeaderOfAnOlderTermIsRefusedBelowItToo) {
+TEST(Base, StaleTermAppendOfCompactedEntriesIsRejected) {
   NodeUnderTest n1 = WithBase({});
   n1.Hear(kN2, Append(2, At(1, 3), {Noop(1, 4)}));
   EXPECT_EQ(n1.Count<AppendReply>(), 0u);
   EXPECT_EQ(*n1.Last<NewerTerm>(), NewerTerm{Term(3)});
 }
 
-TEST(Base, AConflictBehindItDoesNotLookBelow) {
+TEST(Base, ConflictHintStopsAtTheCompactedLog) {
   NodeUnderTest n1 = WithBase({Noop(1, 6), Noop(1, 7)});
   n1.Hear(kN2, Append(3, At(2, 7), {}));
   EXPECT_EQ(std::get<Conflict>(n1.Last<AppendReply>()->result),
@@ -114,7 +114,7 @@ class SnapshotFollower : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(SnapshotFollower, TakesPiecesInTheirOrderAndAnswersWhenTheyAreWritten) {
+TEST_F(SnapshotFollower, AcceptsChunksInOrderAndRepliesOnceWritten) {
   Send(0);
   ASSERT_EQ(pieces(), 1u);
   EXPECT_EQ(n1_.last().snapshot_pieces[0], PieceOf(kSnapshot, 0));
@@ -127,7 +127,7 @@ TEST_F(SnapshotFollower, TakesPiecesInTheirOrderAndAnswersWhenTheyAreWritten) {
   ExpectAnswer(20, 20);
 }
 
-TEST_F(SnapshotFollower, TellsAProbeHowFarItIs) {
+TEST_F(SnapshotFollower, AnswersAProbeWithItsOffset) {
   Send(0, 0);
   EXPECT_EQ(pieces(), 0u);
   ExpectAnswer(0, 0);
@@ -137,7 +137,7 @@ TEST_F(SnapshotFollower, TellsAProbeHowFarItIs) {
   ExpectAnswer(10, 0);
 }
 
-TEST_F(SnapshotFollower, TakesNoPieceOutOfOrder) {
+TEST_F(SnapshotFollower, RejectsChunkOutOfOrder) {
   Send(10);
   EXPECT_EQ(pieces(), 0u);
   ExpectAnswer(0, 0);
@@ -148,12 +148,12 @@ TEST_F(SnapshotFollower, TakesNoPieceOutOfOrder) {
   ExpectAnswer(10, 0);
 }
 
-TEST_F(SnapshotFollower, TakesNoPieceThatIsLongerThanItsFile) {
+TEST_F(SnapshotFollower, RejectsChunkOutsideFile) {
   Send(0, 101);
   EXPECT_EQ(pieces(), 0u);
 }
 
-TEST_F(SnapshotFollower, GoesOnWithTheNextLeaderWhereThatHasTheSameFile) {
+TEST_F(SnapshotFollower, ResumesWithANewLeaderThatHasTheSameFile) {
   Send(0);
   Written(10);
   Send(0, 0, kN3, 4);
@@ -162,7 +162,7 @@ TEST_F(SnapshotFollower, GoesOnWithTheNextLeaderWhereThatHasTheSameFile) {
   EXPECT_EQ(pieces(), 1u);
 }
 
-TEST_F(SnapshotFollower, BeginsAnewWithAnotherFile) {
+TEST_F(SnapshotFollower, RestartsTheTransferForAnotherFile) {
   Send(0);
   const Snapshot other = Taken(2, 9, 99);
   n1_.Hear(kN3, InstallSnapshot{Term(4), 1, PieceOf(other, 10)});
@@ -173,7 +173,7 @@ TEST_F(SnapshotFollower, BeginsAnewWithAnotherFile) {
   EXPECT_EQ(pieces(), 0u) << "an older one of the same leader is late";
 }
 
-TEST_F(SnapshotFollower, BeginsAnewWhereItsDiskHadNoRoom) {
+TEST_F(SnapshotFollower, RestartsTheTransferAfterAFullDisk) {
   Send(0);
   Send(10);
   Written(10, false);
@@ -187,7 +187,7 @@ TEST_F(SnapshotFollower, BeginsAnewWhereItsDiskHadNoRoom) {
 }
 
 // Everything was written, but there was no room to install it.
-TEST_F(SnapshotFollower, BeginsAnewWhereThereIsNoRoomToInstallIt) {
+TEST_F(SnapshotFollower, RestartsTheTransferIfTheInstallLacksSpace) {
   Send(0, 100);
   Written(100);
   ExpectAnswer(100, 100);
@@ -197,7 +197,7 @@ TEST_F(SnapshotFollower, BeginsAnewWhereThereIsNoRoomToInstallIt) {
   EXPECT_EQ(pieces(), 1u);
 }
 
-TEST_F(SnapshotFollower, BeginsAnewWhereTheFileIsDamaged) {
+TEST_F(SnapshotFollower, RestartsTheTransferIfTheFileIsCorrupt) {
   Send(0, 100);
   Written(100);
   ExpectAnswer(100, 100);
@@ -207,7 +207,7 @@ TEST_F(SnapshotFollower, BeginsAnewWhereTheFileIsDamaged) {
   EXPECT_EQ(n1_.raft().commit_index(), Index());
 }
 
-TEST_F(SnapshotFollower, CountsNoPieceOfTheFileBeforeAsWritten) {
+TEST_F(SnapshotFollower, IgnoresWrittenChunksOfThePreviousFile) {
   Send(0, 50);
   n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
   Send(0);
@@ -215,7 +215,7 @@ TEST_F(SnapshotFollower, CountsNoPieceOfTheFileBeforeAsWritten) {
   ExpectAnswer(10, 10);
 }
 
-TEST_F(SnapshotFollower, AcknowledgesWhatIsInstalledAndNotBefore) {
+TEST_F(SnapshotFollower, AcknowledgesOnlyAfterTheInstall) {
   Send(0, 100);
   Written(100);
   EXPECT_EQ(n1_.Count<AppendReply>(), 0u);
@@ -234,7 +234,7 @@ TEST_F(SnapshotFollower, AcknowledgesWhatIsInstalledAndNotBefore) {
   EXPECT_EQ(n1_.raft().commit_index(), Index(10));
 }
 
-TEST_F(SnapshotFollower, AcknowledgesAtOnceWhatItHasCommitted) {
+TEST_F(SnapshotFollower, AcknowledgesAnAlreadyCommittedSnapshotImmediately) {
   n1_.Hear(kN2, Append(3, At(1, 2), {Noop(2, 3), Noop(2, 4)}, 4));
   n1_.Forget();
   n1_.Hear(kN2, InstallSnapshot{Term(3), 5, PieceOf(Taken(2, 4), 0)});
@@ -243,7 +243,7 @@ TEST_F(SnapshotFollower, AcknowledgesAtOnceWhatItHasCommitted) {
   EXPECT_EQ(n1_.Last<AppendReply>()->echo.round, 0u);
 }
 
-TEST_F(SnapshotFollower, DoesNotGoBackWhereItCaughtUpMeanwhile) {
+TEST_F(SnapshotFollower, SkipsTheInstallIfItCaughtUpMeanwhile) {
   Send(0, 100);
   Written(100);
   std::vector<EntryRef> entries;
@@ -270,7 +270,7 @@ TEST_F(SnapshotFollower, RefusesASnapshotOfALaterTermThanItsSenders) {
 }
 
 // The pieces may have waited behind each other since before the leader died.
-TEST_F(SnapshotFollower, StandsForElectionThoughPiecesArrive) {
+TEST_F(SnapshotFollower, ChunksDoNotResetTheElectionTimer) {
   Send(0);
   n1_.Persist();
   n1_.Forget();
@@ -283,7 +283,7 @@ TEST_F(SnapshotFollower, StandsForElectionThoughPiecesArrive) {
 }
 
 // The dead leader's pieces do not make it a follower again. A heartbeat does.
-TEST_F(SnapshotFollower, IsNotBroughtBackByAPieceOnceItStands) {
+TEST_F(SnapshotFollower, ChunkDoesNotTurnACandidateIntoAFollower) {
   Send(0);
   n1_.Persist();
   n1_.Advance(1'000);
@@ -298,7 +298,7 @@ TEST_F(SnapshotFollower, IsNotBroughtBackByAPieceOnceItStands) {
 }
 
 // It follows nobody then, and does not stand.
-TEST_F(SnapshotFollower, IsNotBroughtBackByAPieceWhereItsDiskIsFull) {
+TEST_F(SnapshotFollower, ChunkDoesNotRestoreTheLeaderOnAFullDisk) {
   Send(0);
   n1_.Persist();
   n1_.Do([](Raft* raft, Time) { raft->SetRoom(1, 0); });
@@ -309,7 +309,7 @@ TEST_F(SnapshotFollower, IsNotBroughtBackByAPieceWhereItsDiskIsFull) {
   EXPECT_TRUE(n1_.Last<Vote>()->granted);
 }
 
-TEST_F(SnapshotFollower, SaysNothingOnceItLeads) {
+TEST_F(SnapshotFollower, SendsNoReplyAfterItsElectionTimeout) {
   Send(0);
   n1_.Advance(1'000);
   n1_.Forget();
@@ -365,17 +365,17 @@ class TwoSnapshotsOfOneCluster : public SnapshotOfOneOfTwoClusters {
   const Snapshot kNext = Taken(2, 12);
 };
 
-TEST_F(TwoSnapshotsOfOneCluster, CountWhereTheFirstIsDamaged) {
+TEST_F(TwoSnapshotsOfOneCluster, SecondBindsTheNodeIfTheFirstIsCorrupt) {
   n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
   ExpectToBelongToTheSecond();
 }
 
-TEST_F(TwoSnapshotsOfOneCluster, CountWhereThereIsNoRoomForTheFirst) {
+TEST_F(TwoSnapshotsOfOneCluster, SecondBindsTheNodeIfTheFirstLacksSpace) {
   Written(0, false);
   ExpectToBelongToTheSecond();
 }
 
-TEST_F(TwoSnapshotsOfOneCluster, AreOverOnceBothAreRefused) {
+TEST_F(TwoSnapshotsOfOneCluster, NodeIsUnboundOnceBothAreRejected) {
   n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kSnapshot); });
   n1_.Do([&](Raft* raft, Time) { raft->SnapshotRefused(kNext); });
   HearTheOther();
@@ -408,7 +408,7 @@ class SnapshotOfATail : public SnapshotFollower {
   explicit SnapshotOfATail(uint64_t term = 2) : SnapshotFollower(LogOf(term)) {}
 };
 
-TEST_F(SnapshotOfATail, KeepsTheEntriesBehindIt) {
+TEST_F(SnapshotOfATail, KeepsLaterEntries) {
   Send(0, 100);
   Written(100);
   EXPECT_TRUE(Installed());
@@ -433,7 +433,7 @@ TEST_F(SnapshotOfAConflict, DropsALogThatContradictsIt) {
 }
 
 // Entries that were being written when the log was replaced are not part of the new log.
-TEST_F(SnapshotFollower, CountsNothingDurableOfALogThatWasDropped) {
+TEST_F(SnapshotFollower, DiscardedLogDoesNotCountAsDurable) {
   std::vector<EntryRef> entries;
   for (uint64_t i = 3; i <= 12; ++i) entries.push_back(Noop(1, i));
   n1_.Hear(kN3, Append(2, At(1, 2), entries));
@@ -453,7 +453,7 @@ class SnapshotOfANewNode : public SnapshotFollower {
   SnapshotOfANewNode() : SnapshotFollower({}) {}
 };
 
-TEST_F(SnapshotOfANewNode, IsInstalledThoughTheNodeBeganAnew) {
+TEST_F(SnapshotOfANewNode, IsInstalledDespiteANewIncarnation) {
   Send(0, 100);
   Written(100);
   n1_.Hear(kN2, Removed{Index(12)});

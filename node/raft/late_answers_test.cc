@@ -35,7 +35,7 @@ class MangledAnswers : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(MangledAnswers, AreNoConflictBehindWhatWasSent) {
+TEST_F(MangledAnswers, ConflictBeyondTheSentEntriesIsIgnored) {
   EXPECT_EQ(SentFor(50, 40), 0u);
   EXPECT_EQ(SentFor(2, 1), 1u);
 }
@@ -57,12 +57,12 @@ class LateAnswersAboutASnapshot : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(LateAnswersAboutASnapshot, OfAnOlderTermPlaceNothing) {
+TEST_F(LateAnswersAboutASnapshot, AreIgnoredFromAnOlderTerm) {
   EXPECT_EQ(ReadFor({kBootId, Term(2), 1}), 0u);
   EXPECT_EQ(ReadFor({kBootId, Term(3), 1}), 1u);
 }
 
-TEST_F(LateAnswersAboutASnapshot, OfAnotherBootPlaceNothing) {
+TEST_F(LateAnswersAboutASnapshot, AreIgnoredFromAnotherBoot) {
   EXPECT_EQ(ReadFor({kOtherBoot, Term(3), 1}), 0u);
 }
 

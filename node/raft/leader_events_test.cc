@@ -13,7 +13,7 @@ AppendEntries Heartbeat(uint64_t term, uint64_t round = 1) {
   return {Term(term), At(1, 1), {}, Index(1), round, BootId(0x2fe)};
 }
 
-TEST(LeaderEvents, ALeaderIsToldOnce) {
+TEST(LeaderEvents, NewLeaderIsReportedOnce) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n2", Term(2)}}));
@@ -21,7 +21,7 @@ TEST(LeaderEvents, ALeaderIsToldOnce) {
   EXPECT_EQ(n1.events(), Events{});
 }
 
-TEST(LeaderEvents, ALeaderThatIsLostIsToldAndSoIsItsReturn) {
+TEST(LeaderEvents, LossAndReturnOfTheLeaderAreReported) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Advance(1'000);
@@ -32,7 +32,7 @@ TEST(LeaderEvents, ALeaderThatIsLostIsToldAndSoIsItsReturn) {
   EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n2", Term(2)}}));
 }
 
-TEST(LeaderEvents, ATermThatEndsALeadershipIsTold) {
+TEST(LeaderEvents, NewerTermIsReportedAsALostLeader) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Advance(260);  // no longer sticky, whether or not it stands yet
@@ -43,14 +43,14 @@ TEST(LeaderEvents, ATermThatEndsALeadershipIsTold) {
   EXPECT_EQ(n1.events(), (Events{FollowsLeader{"n3", Term(3)}}));
 }
 
-TEST(LeaderEvents, OneThatIsElectedAnewIsNotFollowedTwice) {
+TEST(LeaderEvents, SameLeaderInANewTermIsReportedAsReelected) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Hear(kN2, Heartbeat(2));
   n1.Hear(kN2, Heartbeat(4));
   EXPECT_EQ(n1.events(), (Events{LeaderReelected{"n2", Term(4)}}));
 }
 
-TEST(LeaderEvents, ItsOwnLeadershipIsNoLeaderLost) {
+TEST(LeaderEvents, OwnLeadershipIsNotReportedAsALostLeader) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   EXPECT_EQ(n1.events(), (Events{BecameLeader{Term(2), Index(2)}}));

@@ -94,7 +94,7 @@ TEST_F(Levels, AreNotRaisedBeforeTheTermHasBegun) {
   EXPECT_EQ(level(), 3u);
 }
 
-TEST_F(Levels, AllowWhatTheyHaveReached) {
+TEST_F(Levels, AllowFeaturesOnlyUpToTheCurrentLevel) {
   Acknowledge(2);
   EXPECT_TRUE(n1_.raft().Allows(Level(1)));
   EXPECT_FALSE(n1_.raft().Allows(Level(2)));
@@ -129,7 +129,7 @@ TEST(FoundedLevels, AreTheLowestOfTheMembers) {
   EXPECT_EQ(FoundedLevel("one:1", {{kN2, "", "", Level(3)}}), 1u) << "n3 has said nothing";
 }
 
-TEST(FoundedLevels, AreTheFoundersWhereThereAreNoHellos) { EXPECT_EQ(FoundedLevel("", {}), 3u); }
+TEST(FoundedLevels, DefaultToTheFoundersWithoutHellos) { EXPECT_EQ(FoundedLevel("", {}), 3u); }
 
 // --- Learners ------------------------------------------------------------------------------------
 
@@ -145,7 +145,7 @@ class WithLearner : public Levels {
   WithLearner() : Levels(WithALearner()) {}
 };
 
-TEST_F(WithLearner, ItReceivesEntriesAndDoesNotCount) {
+TEST_F(WithLearner, LearnerReceivesEntriesButIsNotInTheQuorum) {
   n1_.Hear(kN3, Replied(Term(2), 1, Appended{Index(2)}));
   EXPECT_EQ(n1_.raft().commit_index(), Index(0));
   n1_.Forget();
@@ -157,7 +157,7 @@ TEST_F(WithLearner, ItReceivesEntriesAndDoesNotCount) {
 }
 
 // It applies the same entries as the others.
-TEST_F(WithLearner, TheLevelWaitsForItToo) {
+TEST_F(WithLearner, RaisingTheLevelWaitsForTheLearner) {
   Acknowledge(2);
   Connect(kN2, 3);
   EXPECT_EQ(level(), 1u);
@@ -165,7 +165,7 @@ TEST_F(WithLearner, TheLevelWaitsForItToo) {
   EXPECT_EQ(level(), 3u);
 }
 
-TEST(Learner, IsNotAskedForItsVoteAndDoesNotStand) {
+TEST(Learner, IsNotAskedToVoteAndDoesNotCampaign) {
   NodeUnderTest n1(1, {WithALearner()});
   n1.Advance(1'000);
   EXPECT_EQ(n1.Count<RequestVote>(), 1u);

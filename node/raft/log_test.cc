@@ -80,7 +80,7 @@ TEST(LogWithBase, KnowsTheTermOfItsBaseAndNothingBelow) {
   EXPECT_DEATH(log.TermAt(Index(9)), "");
 }
 
-TEST(LogWithBase, FindsWhereTermsBeginAndEndAsFarAsItGoes) {
+TEST(LogWithBase, FindsTermBoundariesInTheRetainedEntries) {
   const Log log = SampleWithBase();
   EXPECT_EQ(log.FirstOfTermAt(Index(12)), Index(11));
   EXPECT_EQ(log.FirstOfTermAt(Index(10)), Index(10));
@@ -91,7 +91,7 @@ TEST(LogWithBase, FindsWhereTermsBeginAndEndAsFarAsItGoes) {
   EXPECT_EQ(Log({Noop(5, 11)}, {Term(3), Index(10)}).LastAtMost(Term(3)), Index(10));
 }
 
-TEST(LogWithBase, IsTheSameLogBehindItsNewBase) {
+TEST(LogWithBase, CompactionKeepsLaterEntriesAndTheConfiguration) {
   Log log({ConfigurationOf(1, 1, "a"), Noop(1, 2), ConfigurationOf(2, 3, "b"), Noop(2, 4)});
   const uint64_t behind = log.BytesAfter(Index(2));
   log.CompactTo(Index(2));
@@ -110,7 +110,7 @@ TEST(LogWithBase, IsTheSameLogBehindItsNewBase) {
   EXPECT_EQ(log.configuration()->members.front().node.id, "a");
 }
 
-TEST(LogWithBase, BeginsAnewWhereItIsTold) {
+TEST(LogWithBase, ResetsToAGivenPosition) {
   Log log = SampleWithBase();
   log.ResetTo({Term(6), Index(40)}, {ClusterId(7), {Member{"c", Incarnation(1)}}});
   EXPECT_EQ(log.last(), (LogPosition{Term(6), Index(40)}));
@@ -120,7 +120,7 @@ TEST(LogWithBase, BeginsAnewWhereItIsTold) {
   EXPECT_EQ(log.At(Index(41))->at.index, Index(41));
 }
 
-TEST(LogBytes, FindTheLastIndexWithSoManyBehindIt) {
+TEST(LogBytes, FindTheLastIndexFollowedByAGivenSize) {
   Log log = Sample();
   const uint64_t one = Noop(1, 1)->SizeBytes();
   EXPECT_EQ(log.bytes(), 6 * one);

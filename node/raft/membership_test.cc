@@ -78,7 +78,7 @@ class ChangingLeader : public testing::Test {
 
 // --- Joining -------------------------------------------------------------------------------------
 
-TEST_F(ChangingLeader, TakesInANodeAsALearnerUntilItHasKeptUp) {
+TEST_F(ChangingLeader, AddsANodeAsALearnerUntilItCatchesUp) {
   Want("n1 n2 n3 n4");
   Beat({kN2, kN3}, 20);
   EXPECT_EQ(members(), "n1 n2 n3") << "n4 has not answered";
@@ -124,7 +124,7 @@ TEST_F(ChangingLeader, DoesNotPromoteANodeThatHasDied) {
   EXPECT_EQ(members(), "n1 n2 n3 (n4)");
 }
 
-TEST_F(ChangingLeader, KeepsALearnerThatIsToBeOne) {
+TEST_F(ChangingLeader, DoesNotPromoteAPermanentLearner) {
   Want("n1 n2 n3 (n4)");
   Beat({kN2, kN3, kN4}, 30);
   EXPECT_EQ(members(), "n1 n2 n3 (n4)");
@@ -186,7 +186,7 @@ TEST_F(ChangingLeader, MakesOneChangeAfterTheOther) {
 // --- Who must answer -----------------------------------------------------------------------------
 
 // n3 is down. n1 was just elected, and has not missed an answer yet.
-TEST_F(ChangingLeader, MakesNoChangeAfterWhichTooFewWouldAnswer) {
+TEST_F(ChangingLeader, DefersAChangeThatWouldLoseTheQuorum) {
   Want("n1 n3");
   Beat({kN2}, 30);
   EXPECT_EQ(members(), "n1 n2 n3");
@@ -285,7 +285,7 @@ TEST_F(LeavingLeader, StepsDownIfNobodyTakesOver) {
 
 // --- Incarnations --------------------------------------------------------------------------------
 
-TEST_F(ChangingLeader, GivesANodeThatLostItsDataItsPlaceAgain) {
+TEST_F(ChangingLeader, ReadmitsAWipedNode) {
   Want("n1 n2 n3");
   Beat({kN2, kN3Again}, 8);
   EXPECT_EQ(members(), "n1 n2 n3");
@@ -298,7 +298,7 @@ TEST_F(ChangingLeader, GivesANodeThatLostItsDataItsPlaceAgain) {
   EXPECT_EQ(members(), "n1 n2 n3' - n3");
 }
 
-TEST_F(ChangingLeader, WaitsBeforeItDoesThatAgain) {
+TEST_F(ChangingLeader, WaitsBeforeReadmittingANodeAgain) {
   Want("n1 n2 n3");
   Beat({kN2, kN3Again}, 20);
   EXPECT_EQ(members(), "n1 n2 n3' - n3");
@@ -309,7 +309,7 @@ TEST_F(ChangingLeader, WaitsBeforeItDoesThatAgain) {
 }
 
 // Somebody has started a second process under the name of n3.
-TEST_F(ChangingLeader, LetsNobodyTakeThePlaceOfANodeThatSpeaks) {
+TEST_F(ChangingLeader, DoesNotReplaceALiveIncarnation) {
   Want("n1 n2 n3");
   for (int i = 0; i < 20; ++i) {
     Beat({kN2, kN3Again}, 6);
@@ -337,7 +337,7 @@ TEST_F(StrictLeader, GivesNobodyTheVoteOfAFormerIncarnation) {
 
 // --- What nodes say of themselves ----------------------------------------------------------------
 
-TEST_F(ChangingLeader, WritesDownTheAddressesOfItsMembers) {
+TEST_F(ChangingLeader, RecordsTheAddressesOfItsMembers) {
   Want("n1 n2 n3");
   Connect(kN2, "two:1");
   Connect(kN3Again, "stranger:1");
@@ -359,7 +359,7 @@ class NewLeader : public ChangingLeader {
   NewLeader() : ChangingLeader(OfLevel2()) {}
 };
 
-TEST_F(NewLeader, TakesInNobodyWhoseProgramIsTooOld) {
+TEST_F(NewLeader, DoesNotAddANodeBelowTheClusterLevel) {
   Connect(kN2, "", 2);
   Connect(kN3, "", 2);
   Beat({kN2, kN3});
@@ -386,7 +386,7 @@ TEST_F(ChangingLeader, SendsAMemberItsRemovalAndForgetsItThen) {
 }
 
 // n3 was emptied, and says nothing before it hears a leader.
-TEST_F(ChangingLeader, CallsARemovedNodeThatIsToReturn) {
+TEST_F(ChangingLeader, ContactsARemovedNodeThatIsAddedAgain) {
   Beat({kN2, kN3});
   Want("n1 n2");
   Beat({kN2, kN3}, 2);
@@ -399,7 +399,7 @@ TEST_F(ChangingLeader, CallsARemovedNodeThatIsToReturn) {
 }
 
 // The term of a node without a vote does not count, and it cannot come back from it by itself.
-TEST_F(ChangingLeader, TellsALearnerWithoutALogThatItsTermDoesNotCount) {
+TEST_F(ChangingLeader, IgnoresTheHigherTermOfAnEmptyLearner) {
   Want("n1 n2 n3 (n4)");
   Beat({kN2, kN3, kN4}, 3);
   ASSERT_EQ(members(), "n1 n2 n3 (n4)");

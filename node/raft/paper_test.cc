@@ -23,7 +23,7 @@ TEST(Figure2, CommitsNoFurtherThanTheMessageReaches) {
   EXPECT_EQ(node.raft().commit_index(), Index(1));
 }
 
-TEST(Figure2, RefusesWhatALeaderOfAnOlderTermSends) {
+TEST(Figure2, RejectsAppendFromAStaleTerm) {
   NodeUnderTest node(5, {Bootstrap()});
   node.Hear(kN2, Append(4, At(1, 1), {Noop(4, 2)}));
   EXPECT_EQ(node.raft().log().last_index(), Index(1));
@@ -31,7 +31,7 @@ TEST(Figure2, RefusesWhatALeaderOfAnOlderTermSends) {
   EXPECT_EQ(node.Count<AppendReply>(), 0u) << "it says nothing of the log, and no round";
 }
 
-TEST(Figure2, OneVoteATermAndItIsKeptForTheSameMemory) {
+TEST(Figure2, GrantsOneVotePerTermToOneIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(2), At(1, 1)});
   EXPECT_TRUE(node.Last<Vote>()->granted);
@@ -78,7 +78,7 @@ TEST(Leader, CountsItselfOnlyAfterItsOwnDisk) {
   EXPECT_EQ(node.raft().commit_index(), Index(2));
 }
 
-TEST(Leader, TakesNoAcknowledgementOfAnOlderTerm) {
+TEST(Leader, IgnoresAcknowledgementFromAStaleTerm) {
   NodeUnderTest node(3, {Bootstrap()});
   node.Elect();
   node.Persist();
@@ -86,7 +86,7 @@ TEST(Leader, TakesNoAcknowledgementOfAnOlderTerm) {
   EXPECT_EQ(node.raft().commit_index(), Index());
 }
 
-TEST(Leader, TakesNoAcknowledgementOfAnUnnamedIncarnation) {
+TEST(Leader, IgnoresAcknowledgementFromAnUnlistedIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   node.Persist();
@@ -137,7 +137,7 @@ TEST(ReadIndex, IsNotConfirmedByAnAcknowledgementOfAnEarlierRound) {
   EXPECT_EQ(node.last().confirmed_reads[0].read_index, Index(2));
 }
 
-TEST(ReadIndex, OfALeaderThatLosesItsTermIsLost) {
+TEST(ReadIndex, FailsWhenTheLeaderIsDeposed) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Elect();
   const uint64_t read = node.StartRead();
@@ -146,7 +146,7 @@ TEST(ReadIndex, OfALeaderThatLosesItsTermIsLost) {
   EXPECT_EQ(node.last().lost_reads[0], read);
 }
 
-TEST(LeaderStickiness, WhoHearsALeaderNeitherVotesNorTakesTheTermOver) {
+TEST(LeaderStickiness, FollowerOfALiveLeaderRejectsVotesAndKeepsItsTerm) {
   NodeUnderTest node(2, {Bootstrap()});
   node.Hear(kN2, Append(2, At(1, 1), {}));
   node.Hear(kN3, RequestVote{Ballot::kElection, Term(9), At(8, 8)});
@@ -177,7 +177,7 @@ TEST(Bootstrap, AMajorityDoesNotBootstrap) {
   EXPECT_FALSE(node.raft().leads());
 }
 
-TEST(Incarnation, WhatIsMeantForAFormerBootIsDroppedAndSaidSo) {
+TEST(Incarnation, MessageForAFormerIncarnationIsRejectedWithAReply) {
   NodeUnderTest node(2, {Bootstrap()});
   const Header header{kN2, {"n1", Incarnation(10)}, kCluster};
   EXPECT_EQ(node.raft().Admit(Time(), header, nullptr), Admission::kRefused);
@@ -185,7 +185,7 @@ TEST(Incarnation, WhatIsMeantForAFormerBootIsDroppedAndSaidSo) {
   EXPECT_NE(node.Last<WrongIncarnation>(), nullptr);
 }
 
-TEST(Cluster, AStrangersMessageIsRefusedAndBothSaySo) {
+TEST(Cluster, MessageFromAnotherClusterIsRejectedAndReported) {
   NodeUnderTest node(2, {Bootstrap()});
   EXPECT_EQ(node.raft().Admit(Time(), {kN2, kN1, ClusterId(0xdef)}, nullptr), Admission::kRefused);
   node.Advance(0);

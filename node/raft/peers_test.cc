@@ -15,7 +15,7 @@ EntryRef ConfigurationWith(std::vector<ConfiguredMember> members) {
   return std::make_shared<const Entry>(Entry{{Term(1), Index(1)}, entry});
 }
 
-TEST(Peers, AreThoseOfTheConfigurationThoughTheStartWasNotToldOfThem) {
+TEST(Peers, IncludeConfiguredMembersUnknownAtStartup) {
   NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN4})});
   EXPECT_EQ(node.raft().peer_ids(), (std::vector<NodeId>{"n2", "n3", "n4"}));
   node.Elect();
@@ -24,7 +24,7 @@ TEST(Peers, AreThoseOfTheConfigurationThoughTheStartWasNotToldOfThem) {
   EXPECT_EQ(node.raft().commit_index(), Index(2));
 }
 
-TEST(Peers, ThatHaveNoVoteAreBroughtUpToDateAndCountForNothing) {
+TEST(Peers, NonVotersAreReplicatedToButNotInTheQuorum) {
   NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN4})});
   node.Elect();
   node.Persist();
@@ -33,7 +33,7 @@ TEST(Peers, ThatHaveNoVoteAreBroughtUpToDateAndCountForNothing) {
   EXPECT_EQ(node.raft().commit_index(), Index());
 }
 
-TEST(Peers, AreNoStrangers) {
+TEST(Peers, UnknownNodeOfAnotherClusterIsIgnored) {
   NodeUnderTest node(1, {ConfigurationWith({kN1, kN2, kN3})});
   node.Hear(kN4, Append(2, At(1, 1), {}), ClusterId(0xdef));
   EXPECT_EQ(node.raft().term(), Term(1));
@@ -48,7 +48,7 @@ TEST(Peers, AreNodesOfTheirCluster) {
 }
 
 // It would ignore the leader of its own cluster otherwise.
-TEST(Peers, ThatLeadANodeWithoutALogMayBeOfAnyCluster) {
+TEST(Peers, EmptyNodeFollowsALeaderOfAnyCluster) {
   NodeUnderTest node(0, {});
   node.Hear(kN2, NewerTerm{Term(1)}, ClusterId(0xdef));
   node.Hear(kN4, Append(2, At(0, 0), {Bootstrap()}));

@@ -44,7 +44,7 @@ class RollbackLeader : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(RollbackLeader, FindsOutByAnAnswerToARoundThatBeganLater) {
+TEST_F(RollbackLeader, DetectsRollbackFromAReplyToALaterRound) {
   n1_.Advance(50);
   Lacks(3, round());
   EXPECT_EQ(n3().lost_entry(), At(2, 3));
@@ -57,14 +57,14 @@ TEST_F(RollbackLeader, FindsOutByAnAnswerToARoundThatBeganLater) {
 }
 
 // The heartbeat comes after entry 4, which n3 never had.
-TEST_F(RollbackLeader, FindsOutWhereTheLogEnds) {
+TEST_F(RollbackLeader, DetectsRollbackFromTheEndOfThePeersLog) {
   n1_.Advance(50);
   Lacks(4, round());
   EXPECT_EQ(n3().lost_entry(), At(2, 3));
   EXPECT_EQ(n1_.events(), Events{PeerRolledBack({"n3", At(2, 3), Index(2)})});
 }
 
-TEST_F(RollbackLeader, TellsItAgainWithEachHeartbeatAndSendsItNothingElse) {
+TEST_F(RollbackLeader, SendsOnlyRollbackNoticesToARolledBackPeer) {
   LacksAndIsFoundOut();
   n1_.Forget();
   n1_.Propose();
@@ -84,7 +84,7 @@ TEST_F(RollbackLeader, IsNotMisledByAnAnswerToAnEarlierRound) {
   EXPECT_EQ(n3().match_index(), Index(3));
 }
 
-TEST_F(RollbackLeader, IsNotMisledByTheLackOfWhatWasNeverAcknowledged) {
+TEST_F(RollbackLeader, MissingUnacknowledgedEntryIsNoRollback) {
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(4), Term(), Index(4)}));
   EXPECT_FALSE(n3().lost_entry());
@@ -109,7 +109,7 @@ TEST_F(RollbackLeader, IsNotMisledByAnAnswerToAnotherTermOrBootId) {
   EXPECT_FALSE(n3().lost_entry());
 }
 
-TEST_F(RollbackLeader, IsNotMisledByWhatIsAskedOfIndexZero) {
+TEST_F(RollbackLeader, ConflictAtIndexZeroIsNoRollback) {
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(), Term(), Index(1)}));
   EXPECT_FALSE(n3().lost_entry());
@@ -117,7 +117,7 @@ TEST_F(RollbackLeader, IsNotMisledByWhatIsAskedOfIndexZero) {
 
 // n3 has elected n2 in term 3 and acknowledged more. Then n3's disk is rolled back to when it
 // followed n1. The answer that proves the rollback must not confirm n1's read.
-TEST_F(RollbackLeader, ConfirmsNoReadByTheProof) {
+TEST_F(RollbackLeader, ReplyThatRevealsRollbackConfirmsNoRead) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
   Lacks(3, round());
@@ -127,7 +127,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadByTheProof) {
 }
 
 // As above, but n1 has another entry, which nobody has acknowledged. n1 asks after that.
-TEST_F(RollbackLeader, ConfirmsNoReadByTheProofBehindAnotherEntry) {
+TEST_F(RollbackLeader, RollbackRevealedAtALaterEntryConfirmsNoRead) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
   Lacks(4, round());
@@ -136,7 +136,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadByTheProofBehindAnotherEntry) {
 
 // The copy of n3's disk has other entries of term 1 at 3 and 4. Its answer does not say whether n3
 // still has what it acknowledged. The answer to the next message does.
-TEST_F(RollbackLeader, ConfirmsNoReadByALogThatIsAsLong) {
+TEST_F(RollbackLeader, RolledBackLogOfEqualLengthConfirmsNoRead) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(4), Term(1), Index(1)}));
@@ -150,7 +150,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadByALogThatIsAsLong) {
 // n3 acknowledges entry 4, votes for n2, and acknowledges x = new. Then n1 receives a read and
 // begins a round, and only now it hears of entry 4. n3's disk is rolled back, and n3 answers the
 // round. To n1 this looks like an answer that n3 gave before it had entry 4.
-TEST_F(RollbackLeader, ConfirmsNoReadWhereTheAcknowledgementComesAfterTheRoundBegan) {
+TEST_F(RollbackLeader, RollbackAfterALateAcknowledgementConfirmsNoRead) {
   n1_.Advance(50);
   const uint64_t before = round();
   n1_.Hear(kN2, Replied(Term(2), before, Appended{Index(3)}));
@@ -164,7 +164,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadWhereTheAcknowledgementComesAfterTheRoundBe
   EXPECT_TRUE(n1_.Confirmed(read)) << "the late answer was an honest one";
 }
 
-TEST_F(RollbackLeader, ConfirmsAReadOnceAnHonestPeerShowsWhatItHas) {
+TEST_F(RollbackLeader, ConfirmsAReadOnceAnIntactPeerMatches) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(4), Term(), Index(4)}));
@@ -173,7 +173,7 @@ TEST_F(RollbackLeader, ConfirmsAReadOnceAnHonestPeerShowsWhatItHas) {
   EXPECT_TRUE(n1_.Confirmed(read));
 }
 
-TEST_F(RollbackLeader, ConfirmsNoReadByWhatItSaysLater) {
+TEST_F(RollbackLeader, LaterRepliesOfARolledBackPeerConfirmNoRead) {
   LacksAndIsFoundOut();
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
@@ -182,7 +182,7 @@ TEST_F(RollbackLeader, ConfirmsNoReadByWhatItSaysLater) {
   EXPECT_EQ(n1_.raft().commit_index(), Index(3)) << "nor does it commit by that";
 }
 
-TEST_F(RollbackLeader, StaysInOfficeByNothingThatItSays) {
+TEST_F(RollbackLeader, RolledBackPeerDoesNotCountForTheQuorumCheck) {
   LacksAndIsFoundOut();
   for (int beats = 0; beats < 20 && n1_.raft().leads(); ++beats) {
     n1_.Advance(50);
@@ -192,7 +192,7 @@ TEST_F(RollbackLeader, StaysInOfficeByNothingThatItSays) {
 }
 
 // A late message from the name's former incarnation does not make the peer a new one.
-TEST_F(RollbackLeader, KnowsItAgainWhereANameTakesTurns) {
+TEST_F(RollbackLeader, RemembersRollbackWhenIncarnationsAlternate) {
   LacksAndIsFoundOut();
   n1_.Hear(kStrangerAsN3, Replied(Term(2), round(), Appended{Index(1)}));
   EXPECT_EQ(n3().peer(), kStrangerAsN3);
@@ -204,7 +204,7 @@ TEST_F(RollbackLeader, KnowsItAgainWhereANameTakesTurns) {
 
 // n3's disk is lost, and the node is started with an empty one. Then somebody puts back an older
 // copy.
-TEST_F(RollbackLeader, KnowsWhatWasAcknowledgedWhereANameTakesTurns) {
+TEST_F(RollbackLeader, DetectsRollbackAfterWipeAndRestore) {
   n1_.Hear(kStrangerAsN3, Replied(Term(2), 1, Appended{Index(1)}));
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
@@ -215,14 +215,14 @@ TEST_F(RollbackLeader, KnowsWhatWasAcknowledgedWhereANameTakesTurns) {
 
 // As above, but the copy has other entries of term 1 at 3 and 4. If n3 were sent n1's entries from
 // 3 on, nobody would notice.
-TEST_F(RollbackLeader, GivesNothingBackWhereANameTakesTurns) {
+TEST_F(RollbackLeader, DoesNotResendAcknowledgedEntriesAfterWipeAndRestore) {
   n1_.Hear(kStrangerAsN3, Replied(Term(2), 1, Appended{Index(1)}));
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(4), Term(1), Index(1)}));
   EXPECT_EQ(n1_.Last<AppendEntries>()->prev, At(2, 3));
 }
 
-TEST_F(RollbackLeader, CountsAnHonestPeerWhereANameTakesTurns) {
+TEST_F(RollbackLeader, CountsAnIntactPeerWhenIncarnationsAlternate) {
   n1_.Hear(kStrangerAsN3, Replied(Term(2), 1, Appended{Index(1)}));
   n1_.Hear(kN3, Replied(Term(2), 1, Conflict{Index(3), Term(), Index(3)}));
   EXPECT_FALSE(n3().lost_entry()) << "that may have been said before";
@@ -232,7 +232,7 @@ TEST_F(RollbackLeader, CountsAnHonestPeerWhereANameTakesTurns) {
   EXPECT_EQ(n1_.raft().commit_index(), Index(4));
 }
 
-TEST_F(RollbackLeader, SendsEntriesAgainToOneThatHasTheEntryAndCountsItInItsNextTermOnly) {
+TEST_F(RollbackLeader, ReplicatesToARecoveredPeerButCountsItOnlyNextTerm) {
   LacksAndIsFoundOut();
   const uint64_t reported = round();
   n1_.Hear(kN3, Replied(Term(2), reported, Appended{Index(3)}));
@@ -253,7 +253,7 @@ TEST_F(RollbackLeader, SendsEntriesAgainToOneThatHasTheEntryAndCountsItInItsNext
 }
 
 // n3 has its right disk back, and an operator takes its vote. Then the disk is rolled back again.
-TEST_F(RollbackLeader, BearsThatAFormerVoterIsRolledBackAgain) {
+TEST_F(RollbackLeader, ToleratesASecondRollbackOfAFormerVoter) {
   LacksAndIsFoundOut();
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Appended{Index(4)}));
@@ -277,7 +277,7 @@ TEST_F(RollbackLeader, BearsThatAFormerVoterIsRolledBackAgain) {
 
 // The node may forget its votes, which are promises. A pre-vote promises nothing. Without it no
 // node could stand when n3 has its right disk back and n2 is down.
-TEST_F(RollbackLeader, MayStandByItsPreVoteOnceItLeadsNoMore) {
+TEST_F(RollbackLeader, CountsARolledBackPeersPreVoteAfterSteppingDown) {
   LacksAndIsFoundOut();
   while (n1_.raft().leads()) n1_.Advance(50);
   n1_.Advance(1'000);
@@ -285,7 +285,7 @@ TEST_F(RollbackLeader, MayStandByItsPreVoteOnceItLeadsNoMore) {
   EXPECT_EQ(n1_.raft().term(), Term(3));
 }
 
-TEST_F(RollbackLeader, LetsAnUnlistedNodesMatchFall) {
+TEST_F(RollbackLeader, LowersTheMatchIndexOfAnUnlistedNode) {
   n1_.Hear(kStrangerAsN3, Replied(Term(2), 1, Appended{Index(3)}));
   ASSERT_FALSE(n1_.raft().Counts(n3()));
   ASSERT_EQ(n3().match_index(), Index(3));
@@ -336,18 +336,18 @@ class RollbackTransfer : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(RollbackTransfer, DoesNotHideIt) {
+TEST_F(RollbackTransfer, DetectsRollbackDuringASnapshotTransfer) {
   n1_.Hear(kN3, Replied(Term(2), round(), Conflict{Index(3), Term(), Index(2)}));
   EXPECT_EQ(n3().lost_entry(), At(2, 3));
   EXPECT_EQ(n3().transfer(), nullptr);
 }
 
 // The log does not contain the entry any more, but the leader knows its term.
-TEST_F(RollbackTransfer, AsksForWhatWasAcknowledged) {
+TEST_F(RollbackTransfer, ProbesTheLastAcknowledgedEntry) {
   EXPECT_EQ(n1_.Last<AppendEntries>()->prev, At(2, 3)) << "to n3";
 }
 
-TEST_F(RollbackTransfer, ConfirmsReadsWhereThePeerIsHonest) {
+TEST_F(RollbackTransfer, IntactPeerConfirmsReads) {
   const uint64_t read = n1_.StartRead();
   n1_.Advance(50);
   n1_.Hear(kN3, Replied(Term(2), round(), Appended{Index(3)}));
@@ -371,7 +371,7 @@ class RollbackFollower : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(RollbackFollower, GivesUpAndSaysNothingAnyMore) {
+TEST_F(RollbackFollower, StopsAndStaysSilent) {
   n1_.Hear(kN3, RequestVote{Ballot::kElection, Term(2), At(2, 9)});
   n1_.Forget();
   n1_.Hear(kN2, Word(2, At(2, 4)));
@@ -385,12 +385,12 @@ TEST_F(RollbackFollower, GivesUpAndSaysNothingAnyMore) {
   EXPECT_EQ(n1_.raft().log().last_index(), Index(3));
 }
 
-TEST_F(RollbackFollower, ThatIsStillInAnOlderTermGivesUpToo) {
+TEST_F(RollbackFollower, StopsOnANoticeFromANewerTerm) {
   n1_.Hear(kN3, Word(5, At(5, 4)));
   EXPECT_TRUE(n1_.raft().lost_entry());
 }
 
-TEST_F(RollbackFollower, RefusesTheWordWhereItHasTheEntry) {
+TEST_F(RollbackFollower, RejectsTheNoticeIfItHasTheEntry) {
   n1_.Hear(kN2, Word(2, At(2, 3)));
   EXPECT_FALSE(n1_.raft().lost_entry());
   n1_.Persist();
@@ -400,14 +400,14 @@ TEST_F(RollbackFollower, RefusesTheWordWhereItHasTheEntry) {
 }
 
 // In the newer term another leader may have replaced that entry.
-TEST_F(RollbackFollower, IsToldNothingByALeaderOfAnOlderTerm) {
+TEST_F(RollbackFollower, IgnoresANoticeFromAStaleTerm) {
   n1_.Hear(kN3, Word(1, At(1, 4)));
   EXPECT_FALSE(n1_.raft().lost_entry());
   ASSERT_NE(n1_.Last<NewerTerm>(), nullptr);
   EXPECT_EQ(*n1_.Last<NewerTerm>(), NewerTerm{Term(2)});
 }
 
-TEST_F(RollbackFollower, IsToldNothingThatIsNotOfThisIncarnation) {
+TEST_F(RollbackFollower, IgnoresANoticeNotAddressedToItsIncarnation) {
   const Header header{kN2, {"n1", {}}, kCluster};
   n1_.Do([&](Raft* raft, Time now) {
     const Body body = Word(2, At(2, 4));
@@ -418,7 +418,7 @@ TEST_F(RollbackFollower, IsToldNothingThatIsNotOfThisIncarnation) {
 }
 
 // n1 joined later. Its disk was rolled back to when its log did not name it yet.
-TEST(RollbackOfANewMember, IsAcceptedWhereItsLogDoesNotNameIt) {
+TEST(RollbackOfANewMember, IsAcceptedIfTheLogPredatesItsJoining) {
   NodeUnderTest n1(LogOfMembers({Configured(1, 1, "n2 n3")}));
   ASSERT_TRUE(n1.raft().unlisted());
   n1.Hear(kN2, Word(1, At(1, 4)));
@@ -429,7 +429,7 @@ TEST(RollbackOfANewMember, IsAcceptedWhereItsLogDoesNotNameIt) {
 
 // n1 has voted for nobody in term 4 and follows n2. Then n3 asks for its vote. To forget the vote
 // for its leader, n1 would have to forget the term, too.
-TEST(FollowedLeader, IsWrittenDownAsTheVoteOfItsTerm) {
+TEST(FollowedLeader, IsPersistedAsTheVoteOfItsTerm) {
   NodeUnderTest n1(2, {Bootstrap(), Noop(1, 2)});
   n1.Hear(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   ASSERT_EQ(n1.last().records.size(), 1u) << "with the term, in one record";
@@ -438,7 +438,7 @@ TEST(FollowedLeader, IsWrittenDownAsTheVoteOfItsTerm) {
   EXPECT_TRUE(n1.last().records.empty());
 }
 
-TEST(FollowedLeader, IsWrittenDownWhereTheTermWasKnownBefore) {
+TEST(FollowedLeader, IsPersistedEvenIfTheTermIsUnchanged) {
   NodeUnderTest n1(4, {Bootstrap(), Noop(1, 2)});
   n1.Hear(kN2, AppendEntries{Term(4), At(1, 2), {}, Index(2), 1, BootId(5)});
   EXPECT_EQ(n1.raft().hard_state(), (HardState{Term(4), kN2}));
@@ -456,7 +456,7 @@ EntryRef OtherNoop(uint64_t term, uint64_t index) {
   return std::make_shared<const Entry>(Entry{{Term(term), Index(index)}, NoOp{Stamp(77)}});
 }
 
-TEST_F(RollbackFollower, RefusesOtherBytesUnderOneTermAndIndex) {
+TEST_F(RollbackFollower, RejectsADifferentEntryWithTheSameTermAndIndex) {
   n1_.Hear(kN2, AppendEntries{Term(2), At(1, 2), {OtherNoop(2, 3)}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.said(), 0u);
   ASSERT_EQ(n1_.events().size(), 1u);
@@ -466,25 +466,25 @@ TEST_F(RollbackFollower, RefusesOtherBytesUnderOneTermAndIndex) {
   EXPECT_EQ(n1_.Count<AppendReply>(), 1u);
 }
 
-TEST_F(RollbackFollower, IsContradictedByOtherBytesWhereItsEntryIsCommitted) {
+TEST_F(RollbackFollower, DetectsDifferentContentAtACommittedIndex) {
   n1_.Hear(kN2, AppendEntries{Term(2), At(1, 1), {OtherNoop(1, 2)}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.said(), 0u);
   EXPECT_EQ(n1_.last().contradicted, Index(2));
 }
 
-TEST_F(RollbackFollower, IsContradictedByAnotherTermThere) {
+TEST_F(RollbackFollower, DetectsADifferentTermAtACommittedIndex) {
   n1_.Hear(kN3, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.said(), 0u);
   EXPECT_EQ(n1_.last().contradicted, Index(2));
 }
 
-TEST_F(RollbackFollower, IsContradictedByWhatEntriesAreSaidToStandBehind) {
+TEST_F(RollbackFollower, DetectsADifferentPreviousTermAtACommittedIndex) {
   n1_.Hear(kN3, AppendEntries{Term(3), At(3, 2), {}, Index(2), 2, BootId(5)});
   EXPECT_EQ(n1_.said(), 0u) << "a conflict would make its log give way";
   EXPECT_EQ(n1_.last().contradicted, Index(2));
 }
 
-TEST_F(RollbackFollower, IsContradictedByASnapshot) {
+TEST_F(RollbackFollower, DetectsADivergentSnapshot) {
   const Snapshot other{At(2, 2), *n1_.raft().log().configuration(), 10, 7};
   n1_.Hear(kN3, InstallSnapshot{Term(3), 2, {other, 0, {}}, BootId(5)});
   EXPECT_EQ(n1_.said(), 0u) << "it must not acknowledge that";

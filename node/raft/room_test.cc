@@ -20,7 +20,7 @@ Index Acknowledged(const NodeUnderTest& node) {
   return std::get<Appended>(node.Last<AppendReply>()->result).match_index;
 }
 
-TEST(Room, CountsWhatWasAppendedBehindTheStepItSpeaksOf) {
+TEST(Room, SubtractsEntriesAppendedSinceTheDisksReport) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();  // steps 1 and 2: its vote, its term's first entry
   EXPECT_TRUE(n1.raft().HasRoomFor(uint64_t{1} << 60));
@@ -53,7 +53,7 @@ EntryRef CommandAt(uint64_t term, uint64_t index) {
   return std::make_shared<const Entry>(Entry{At(term, index), Payload("8 bytes.")});
 }
 
-TEST(Room, ThatIsReservedIsOnlyForTheFirstEntryOfATermAndThoseBeforeIt) {
+TEST(Room, ReserveIsOnlyForEntriesUpToATermsFirst) {
   NodeUnderTest n1(1, {Bootstrap()});
   SetRoom(&n1, 0, kReservedRoom + RoomFor(*CommandAt(1, 2)));
   n1.Hear(kN2, Append(1, At(1, 1), {CommandAt(1, 2), CommandAt(1, 3)}));
@@ -62,7 +62,7 @@ TEST(Room, ThatIsReservedIsOnlyForTheFirstEntryOfATermAndThoseBeforeIt) {
   EXPECT_EQ(Acknowledged(n1), Index(4));
 }
 
-TEST(Room, WithoutItNothingIsTruncatedEither) {
+TEST(Room, FullDiskPreventsTruncation) {
   NodeUnderTest n1(1, {Bootstrap(), Noop(1, 2)});
   SetRoom(&n1, 0, 0);
   n1.Hear(kN2, Append(2, At(1, 1), {Noop(2, 2)}));
@@ -70,7 +70,7 @@ TEST(Room, WithoutItNothingIsTruncatedEither) {
   EXPECT_EQ(n1.raft().log().last(), At(1, 2));
 }
 
-TEST(Room, WithoutItANodeVotesAndDoesNotStand) {
+TEST(Room, NodeWithAFullDiskVotesButDoesNotCampaign) {
   NodeUnderTest n1(1, {Bootstrap()});
   SetRoom(&n1, 0, kOne - 1);
   n1.Advance(1'000);
@@ -84,7 +84,7 @@ TEST(Room, WithoutItANodeVotesAndDoesNotStand) {
   EXPECT_EQ(n1.raft().role(), Raft::Role::kCandidate);
 }
 
-TEST(Room, WithoutItAVoteMakesNoLeader) {
+TEST(Room, CandidateWithAFullDiskDoesNotBecomeLeader) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Campaign();
   n1.Persist();
@@ -95,7 +95,7 @@ TEST(Room, WithoutItAVoteMakesNoLeader) {
 }
 
 // n2's disk is full: it accepts no entries, whatever it is sent.
-TEST(Room, ALeaderSendsAPeerThatHasNoneOneMessageAHeartbeat) {
+TEST(Room, PeerWithAFullDiskGetsOneMessagePerHeartbeat) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   for (int i = 0; i < 10; ++i) n1.Propose();
@@ -135,7 +135,7 @@ class FullDiskOfALeader : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(FullDiskOfALeader, MakesItHandOver) {
+TEST_F(FullDiskOfALeader, TriggersALeadershipTransfer) {
   Run(9'800, 2, 2);
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u) << "it has just been elected";
   Run(100, 2, 2);
@@ -143,7 +143,7 @@ TEST_F(FullDiskOfALeader, MakesItHandOver) {
 }
 
 // Nobody takes over, because all disks are full.
-TEST_F(FullDiskOfALeader, MakesItTryAgainAfterAWhile) {
+TEST_F(FullDiskOfALeader, RetriesTheTransferLater) {
   Run(19'800, 2, 2);
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 1u);
   EXPECT_FALSE(n1_.raft().transfers()) << "what fits is appended again";
@@ -152,7 +152,7 @@ TEST_F(FullDiskOfALeader, MakesItTryAgainAfterAWhile) {
 }
 
 // They accept nothing more, so their disks are full, too.
-TEST_F(FullDiskOfALeader, IsNoReasonToHandOverToThoseThatLackAnEntry) {
+TEST_F(FullDiskOfALeader, TriggersNoTransferToLaggingPeers) {
   n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 3 * kOne, true); });
   n1_.Propose();
   Run(10'200, 2, 2);
@@ -179,7 +179,7 @@ TEST_F(FullDiskOfALeader, IsNoReasonToHandOverWhileAnotherVoterLacksAnEntry) {
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u);
 }
 
-TEST_F(FullDiskOfALeader, ThatMakesMoreRoomIsWaitedFor) {
+TEST_F(FullDiskOfALeader, TriggersNoTransferWhileSpaceIsBeingAllocated) {
   n1_.Do([](Raft* raft, Time) { raft->SetRoom(101, 0, false); });
   Run(20'000, 2, 2);
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 0u);
@@ -201,7 +201,7 @@ std::unique_ptr<NodeUnderTest> LeaderWith(uint64_t entries, uint64_t bytes) {
   return n1;
 }
 
-TEST(Tail, TakesAsManyCommandsAsItMay) {
+TEST(Tail, IsLimitedInCommands) {
   const std::unique_ptr<NodeUnderTest> leader = LeaderWith(3, 1'000'000);
   NodeUnderTest& n1 = *leader;
   for (int i = 0; i < 3; ++i) {
@@ -217,7 +217,7 @@ TEST(Tail, TakesAsManyCommandsAsItMay) {
   EXPECT_FALSE(n1.raft().TailHasRoomFor(8));
 }
 
-TEST(Tail, TakesAsManyBytesAsItMay) {
+TEST(Tail, IsLimitedInBytes) {
   const std::unique_ptr<NodeUnderTest> leader = LeaderWith(1'000, 100);
   NodeUnderTest& n1 = *leader;
   n1.Propose();
@@ -236,7 +236,7 @@ TEST(Tail, TakesOneCommandHoweverLarge) {
 
 // Entries of earlier leaders count, because they may be uncommitted. The term's own first entry
 // does not.
-TEST(Tail, HasWhatIsInheritedUntilTheTermHasBegun) {
+TEST(Tail, CountsInheritedEntriesUntilTheTermsFirstCommit) {
   Options options;
   options.max_uncommitted_entries = 4;
   NodeUnderTest n1(Restored{{Term(1), {}}, {}, {}, {Bootstrap(), Noop(1, 2), Noop(1, 3)}}, options);
@@ -261,7 +261,7 @@ TEST(Quarantine, EndsALeadershipAndItsReads) {
   EXPECT_EQ(n1.last().lost_reads, std::vector<uint64_t>{read});
 }
 
-TEST(Quarantine, VotesAndAcknowledgesAndNeverStands) {
+TEST(Quarantine, VotesAndAcknowledgesButNeverCampaigns) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Campaign();
   n1.Do([](Raft* raft, Time now) { raft->Quarantine(now); });
@@ -276,7 +276,7 @@ TEST(Quarantine, VotesAndAcknowledgesAndNeverStands) {
   EXPECT_EQ(Acknowledged(n1), Index(2));
 }
 
-TEST(Unlisted, SaysOnceThatItWaitsToBeAdmitted) {
+TEST(Unlisted, ReportsOnceThatItAwaitsAdmission) {
   NodeUnderTest n1(HardState{}, {}, {"n1", Incarnation(99)});
   EXPECT_EQ(n1.events(), Events{});
   n1.Hear(kN2, Append(1, {}, {Bootstrap()}));

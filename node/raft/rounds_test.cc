@@ -28,7 +28,7 @@ TEST(Rounds, KnowWhenEachBegan) {
   EXPECT_EQ(rounds.BegunAt(3), std::nullopt) << "it has not begun";
 }
 
-TEST(Rounds, ForgetWhatIsTooLongAgo) {
+TEST(Rounds, ForgetOldStartTimes) {
   Rounds rounds(Duration::Millis(500), Duration::Millis(5));
   rounds.Begin(Ms(100));
   rounds.Begin(Ms(200));
@@ -39,7 +39,7 @@ TEST(Rounds, ForgetWhatIsTooLongAgo) {
   EXPECT_EQ(rounds.BegunAt(2), Ms(200));
 }
 
-TEST(Rounds, ThatBeginTogetherCountFromTheFirst) {
+TEST(Rounds, CloseRoundsShareTheEarliestStartTime) {
   Rounds rounds(Duration::Millis(500), Duration::Millis(5));
   for (int64_t ms = 0; ms < 10; ++ms) rounds.Begin(Ms(ms));
   EXPECT_EQ(rounds.BegunAt(5), Ms(0));
@@ -89,31 +89,25 @@ class Answers : public testing::Test {
   uint64_t round_ = 0;
 };
 
-TEST_F(Answers, ToThisVeryLeadershipCount) {
+TEST_F(Answers, CountForTheCurrentTermAndBoot) {
   n1_.Hear(kN2, AppendReply{Term(3), Echo(), Appended{Index(4)}});
   EXPECT_EQ(n1_.raft().commit_index(), Index(4));
   EXPECT_TRUE(n1_.Confirmed(read_));
 }
 
-TEST_F(Answers, ToItsFormerTermCountForNothing) {
-  ExpectNothingComesOf({kBootId, Term(2), round_});
-}
+TEST_F(Answers, AreIgnoredForAFormerTerm) { ExpectNothingComesOf({kBootId, Term(2), round_}); }
 
-TEST_F(Answers, ToATermThatIsStillToComeCountForNothing) {
-  ExpectNothingComesOf({kBootId, Term(4), round_});
-}
+TEST_F(Answers, AreIgnoredForAFutureTerm) { ExpectNothingComesOf({kBootId, Term(4), round_}); }
 
-TEST_F(Answers, ToAnotherBootCountForNothing) {
+TEST_F(Answers, AreIgnoredForAnotherBoot) {
   ExpectNothingComesOf({BootId(0x1ff), Term(3), round_});
 }
 
-TEST_F(Answers, OfOneWhoIsInAnOlderTermCountForNothing) { ExpectNothingComesOf(Echo(), Term(2)); }
+TEST_F(Answers, AreIgnoredFromAPeerInAnOlderTerm) { ExpectNothingComesOf(Echo(), Term(2)); }
 
-TEST_F(Answers, ToARoundThatHasNotBegunCountForNothing) {
-  ExpectNothingComesOf({kBootId, Term(3), round_ + 1});
-}
+TEST_F(Answers, AreIgnoredForAFutureRound) { ExpectNothingComesOf({kBootId, Term(3), round_ + 1}); }
 
-TEST_F(Answers, OfALaterTermDeposeAndCountForNothing) {
+TEST_F(Answers, HigherTermDeposesTheLeaderAndConfirmsNothing) {
   n1_.Hear(kN2, AppendReply{Term(4), Echo(), Appended{Index(4)}});
   EXPECT_FALSE(n1_.raft().leads());
   EXPECT_EQ(n1_.raft().term(), Term(4));
@@ -121,7 +115,7 @@ TEST_F(Answers, OfALaterTermDeposeAndCountForNothing) {
   EXPECT_FALSE(n1_.Confirmed(read_));
 }
 
-TEST_F(Answers, ThatANewerTermHasBegunDepose) {
+TEST_F(Answers, NewerTermMessageDeposesTheLeader) {
   n1_.Hear(kN2, NewerTerm{Term(3)});
   EXPECT_TRUE(n1_.raft().leads()) << "that is its own";
   n1_.Hear(kN2, NewerTerm{Term(4)});
@@ -153,7 +147,7 @@ class QuorumCheck : public testing::Test {
   uint64_t round_ = 0;
 };
 
-TEST_F(QuorumCheck, LastsForATimeOutFromTheBeginningOfTheLastRoundAnswered) {
+TEST_F(QuorumCheck, TimeoutCountsFromTheStartOfTheLastAnsweredRound) {
   Hear(kN2, round_);
   EXPECT_EQ(MsUntilItStepsDown(), 500);
 }
@@ -165,7 +159,7 @@ TEST_F(QuorumCheck, IsNotProlongedByTheTimeThatAnAnswerTook) {
   EXPECT_EQ(MsUntilItStepsDown(), 250) << "the round began 250 ms ago";
 }
 
-TEST_F(QuorumCheck, IsNotProlongedByIncarnationsThatTakeTurns) {
+TEST_F(QuorumCheck, IsNotProlongedByAlternatingIncarnations) {
   for (int i = 0; i < 40 && n1_.raft().leads(); ++i) {
     n1_.Hear({"n2", Incarnation(99)}, BootstrapWanted{{"n1", "n2", "n3"}});
     n1_.Hear(kN2, BootstrapWanted{{"n1", "n2", "n3"}});
@@ -186,7 +180,7 @@ InstallSnapshot Piece(uint64_t term, uint64_t probe, BootId boot_id, uint64_t of
 constexpr BootId kBootIdOfN2(0x2fe);
 constexpr BootId kBootIdOfN3(0x3fe);
 
-TEST(Echo, IsOfTheMessageThatIsAnswered) {
+TEST(Echo, IdentifiesTheAnsweredMessage) {
   NodeUnderTest n1(2, {Bootstrap()});
   n1.Hear(kN2, AppendEntries{Term(3), At(1, 1), {Noop(3, 2)}, Index(1), 41, kBootIdOfN2});
   EXPECT_EQ(n1.Last<AppendReply>()->echo, (RoundEcho{kBootIdOfN2, Term(3), 41}));
@@ -258,7 +252,7 @@ TEST_F(Later, TheSameNameInALaterTermIsNotAnswered) {
   EXPECT_EQ(n1_.said(), 0u) << "its probes began anew";
 }
 
-TEST_F(Later, WhoAskedLastIsAnswered) {
+TEST_F(Later, TheMostRecentSenderIsAnswered) {
   n1_.Hear(kN3, Piece(4, 2, kBootIdOfN3, 100, 0));
   n1_.Forget();
   Written();

@@ -64,7 +64,7 @@ class SnapshotLeader : public testing::Test {
 
 using Offsets = std::vector<uint64_t>;
 
-TEST_F(SnapshotLeader, AsksFirstHowFarThePeerIs) {
+TEST_F(SnapshotLeader, ProbesThePeersOffsetFirst) {
   EXPECT_EQ(n1_.Count<AppendEntries>(), 0u);
   ASSERT_EQ(n1_.Count<InstallSnapshot>(), 1u);
   EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece, (SnapshotPiece{Taken(), 0, ""}));
@@ -82,7 +82,7 @@ TEST_F(SnapshotLeader, SendsPiecesAsThePeerWritesThem) {
   EXPECT_EQ(Reads(), (Offsets{40, 50}));
 }
 
-TEST_F(SnapshotLeader, HasTheFileKeptWhileThePeerComesNearer) {
+TEST_F(SnapshotLeader, RetainsTheFileWhileThePeerMakesProgress) {
   const std::vector<Snapshot> file{Taken()};
   EXPECT_TRUE(n1_.kept().empty()) << "n3 may be gone";
   Answer(0, 0);
@@ -101,7 +101,7 @@ TEST_F(SnapshotLeader, HasTheFileKeptWhileThePeerComesNearer) {
 }
 
 // A second has passed when its first answer comes.
-TEST_F(SnapshotLeader, HasTheFileKeptLongerForAPeerThatIsFarAway) {
+TEST_F(SnapshotLeader, RetainsTheFileLongerForADistantPeer) {
   const uint64_t first = round();
   Pass(1'000);
   Follow(first);
@@ -112,7 +112,7 @@ TEST_F(SnapshotLeader, HasTheFileKeptLongerForAPeerThatIsFarAway) {
   EXPECT_TRUE(n1_.kept().empty());
 }
 
-TEST_F(SnapshotLeader, ReadsTheLastPieceAsLongAsItIs) {
+TEST_F(SnapshotLeader, ReadsAShortLastChunk) {
   Answer(95, 95);
   ASSERT_EQ(n1_.last().snapshot_reads.size(), 1u);
   EXPECT_EQ(n1_.last().snapshot_reads[0], (SnapshotRead{Taken(), 95, 5}));
@@ -121,12 +121,12 @@ TEST_F(SnapshotLeader, ReadsTheLastPieceAsLongAsItIs) {
   EXPECT_EQ(Reads(), Offsets{});
 }
 
-TEST_F(SnapshotLeader, GoesOnWhereThePeerIs) {
+TEST_F(SnapshotLeader, ResumesAtThePeersOffset) {
   Answer(60, 60);
   EXPECT_EQ(Reads(), (Offsets{60, 70, 80, 90}));
 }
 
-TEST_F(SnapshotLeader, ResendsWhatWasLostAfterAHeartbeat) {
+TEST_F(SnapshotLeader, ResendsLostChunksAfterAHeartbeat) {
   Answer(0, 0);
   Read();
   Answer(10, 10);
@@ -144,7 +144,7 @@ TEST_F(SnapshotLeader, ResendsWhatWasLostAfterAHeartbeat) {
   EXPECT_EQ(Reads(), (Offsets{20, 30, 40, 50}));
 }
 
-TEST_F(SnapshotLeader, TakesNoLateAnswerForALoss) {
+TEST_F(SnapshotLeader, DoesNotResendOnALateReply) {
   Answer(0, 0);
   Read();
   const uint64_t earlier = probe();
@@ -164,7 +164,7 @@ TEST_F(SnapshotLeader, SendsEntriesOnceThePeerHasTheSnapshot) {
   EXPECT_EQ(n1_.Last<AppendEntries>()->entries.size(), 3u);
 }
 
-TEST_F(SnapshotLeader, SaysHowManyBytesItHasSent) {
+TEST_F(SnapshotLeader, ReportsTheBytesSent) {
   for (const uint64_t offset : {0, 40, 80}) {
     Answer(offset, offset);
     Read();
@@ -173,7 +173,7 @@ TEST_F(SnapshotLeader, SaysHowManyBytesItHasSent) {
   EXPECT_EQ(n1_.events(), Events{(SnapshotSent{"n3", Index(5), 100, 100})});
 }
 
-TEST_F(SnapshotLeader, IsNotMisledByAnAcknowledgementOfLongAgo) {
+TEST_F(SnapshotLeader, IgnoresAStaleAcknowledgement) {
   Answer(20, 20);
   n1_.Forget();
   n1_.Hear(kN3, Replied(Term(3), 1, Appended{Index(3)}));
@@ -203,7 +203,7 @@ TEST_F(SnapshotLeader, SendsNoProbeBetweenHeartbeats) {
 }
 
 // Heartbeats overtake the pieces, which have a connection of their own.
-TEST_F(SnapshotLeader, TakesNoAnswerToAHeartbeatForALoss) {
+TEST_F(SnapshotLeader, DoesNotResendOnAHeartbeatReply) {
   Answer(0, 0);
   Read();
   const uint64_t earlier = probe();
@@ -223,7 +223,7 @@ TEST_F(SnapshotLeader, IsConfirmedByAPeerThatIsSentASnapshot) {
   EXPECT_TRUE(n1_.Confirmed(read));
 }
 
-TEST_F(SnapshotLeader, LeadsOnWithAPeerThatIsSentASnapshot) {
+TEST_F(SnapshotLeader, SnapshotReceiverCountsForTheQuorumCheck) {
   for (int i = 0; i < 40; ++i) {
     n1_.Advance(50);
     Follow(round());
@@ -231,7 +231,7 @@ TEST_F(SnapshotLeader, LeadsOnWithAPeerThatIsSentASnapshot) {
   EXPECT_TRUE(n1_.raft().leads());
 }
 
-TEST_F(SnapshotLeader, GoesOnWithAnOlderFileAsLongAsItIsThere) {
+TEST_F(SnapshotLeader, KeepsSendingAnOlderFileWhileItExists) {
   Answer(0, 0);
   Read();
   n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
@@ -256,14 +256,14 @@ class SnapshotLeaderWithNewIncarnation : public SnapshotLeader {
   }
 };
 
-TEST_F(SnapshotLeaderWithNewIncarnation, TakesNoAnswerAboutTheFileBefore) {
+TEST_F(SnapshotLeaderWithNewIncarnation, IgnoresRepliesAboutThePreviousFile) {
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(), 50, 50));
   EXPECT_EQ(Reads(), Offsets{});
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   EXPECT_EQ(Reads(), (Offsets{0, 10, 20, 30}));
 }
 
-TEST_F(SnapshotLeaderWithNewIncarnation, SendsNothingOfTheFileBefore) {
+TEST_F(SnapshotLeaderWithNewIncarnation, SendsNoChunkOfThePreviousFile) {
   n1_.Hear(kN3, ReplyOf(3, probe(), Taken(3, 7, 8), 0, 0));
   n1_.Forget();
   n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes(PieceOf(Taken(), 10)); });
@@ -272,14 +272,14 @@ TEST_F(SnapshotLeaderWithNewIncarnation, SendsNothingOfTheFileBefore) {
   EXPECT_EQ(n1_.Count<InstallSnapshot>(), 1u);
 }
 
-TEST_F(SnapshotLeader, KeepsTheLogBehindTheFileThatIsUnderWay) {
+TEST_F(SnapshotLeader, RetainsTheLogAfterTheSnapshotInTransfer) {
   Answer(10, 10);
   n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
   n1_.Advance(0);
   EXPECT_EQ(n1_.raft().log().base(), At(1, 5)) << "n3 will go on with entry 6";
 }
 
-TEST_F(SnapshotLeader, SendsTheNewerOneWhereTheLogHasMovedOnMeanwhile) {
+TEST_F(SnapshotLeader, SendsTheNewerSnapshotIfTheLogWasCompactedMeanwhile) {
   Answer(100, 100);
   n1_.Do([](Raft* raft, Time) { raft->AdoptSnapshot(Taken(3, 7, 8)); });
   Pass(10'500);
@@ -288,7 +288,7 @@ TEST_F(SnapshotLeader, SendsTheNewerOneWhereTheLogHasMovedOnMeanwhile) {
   EXPECT_EQ(n1_.Last<InstallSnapshot>()->piece.snapshot, Taken(3, 7, 8));
 }
 
-TEST_F(SnapshotLeader, BeginsAnewAtTheNextHeartbeatWhereItsOnlyFileCannotBeRead) {
+TEST_F(SnapshotLeader, RetriesAnUnreadableFileAtTheNextHeartbeat) {
   Answer(50, 50);
   n1_.Forget();
   n1_.Do([](Raft* raft, Time) { raft->SnapshotBytes({Taken(), 50, ""}); });
@@ -298,7 +298,7 @@ TEST_F(SnapshotLeader, BeginsAnewAtTheNextHeartbeatWhereItsOnlyFileCannotBeRead)
   EXPECT_EQ(Reads(), (Offsets{50, 60, 70, 80}));
 }
 
-TEST_F(SnapshotLeader, GivesUpItsTermForALaterOne) {
+TEST_F(SnapshotLeader, StepsDownOnAHigherTerm) {
   n1_.Hear(kN3, ReplyOf(9, 1, Taken(), 0, 0));
   EXPECT_FALSE(n1_.raft().leads());
   EXPECT_EQ(n1_.raft().term(), Term(9));
@@ -334,7 +334,7 @@ class Compaction : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(Compaction, DropsWhatTheSnapshotStandsFor) {
+TEST_F(Compaction, DropsEntriesCoveredByTheSnapshot) {
   Take(30);
   EXPECT_EQ(n1_.raft().log().base(), At(2, 30));
   EXPECT_EQ(n1_.raft().log().last_index(), Index(40));
@@ -344,7 +344,7 @@ TEST_F(Compaction, DropsWhatTheSnapshotStandsFor) {
   EXPECT_EQ(n1_.raft().snapshot()->last_included, At(2, 30)) << "an older one is none";
 }
 
-TEST_F(Compaction, KeepsWhatASlowFollowerNeedsAsLongAsItIsHeard) {
+TEST_F(Compaction, RetainsEntriesForASlowFollowerWhileItResponds) {
   Propose(10);
   Take(50);
   EXPECT_EQ(base(), Index(40));
@@ -377,7 +377,7 @@ class CompactionOfMuch : public Compaction {
   CompactionOfMuch() : Compaction(Limits()) {}
 };
 
-TEST_F(CompactionOfMuch, KeepsSomeEntriesForWhomeverWillLackThem) {
+TEST_F(CompactionOfMuch, RetainsTrailingEntries) {
   Take(40);
   EXPECT_EQ(base(), Index(35));
   Propose(2);

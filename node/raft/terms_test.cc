@@ -40,7 +40,7 @@ std::vector<Body> AllOf(Term term) {
 
 // --- Terms that are too high --------------------------------------------------------------------
 
-TEST(HighestTerm, IsBelievedAndNothingBeyondIt) {
+TEST(HighestTerm, IsAcceptedButHigherTermsAreNot) {
   for (const Body& body : AllOf(kTooHigh)) {
     NodeUnderTest node(kTooHigh.value() - 10, {Bootstrap()});
     node.Hear(kN2, body);
@@ -54,13 +54,13 @@ TEST(HighestTerm, IsBelievedAndNothingBeyondIt) {
   EXPECT_EQ(node.raft().term(), kHighestTerm);
 }
 
-TEST(HighestTerm, IsNotPassedByOneThatHasNothingEither) {
+TEST(HighestTerm, AlsoLimitsAnEmptyNode) {
   NodeUnderTest node(0, {});
   node.Hear(kN2, Heartbeat(kTooHigh));
   EXPECT_EQ(node.raft().term(), Term());
 }
 
-TEST(HighestTerm, IsToldOfOnce) {
+TEST(HighestTerm, ExcessIsReportedOnce) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, NewerTerm{kTooHigh});
   EXPECT_EQ(node.events().size(), 1u);
@@ -68,7 +68,7 @@ TEST(HighestTerm, IsToldOfOnce) {
   EXPECT_TRUE(node.events().empty());
 }
 
-TEST(HighestTerm, IsTheLastThatIsStoodIn) {
+TEST(HighestTerm, IsTheLastTermWithAnElection) {
   NodeUnderTest node(kHighestTerm.value(), {Bootstrap()});
   EXPECT_FALSE(node.events().empty());
   node.Advance(10'000);
@@ -78,7 +78,7 @@ TEST(HighestTerm, IsTheLastThatIsStoodIn) {
   EXPECT_EQ(before.Count<RequestVote>(), 2u);
 }
 
-TEST(HighestTerm, OnADiskThatIsBeyondItOpensAndSaysSo) {
+TEST(HighestTerm, HigherStoredTermIsReportedAtStartup) {
   NodeUnderTest node(uint64_t{1} << 62, {Bootstrap()});
   EXPECT_EQ(node.events().size(), 1u);
   node.Advance(10'000);
@@ -96,7 +96,7 @@ TEST(HighestTerm, BootstrapsNothing) {
 
 constexpr uint64_t kFar = uint64_t{1} << 32;
 
-TEST(FarTerm, IsNotBelievedByOneThatHasALog) {
+TEST(FarTerm, IsIgnoredByANodeWithALog) {
   for (const Body& body : AllOf(Term(kFar + 2))) {
     NodeUnderTest node(1, {Bootstrap()});
     node.Hear(kN2, body);
@@ -109,7 +109,7 @@ TEST(FarTerm, IsNotBelievedByOneThatHasALog) {
   EXPECT_EQ(node.raft().term(), Term(kFar + 1));
 }
 
-TEST(FarTerm, IsBelievedOfALeaderByOneThatHasNothing) {
+TEST(FarTerm, EmptyNodeAcceptsItOnlyFromALeader) {
   NodeUnderTest node(0, {});
   node.Hear(kN2, RequestVote{Ballot::kElection, Term(kFar + 1), At(1, 1)});
   EXPECT_EQ(node.raft().term(), Term());
@@ -119,7 +119,7 @@ TEST(FarTerm, IsBelievedOfALeaderByOneThatHasNothing) {
 
 // --- Terms of senders that name no cluster ------------------------------------------------------
 
-TEST(TermOfNoCluster, IsBelievedOfAnIncarnationThatIsNamed) {
+TEST(TermOfNoCluster, IsAcceptedFromAListedIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kStrangerAsN2, NewerTerm{Term(2)}, kNone);
   node.Hear(kStrangerAsN2, Vote{Term(2), Ballot::kPreVote, Term(2), false}, kNone);
@@ -128,7 +128,7 @@ TEST(TermOfNoCluster, IsBelievedOfAnIncarnationThatIsNamed) {
   EXPECT_EQ(node.raft().term(), Term(2));
 }
 
-TEST(TermOfNoCluster, IsTakenWithItsClusterFromAnybody) {
+TEST(TermOfNoCluster, TermFromTheSameClusterIsAcceptedFromAnyIncarnation) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kStrangerAsN2, NewerTerm{Term(2)});
   EXPECT_EQ(node.raft().term(), Term(2));
@@ -136,7 +136,7 @@ TEST(TermOfNoCluster, IsTakenWithItsClusterFromAnybody) {
 
 // n1 has entry 1. n2 has bootstrapped the cluster and lost the entry. It was asked to bootstrap
 // again, so it is in term 2.
-TEST(TermOfNoCluster, OfAFounderThatLostItsEntryIsLearned) {
+TEST(TermOfNoCluster, IsAcceptedFromAFounderThatLostItsEntry) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Advance(1'000);
   EXPECT_EQ(node.Last<RequestVote>()->term, Term(2));
@@ -147,7 +147,7 @@ TEST(TermOfNoCluster, OfAFounderThatLostItsEntryIsLearned) {
   EXPECT_EQ(node.Last<RequestVote>()->term, Term(3));
 }
 
-TEST(TermOfNoCluster, IsBelievedInABootstrapOnly) {
+TEST(TermOfNoCluster, IsAcceptedOnlyDuringBootstrap) {
   NodeUnderTest founder(0, {});
   founder.Do([](Raft* raft, Time now) { raft->Bootstrap(now); });
   founder.Hear(kN2, Vote{Term(5), Ballot::kElection, Term(1), false}, kNone);
@@ -159,7 +159,7 @@ TEST(TermOfNoCluster, IsBelievedInABootstrapOnly) {
 
 // --- A node that nobody follows -----------------------------------------------------------------
 
-TEST(Unlisted, IsToldToOneThatHasNothing) {
+TEST(Unlisted, IsSentToAnEmptyNodeWithAHigherTerm) {
   NodeUnderTest leader(1, {Bootstrap()});
   leader.Elect();
   leader.Hear(kStrangerAsN2, NewerTerm{Term(7)}, kNone);
@@ -173,7 +173,7 @@ TEST(Unlisted, IsToldToOneThatHasNothing) {
   EXPECT_EQ(leader.raft().term(), Term(7));
 }
 
-TEST(Unlisted, BeginsAnewWhereItHasNothing) {
+TEST(Unlisted, EmptyNodeTakesANewIncarnation) {
   NodeUnderTest node(7, {});
   const Member before = node.raft().self();
   node.Hear(kN2, Unlisted{Term(2)});
@@ -185,7 +185,7 @@ TEST(Unlisted, BeginsAnewWhereItHasNothing) {
             NewIncarnation{node.raft().self().incarnation});
 }
 
-TEST(Unlisted, FollowsThenAndAsTheOtherIncarnation) {
+TEST(Unlisted, NodeThenFollowsAsItsNewIncarnation) {
   NodeUnderTest node(7, {});
   node.Hear(kN2, Unlisted{Term(2)});
   node.Persist();
@@ -194,14 +194,14 @@ TEST(Unlisted, FollowsThenAndAsTheOtherIncarnation) {
   EXPECT_EQ(node.Count<WrongIncarnation>(), 1u);
 }
 
-TEST(Unlisted, IsNothingToOneThatHasALog) {
+TEST(Unlisted, IsIgnoredByANodeWithALog) {
   NodeUnderTest node(7, {Bootstrap()});
   node.Hear(kN2, Unlisted{Term(2)});
   EXPECT_EQ(node.raft().term(), Term(7));
   EXPECT_EQ(node.raft().self(), kN1);
 }
 
-TEST(Unlisted, IsNothingToOneWhoseTermIsNotInTheWay) {
+TEST(Unlisted, IsIgnoredUnlessTheNodesTermIsHigher) {
   NodeUnderTest node(7, {});
   node.Hear(kN2, Unlisted{Term(7)});
   EXPECT_EQ(node.raft().self(), kN1);
@@ -220,7 +220,7 @@ TEST(Unlisted, IsForTheIncarnationThatItNames) {
 
 // --- Of another cluster -------------------------------------------------------------------------
 
-TEST(OtherCluster, OfALeaderIsTakenByOneThatHasNothing) {
+TEST(OtherCluster, EmptyNodeAdoptsTheLeadersCluster) {
   NodeUnderTest node(0, {});
   node.Hear(kN3, RequestVote{Ballot::kPreVote, Term(1), At(1, 1)}, kOther);
   EXPECT_EQ(node.raft().cluster(), kOther);
@@ -233,7 +233,7 @@ TEST(OtherCluster, OfALeaderIsTakenByOneThatHasNothing) {
   EXPECT_EQ(node.raft().log().last_index(), Index(1));
 }
 
-TEST(OtherCluster, OfALeaderIsNotTakenByOneThatHasALog) {
+TEST(OtherCluster, NodeWithALogKeepsItsCluster) {
   NodeUnderTest node(1, {Bootstrap()});
   node.Hear(kN2, Heartbeat(Term(2)), kOther);
   EXPECT_EQ(node.raft().cluster(), kCluster);

@@ -17,7 +17,7 @@ TimeoutRange Between(int64_t min, int64_t max) {
   return {Duration::Millis(min), Duration::Millis(max)};
 }
 
-TEST(Timeouts, FollowWhatIsMeasuredAndComeDownAgain) {
+TEST(Timeouts, AdaptToMeasuredLatencyAndRecover) {
   Timeouts timeouts(Between(250, 500), /*adapts=*/true);
   timeouts.RoundTripTook(Second(0), Duration::Millis(100));
   EXPECT_EQ(timeouts.ForDurableReply(Second(0)), Between(250, 500));
@@ -46,7 +46,7 @@ TEST(Timeouts, BackOffUntilThereIsALeader) {
   EXPECT_EQ(timeouts.ForDurableReply(Time()), Between(250, 500));
 }
 
-TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
+TEST(Timeouts, GrowWithEachFailedElection) {
   NodeUnderTest n1(1, {Bootstrap()});
   for (int failed = 0; failed < 4; ++failed) {
     n1.Campaign();
@@ -58,7 +58,7 @@ TEST(Timeouts, OfACandidateGrowWithEachElectionThatFails) {
   EXPECT_TRUE(n1.raft().leads());
 }
 
-TEST(Timeouts, OfASlowClusterLetOneCandidateGoFirstAndOnlyOnce) {
+TEST(Timeouts, SlowCandidateYieldsToARivalOnlyOnce) {
   const RequestVote request{Ballot::kPreVote, Term(2), At(1, 1)};
   NodeUnderTest n2(HardState{Term(1), {}}, {Bootstrap()}, kN2);
   n2.Do([](Raft* raft, Time now) { raft->SyncTook(now, Duration::Millis(1'000)); });
@@ -90,7 +90,7 @@ TEST(Pings, AreAnsweredWithoutTheDiskAndPostponeTheElection) {
   EXPECT_EQ(n1.Sent<AppendReply>(), nullptr);
 }
 
-TEST(Pings, KeepALeaderInOfficeForAWhileAndConfirmNoRead) {
+TEST(Pings, DelayStepDownButConfirmNoRead) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   n1.Persist();
@@ -106,7 +106,7 @@ TEST(Pings, KeepALeaderInOfficeForAWhileAndConfirmNoRead) {
   EXPECT_FALSE(n1.Confirmed(read));
 }
 
-TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
+TEST(Pings, RepliesToAnotherBootDoNotPreventStepDown) {
   NodeUnderTest n1(1, {Bootstrap()});
   n1.Elect();
   for (int i = 0; i < 11; ++i) {
@@ -116,7 +116,7 @@ TEST(Pings, OfAnotherStartKeepNoLeaderInOffice) {
   EXPECT_FALSE(n1.raft().leads());
 }
 
-TEST(Pings, ThatWereHeldUpByAnOutageLengthenNothing) {
+TEST(Pings, OneDelayedReplyDoesNotLengthenTimeouts) {
   for (const int64_t next_ms : {2, 1'000}) {
     NodeUnderTest n1(1, {Bootstrap()});
     n1.Elect();

@@ -71,7 +71,7 @@ TEST_F(TransferringLeader, BringsItsSuccessorUpToDateFirst) {
   EXPECT_EQ(n1_.Count<TimeoutNow>(), 1u);
 }
 
-TEST_F(TransferringLeader, GoesOnIfNobodyTakesOverWithinAnElectionTimeout) {
+TEST_F(TransferringLeader, AbortsTheTransferAfterAnElectionTimeout) {
   Acknowledge(kN2, 3);
   Transfer("n2");
   n1_.Advance(49);
@@ -120,7 +120,7 @@ TEST_F(TransferringLeader, IsNotSureOfANodeThatItNoLongerHears) {
   EXPECT_FALSE(HandsOver("n9"));
 }
 
-TEST_F(TransferringLeader, ChoosesNobodyThatItDoesNotHear) {
+TEST_F(TransferringLeader, DoesNotChooseAnUnreachablePeer) {
   n1_.Advance(300);
   Acknowledge(kN3, 2);
   n1_.Advance(300);
@@ -128,7 +128,7 @@ TEST_F(TransferringLeader, ChoosesNobodyThatItDoesNotHear) {
   EXPECT_EQ(successor(), "n3");
 }
 
-TEST_F(TransferringLeader, ChoosesNobodyWithoutAVote) {
+TEST_F(TransferringLeader, DoesNotChooseANonVoter) {
   n1_.Hear({"n2", Incarnation(99)}, Replied(Term(2), 1, Appended{Index(3)}));
   Transfer("n2");
   EXPECT_FALSE(transfers());
@@ -166,7 +166,7 @@ class Successor : public testing::Test {
   NodeUnderTest n1_;
 };
 
-TEST_F(Successor, StandsAtOnceAndWithoutAPreVote) {
+TEST_F(Successor, CampaignsImmediatelyWithoutPreVote) {
   TimeOut(2, At(2, 2));
   EXPECT_EQ(n1_.Sent<RequestVote>(), nullptr) << "n1's own vote is not on disk";
   n1_.Persist();
@@ -177,7 +177,7 @@ TEST_F(Successor, StandsAtOnceAndWithoutAPreVote) {
   EXPECT_TRUE(n1_.raft().leads());
 }
 
-TEST_F(Successor, ObeysOnce) {
+TEST_F(Successor, IgnoresARepeatedTimeoutNow) {
   TimeOut(2, At(2, 2));
   n1_.Persist();
   n1_.Hear(kN3, Append(4, At(2, 2), {}, 2));  // n1 was not elected
@@ -190,7 +190,7 @@ TEST_F(Successor, ObeysOnce) {
   EXPECT_EQ(n1_.Count<NewerTerm>(), 1u);
 }
 
-TEST_F(Successor, DoesNotStandIfItsLogIsNotItsLeaders) {
+TEST_F(Successor, DoesNotCampaignIfItsLogDiffersFromTheLeaders) {
   TimeOut(2, At(2, 3));  // n1's disk was rolled back
   ExpectFollowsOn();
   n1_.Hear(kN2, Append(2, At(2, 2), {Noop(2, 3)}, 2));  // n2 has given up and gone on
@@ -199,19 +199,19 @@ TEST_F(Successor, DoesNotStandIfItsLogIsNotItsLeaders) {
   ExpectFollowsOn();
 }
 
-TEST_F(Successor, DoesNotStandIfItsStateDiffers) {
+TEST_F(Successor, DoesNotCampaignIfItsStateDiverged) {
   n1_.Do([](Raft* raft, Time now) { raft->Quarantine(now); });
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
 }
 
-TEST_F(Successor, DoesNotStandIfItsDiskIsFull) {
+TEST_F(Successor, DoesNotCampaignIfItsDiskIsFull) {
   n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, 0); });
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
 }
 
-TEST_F(Successor, DoesNotStandWithOnlyTheReservedRoom) {
+TEST_F(Successor, DoesNotCampaignWithOnlyReservedSpace) {
   n1_.Do([](Raft* raft, Time) { raft->SetRoom(100, kReservedRoom); });
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
@@ -222,7 +222,7 @@ class UnlistedSuccessor : public Successor {
   UnlistedSuccessor() : Successor({"n1", Incarnation(99)}) {}
 };
 
-TEST_F(UnlistedSuccessor, DoesNotStand) {
+TEST_F(UnlistedSuccessor, DoesNotCampaign) {
   TimeOut(2, At(2, 2));
   ExpectFollowsOn();
 }

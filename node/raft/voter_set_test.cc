@@ -101,7 +101,7 @@ TEST(VoterSet, KnowsWhetherItCanDoWithoutAMember) {
   EXPECT_TRUE(can("abC", "", 'c'));
 }
 
-TEST(VoterSet, IsOfIncarnationsNotOfNames) {
+TEST(VoterSet, IdentifiesVotersByIncarnation) {
   const Set members = SetOf("abc");
   const VoterSet voter_set(members);
   EXPECT_TRUE(voter_set.Has(NodeOf('b')));
@@ -110,7 +110,7 @@ TEST(VoterSet, IsOfIncarnationsNotOfNames) {
   EXPECT_TRUE(voter_set.Won({NodeOf('a'), NodeOf('b', 2), NodeOf('c')}));
 }
 
-TEST(VoterSet, CommitsWhatBothSetsHave) {
+TEST(VoterSet, JointCommitNeedsBothMajorities) {
   const Set old_members = SetOf("abc");
   const Set new_members = SetOf("cde");
   std::map<std::string, uint64_t> match = {{"a", 9}, {"b", 7}, {"c", 8}, {"d", 3}, {"e", 5}};
@@ -134,7 +134,7 @@ TEST(VoterSet, DoesNotWaitForALearnerAndIsNotConfirmedByOne) {
   EXPECT_EQ(voter_set.Committed(of), Index(7));
 }
 
-TEST(Tally, SaysWhoMakesADifference) {
+TEST(Tally, ReportsWhetherAVoteAdvancesTheQuorum) {
   const Set old_members = SetOf("abcF");
   const Set new_members = SetOf("cde");
   Tally tally(VoterSet(old_members, new_members));
@@ -202,7 +202,7 @@ Set SomeSet(const Members& all, Random* random) {
   return std::any_of(set.begin(), set.end(), votes) ? set : Set{all[1]};
 }
 
-TEST(VoterSet, AgreesWithItsTwin) {
+TEST(VoterSet, MatchesTheReferenceModel) {
   const Members all = Nodes("abcdefghi");
   Random random(1);
   for (int round = 0; round < 20'000; ++round) {
@@ -234,7 +234,7 @@ TEST(VoterSet, AgreesWithItsTwin) {
 }
 
 // The majority is complete exactly when the last needed member is counted.
-TEST(Tally, AgreesWithTheTwinAfterEachMember) {
+TEST(Tally, MatchesTheReferenceModelAfterEachVote) {
   const Members all = Nodes("abcdefghi");
   Random random(2);
   for (int round = 0; round < 5'000; ++round) {

@@ -92,7 +92,7 @@ class FewOpenRequests : public OpenRequests {
   FewOpenRequests() : OpenRequests({.max_open_requests = 3}) {}
 };
 
-TEST_F(FewOpenRequests, AreTakenHoweverShort) { EXPECT_EQ(Taken(ReadRequest{"x"}, 10), 3); }
+TEST_F(FewOpenRequests, AreLimitedInNumber) { EXPECT_EQ(Taken(ReadRequest{"x"}, 10), 3); }
 
 TEST_F(OpenRequests, KindsAreCountedTogether) {
   const int writes = Taken(PutLong(), 3);
@@ -104,18 +104,18 @@ TEST_F(OpenRequests, KindsAreCountedTogether) {
 }
 
 // A txn with many small operations needs far more memory than its text.
-TEST_F(OpenRequests, SmallOperationsCountWithWhatTheyHangOn) {
+TEST_F(OpenRequests, SmallOperationsCountWithTheirOverhead) {
   protocol::Txn txn;
   for (int i = 0; i < 100; ++i) txn.ops.push_back({protocol::TxnOp::Kind::kRead, "1", ""});
   EXPECT_LE(Taken(WriteRequest{txn, {}}, 20), 2);
 }
 
-TEST_F(OpenRequests, OneThatIsAloneIsTakenHoweverLong) {
+TEST_F(OpenRequests, SingleOversizedRequestIsAccepted) {
   const RequestBody huge = WriteRequest{protocol::Write{"x", std::string(50'000, '1')}, {}};
   EXPECT_EQ(Taken(huge, 2), 1);
 }
 
-TEST_F(OpenRequests, ThoseThatAreAnsweredMakeRoom) {
+TEST_F(OpenRequests, AnsweredRequestsFreeTheirBudget) {
   EXPECT_GE(Taken(PutLong(), 20), 5);
   cluster_.Advance(11'000);
   EXPECT_GE(Taken(ReadRequest{Long('k')}, 20), 5);
@@ -243,7 +243,7 @@ TEST_F(RepliesInPieces, TransactionsThatAreCommittedTogetherAreAppliedInPieces) 
 }
 
 // n2 has not applied the transactions yet, and asks for their outcomes again and again.
-TEST_F(RepliesInPieces, OutcomesThatAreAskedForAgainAreToldInPieces) {
+TEST_F(RepliesInPieces, RepeatedOutcomeQueriesAreAnsweredInPieces) {
   std::vector<Input> again;
   cluster_.on_send = [&](const PeerMessage& message) {
     if (std::holds_alternative<Question>(message.body)) again.emplace_back(message);
@@ -287,7 +287,7 @@ TEST_F(RepliesInPieces, ATransactionThatIsRepeatedIsAnsweredInPieces) {
 }
 
 // The reads are suspended between two steps: the rest is refused, and none is lost.
-TEST_F(RepliesInPieces, WhatIsLeftWhenTheLeaderIsDeposedIsAnswered) {
+TEST_F(RepliesInPieces, RemainingReadsAreAnsweredAfterStepDown) {
   const auto asked = AskMany("n1", ReadRequest{"x"});
   cluster_.Advance(1);
   Isolate(&cluster_);
@@ -337,7 +337,7 @@ class Forwarded : public ::testing::Test {
   bool loses_ = true;
 };
 
-TEST_F(Forwarded, WritesAreNoMoreThanALeaderTakes) {
+TEST_F(Forwarded, WritesStayWithinTheLeadersLimit) {
   EXPECT_GE(forwarded_, kMax);
   EXPECT_LE(forwarded_, kMax + 2 * kBytes);
   loses_ = false;
@@ -447,7 +447,7 @@ TEST_F(AppliedInPieces, EntriesLeaveRoomForMessages) {
   EXPECT_EQ(n3().machine().Hash(), cluster_.node("n1").machine().Hash());
 }
 
-TEST_F(AppliedInPieces, AReadWaitsForWhatTheLeaderHasCommitted) {
+TEST_F(AppliedInPieces, ReadWaitsUntilCommittedEntriesAreApplied) {
   Cluster::Setup setup = OneInEachStep();
   setup.node_ids = {"n1"};
   Cluster alone(setup);
@@ -463,7 +463,7 @@ TEST_F(AppliedInPieces, AReadWaitsForWhatTheLeaderHasCommitted) {
 }
 
 // The log could otherwise be truncated beyond what is applied.
-TEST_F(AppliedInPieces, ASnapshotThatIsAheadOfThemReplacesThem) {
+TEST_F(AppliedInPieces, NewerSnapshotReplacesUnappliedEntries) {
   const Recovered recovered = cluster_.disk("n1").Recover();
   ASSERT_TRUE(recovered.snapshot);
   ASSERT_TRUE(AwaitUnapplied(30));

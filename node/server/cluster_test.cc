@@ -132,7 +132,7 @@ TEST(RywRead, FromTheFutureIsRefusedByAConfirmedLeader) {
   EXPECT_LE(cluster.now_ms(), 100);
 }
 
-TEST(RywRead, OfACutOffLeaderIsNotCalledFromTheFuture) {
+TEST(RywRead, PartitionedLeaderDoesNotRejectANewerIndex) {
   Cluster cluster({});
   cluster.Write("n1", "x", "0");
   cluster.Partition({{"n1"}, {"n2", "n3"}});
@@ -145,7 +145,7 @@ TEST(RywRead, OfACutOffLeaderIsNotCalledFromTheFuture) {
   EXPECT_EQ(Value(*cluster.Answer(read)), "1");
 }
 
-TEST(RywRead, PreferringTheLeaderGoesThere) {
+TEST(RywRead, IsServedByTheLeaderOnRequest) {
   Cluster cluster({});
   const uint64_t index = CommitIndex(cluster.Write("n1", "x", "1"));
   const ReplyBody reply = cluster.RywRead("n2", "x", index, /*prefer_follower=*/false);
@@ -164,7 +164,7 @@ TEST(Read, IsLinearizableAtEveryNode) {
   }
 }
 
-TEST(Read, OfADeposedLeaderWaitsForTheNewOne) {
+TEST(Read, DeposedLeaderWaitsForTheNewLeader) {
   Cluster cluster({});
   cluster.Write("n1", "x", "0");
   cluster.Partition({{"n1"}, {"n2", "n3"}});
@@ -245,7 +245,7 @@ TEST(Forwarding, AWriteUnderWayIsNotAppendedAgain) {
   EXPECT_EQ(Value(cluster.Read("n3", "x")), "1");
 }
 
-TEST(Restart, KeepsWhatWasDurable) {
+TEST(Restart, KeepsDurableWrites) {
   Cluster cluster({});
   const uint64_t index = CommitIndex(cluster.Write("n1", "x", "1"));
   for (const char* node : {"n1", "n2", "n3"}) cluster.Kill(node);
@@ -254,7 +254,7 @@ TEST(Restart, KeepsWhatWasDurable) {
   EXPECT_NE(CommitIndex(cluster.Write("n3", "x", "2")), 0u);
 }
 
-TEST(EmptyMemory, CountsForNothingUntilItIsReadmitted) {
+TEST(EmptyMemory, WipedNodeIsNotInTheQuorumUntilReadmitted) {
   Options strict;
   strict.raft.readmit = false;
   Cluster cluster({.options = strict});
@@ -270,7 +270,7 @@ TEST(EmptyMemory, CountsForNothingUntilItIsReadmitted) {
   EXPECT_NE(CommitIndex(cluster.Write("n3", "x", "3")), 0u);
 }
 
-TEST(EmptyMemory, OfAMajorityBootstrapsNoSecondHistory) {
+TEST(EmptyMemory, WipedMajorityDoesNotBootstrapAgain) {
   Cluster cluster({});
   cluster.Write("n1", "x", "1");
   cluster.Restart("n1", /*wipe=*/true);
@@ -280,7 +280,7 @@ TEST(EmptyMemory, OfAMajorityBootstrapsNoSecondHistory) {
 }
 
 // A round of messages that began before a read arrived proves nothing for it.
-TEST(Reads, OfOneStepAreConfirmedTogether) {
+TEST(Reads, AreConfirmedTogetherWithinAStep) {
   Cluster cluster({});
   cluster.Write("n1", "x", "1");
   cluster.Advance(200);

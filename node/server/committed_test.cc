@@ -49,7 +49,7 @@ TEST_F(Committed, EntriesAreNotKnownWithoutAHint) {
 }
 
 // The other nodes have more of the leader's log on disk than the leader itself.
-TEST_F(Committed, EntriesThatAreNotOnDiskAreNotSpokenOf) {
+TEST_F(Committed, HintCoversOnlyDurableEntries) {
   cluster_.Hang("n1");
   cluster_.Write("n1", "x", "1");
   EXPECT_GT(cluster_.node("n1").raft().commit_index(), cluster_.node("n1").raft().durable_index());
@@ -63,7 +63,7 @@ raft::EntryRef ConfigurationOf(uint32_t cluster, uint64_t index) {
 
 // n1 was the only survivor of cluster 0xa, and became cluster 0xb. It has committed its log, but
 // applies one entry in each step. A session of 0xb with an index that is not committed is invented.
-TEST(ForcedCluster, JudgesSessionsByWhatIsCommitted) {
+TEST(ForcedCluster, ValidatesTokensAgainstTheCommittedLog) {
   Options options;
   options.applied_bytes_per_step = 1;
   Recovered recovered;

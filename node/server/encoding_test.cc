@@ -52,11 +52,11 @@ class Encoding : public ::testing::Test {
   testing::Cluster cluster_;
 };
 
-TEST_F(Encoding, OfAWriteAtTheLeaderHappensOnce) {
+TEST_F(Encoding, WriteAtTheLeaderIsEncodedOnce) {
   ExpectOneEncodingAndThreeDecodings(cluster_.leader());
 }
 
-TEST_F(Encoding, OfAForwardedWriteHappensOnce) {
+TEST_F(Encoding, ForwardedWriteIsEncodedOnce) {
   ExpectOneEncodingAndThreeDecodings(cluster_.follower());
 }
 

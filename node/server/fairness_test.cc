@@ -159,7 +159,7 @@ TEST_F(LargePages, AreForwarded) {
   EXPECT_TRUE(std::holds_alternative<ServedByLeader>(ok->served));
 }
 
-TEST_F(LargePages, OfLongKeysAreForwardedInParts) {
+TEST_F(LargePages, AreSplitForForwardingIfKeysAreLong) {
   for (const char c : {'a', 'b', 'c'}) Set(std::string(1'000'000, c), "1");
   const ReplyBody reply = cluster_.Ask("n2", ScanRequest{.prefer_follower = false});
   const auto* const ok = std::get_if<ScanOk>(&reply);

@@ -27,7 +27,7 @@ class ClusterWithHungDisk : public testing::Sessions {
   }
 };
 
-TEST_F(ClusterWithHungDisk, OfALeaderMakesAnotherLead) {
+TEST_F(ClusterWithHungDisk, ElectsAnotherLeader) {
   cluster_.Hang("n1");
   const uint64_t index = IndexOf(cluster_.Write("n2", "x", "1"));
   EXPECT_NE(index, 0u);
@@ -41,7 +41,7 @@ TEST_F(ClusterWithHungDisk, OfALeaderMakesAnotherLead) {
 }
 
 // Until the disk answers, it makes no room either. So writes must wait for another leader.
-TEST_F(ClusterWithHungDisk, ThatMakesNoRoomKeepsNoWriteForLong) {
+TEST_F(ClusterWithHungDisk, WritesWaitingForSpaceMoveToTheNewLeader) {
   cluster_.disk("n1").full = false;
   cluster_.disk("n1").room = raft::kReservedRoom + 400;
   cluster_.Advance(200);
@@ -51,7 +51,7 @@ TEST_F(ClusterWithHungDisk, ThatMakesNoRoomKeepsNoWriteForLong) {
   EXPECT_LT(cluster_.now_ms(), 5'000);
 }
 
-TEST_F(ClusterWithHungDisk, ThatLosesWhatItHeldLosesNothingThatWasAcknowledged) {
+TEST_F(ClusterWithHungDisk, CrashLosesNoAcknowledgedWrite) {
   cluster_.Hang("n1");
   cluster_.Write("n2", "x", "1");
   ASSERT_TRUE(AwaitAnotherLeader());

@@ -60,14 +60,14 @@ class ClusterLimits : public Sessions {
   ClusterLimits() : Sessions(SmallLimits()) {}
 };
 
-TEST_F(ClusterLimits, StandInTheEntryThatBeginsIt) {
+TEST_F(ClusterLimits, AreStoredInTheBootstrapEntry) {
   for (const char* node : {"n1", "n2", "n3"}) {
     EXPECT_EQ(cluster_.node(node).machine().limits(), kSmall) << node;
     EXPECT_EQ(Log(node).configuration()->limits, kSmall) << node;
   }
 }
 
-TEST_F(ClusterLimits, WhatTheRequestShowsIsInNoLog) {
+TEST_F(ClusterLimits, OversizedRequestsAreRejectedBeforeTheLog) {
   const Index before = Log("n1").last_index();
   for (const char* node : {"n1", "n2", "n3"}) {
     ExpectTooLarge(cluster_.Write(node, "x", Of(101)), ErrorCode::kMalformed, Limit::kValue);
@@ -80,7 +80,7 @@ TEST_F(ClusterLimits, WhatTheRequestShowsIsInNoLog) {
   EXPECT_EQ(Log("n1").last_index(), before);
 }
 
-TEST_F(ClusterLimits, WhatTheStateShowsIsDecidedWhereItStands) {
+TEST_F(ClusterLimits, StateDependentLimitsAreCheckedAtApply) {
   cluster_.Ask("n1", TxnOf({A("l", Of(90))}));
   for (const char* node : {"n1", "n2", "n3"}) {
     ExpectTooLarge(cluster_.Ask(node, TxnOf({A("l", Of(10))})), ErrorCode::kPreconditionFailed,
@@ -95,7 +95,7 @@ TEST_F(ClusterLimits, WhatTheStateShowsIsDecidedWhereItStands) {
   }
 }
 
-TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
+TEST_F(ClusterLimits, DataLimitIsSetAtAnyNodeAndItsRefusalsAreFinal) {
   const auto set_limit = [this](const char* node, uint64_t bytes) {
     const ReplyBody reply = cluster_.Ask(node, WriteRequest{protocol::SetLimit{bytes}, {}});
     EXPECT_TRUE(std::holds_alternative<SetLimitOk>(reply)) << AsError(reply).text;
@@ -118,7 +118,7 @@ TEST_F(ClusterLimits, ThatOfTheDataIsSetAtAnyNodeAndRefusesForGood) {
   EXPECT_GT(IndexOf(cluster_.Ask("n2", Put("12"))), 0u);
 }
 
-TEST_F(ClusterLimits, ARefusalByTheLogIsAFate) {
+TEST_F(ClusterLimits, FateReportsARefusalAtApply) {
   const Client client = Open("n2");
   cluster_.Ask("n1", TxnOf({A("l", Of(90))}));
   const protocol::Txn append{{A("l", Of(10))}};
@@ -131,7 +131,7 @@ TEST_F(ClusterLimits, ARefusalByTheLogIsAFate) {
                                     protocol::Fated::Refusal::kTooLarge}));
 }
 
-TEST_F(ClusterLimits, AreThereAfterAStart) {
+TEST_F(ClusterLimits, SurviveARestart) {
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   ASSERT_GT(IndexOf(cluster_.Write("n2", "x", "1")), 0u);
@@ -201,7 +201,7 @@ TEST(OpeningsInASnapshot, AreUsed) {
 
 // The snapshot has an opening whose number is not on the disk, so an older copy has replaced the
 // disk.
-TEST(OpeningsInASnapshot, AreNotDoneAgainByANodeWhoseDiskForgotThem) {
+TEST(OpeningsInASnapshot, RevealARolledBackDisk) {
   Recovered recovered = WithLimits(Limits());
   const raft::ConfigurationEntry& bootstrap = *ConfigurationIn(*recovered.log[0]);
   recovered.machine = std::make_shared<kv::StateMachine>();

@@ -91,7 +91,7 @@ double Messages(int64_t think_ms) {
 
 // If commit notices were answered, there would be 2.7 more at a low rate of operations; with read
 // rounds to all peers 1.3 more; without omitted heartbeats 1.5 more.
-TEST(Messages, ForAnOperation) {
+TEST(Messages, AreBoundedPerOperation) {
   EXPECT_LE(Messages(0), 9.0);
   EXPECT_LE(Messages(5), 9.5);
   EXPECT_LE(Messages(10), 10.0);

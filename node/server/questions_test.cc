@@ -54,7 +54,7 @@ class RepeatedQuestion : public testing::Sessions {
   int answers_ = 0;
 };
 
-TEST_F(RepeatedQuestion, WhetherItLeadsIsAnsweredOnce) {
+TEST_F(RepeatedQuestion, ReadIndexRequestIsAnsweredOnce) {
   AskWhileNobodyAnswersN1(ReadIndexRequest{});
   EXPECT_EQ(answers_, 1);
   AskN1(ReadIndexRequest{});
@@ -62,12 +62,12 @@ TEST_F(RepeatedQuestion, WhetherItLeadsIsAnsweredOnce) {
   EXPECT_EQ(answers_, 2) << "that answer may be lost";
 }
 
-TEST_F(RepeatedQuestion, ToServeAReadIsAnsweredOnce) {
+TEST_F(RepeatedQuestion, ForwardedReadIsAnsweredOnce) {
   AskWhileNobodyAnswersN1(ForwardRead{"x", Index(1'000), {}});
   EXPECT_EQ(answers_, 1);
 }
 
-TEST_F(RepeatedQuestion, ForNewsIsAnsweredOnce) {
+TEST_F(RepeatedQuestion, CatchUpRequestIsAnsweredOnce) {
   AskWhileNobodyAnswersN1(CatchUpRequest{Index(1'000)});
   EXPECT_EQ(answers_, 1);
 }
@@ -171,7 +171,7 @@ TEST(RepeatedWrite, IsAskedForIfOnlyAFormerLeaderHasAppendedIt) {
 }
 
 // n1's disk acknowledges nothing and makes no room. Each copy of the question contains a value.
-TEST_F(RepeatedQuestion, ThatWaitsForRoomIsHeldOnce) {
+TEST_F(RepeatedQuestion, WriteWaitingForSpaceIsHeldOnce) {
   cluster_.disk("n1").full = false;
   cluster_.disk("n1").room = 0;
   cluster_.Advance(200);
@@ -188,7 +188,7 @@ TEST_F(RepeatedQuestion, ThatWaitsForRoomIsHeldOnce) {
 }
 
 // The disks of n2 and n3 are full, so the new leader cannot commit the first entry of its term.
-TEST_F(RepeatedQuestion, OfWhoHasGivenUpIsForgotten) {
+TEST_F(RepeatedQuestion, AbandonedRequestIsDropped) {
   for (const char* node : {"n2", "n3"}) cluster_.disk(node).room = 0;
   cluster_.Restart("n1");
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.leader() == "n1"; }));
@@ -205,7 +205,7 @@ TEST_F(RepeatedQuestion, OfWhoHasGivenUpIsForgotten) {
 
 // n4 has no data. It hears first from a second cluster, which was forced by mistake. What that has
 // committed says nothing about the cluster that n4 joins.
-TEST_F(RepeatedQuestion, WhetherItLeadsIsAskedAgainInAnotherCluster) {
+TEST_F(RepeatedQuestion, ReadIndexIsRequestedAgainInAnotherCluster) {
   cluster_.Join("n4");
   const raft::Header strangers{
       {"n2", Incarnation(99)}, cluster_.node("n4").raft().self(), ClusterId(0xdef)};

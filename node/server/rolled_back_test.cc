@@ -70,7 +70,7 @@ class RolledBack : public Sessions {
 
 // --- By what its leader knows -------------------------------------------------------------------
 
-TEST_F(RolledBack, ANodeIsToldByItsLeader) {
+TEST_F(RolledBack, NodeStopsOnTheLeadersNotice) {
   const MemoryDisk before = cluster_.disk("n2");
   for (const char* value : {"1", "2", "3"}) cluster_.Write("n1", "a", value);
   cluster_.Advance(200);
@@ -84,7 +84,7 @@ TEST_F(RolledBack, ANodeIsToldByItsLeader) {
   EXPECT_NE(IndexOf(cluster_.Write("n1", "a", "4")), 0u) << "n1 and n3 are a majority";
 }
 
-TEST_F(RolledBack, ItBeginsEmptyAndLearns) {
+TEST_F(RolledBack, NodeRejoinsAfterAWipe) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n1", "a", "1");
   cluster_.Advance(200);
@@ -100,7 +100,7 @@ TEST_F(RolledBack, ItBeginsEmptyAndLearns) {
   EXPECT_FALSE(cluster_.node("n2").raft().unlisted()) << "it is a member again";
 }
 
-TEST_F(RolledBack, ItGoesOnWhereTheRightDiskIsBackBeforeTheWord) {
+TEST_F(RolledBack, NodeContinuesIfItsDiskIsRestoredBeforeTheNotice) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n1", "a", "1");
   cluster_.Advance(200);
@@ -203,7 +203,7 @@ TEST_F(RolledBack, ANodeDoesNotTakeItsPredecessorsWriterForItsOwn) {
   EXPECT_LE(OpeningsOfN2(), 2) << "its own, if it has left, is void";
 }
 
-TEST_F(RolledBack, ALeaderThatFindsOneLeadsNoMore) {
+TEST_F(RolledBack, LeaderStepsDownOnFindingAForgottenOpening) {
   const MemoryDisk before = cluster_.disk("n2");
   cluster_.Write("n2", "a", "1");
   cluster_.Advance(200);
@@ -222,7 +222,7 @@ TEST_F(RolledBack, ALeaderThatFindsOneLeadsNoMore) {
   EXPECT_FALSE(cluster_.node("n2").raft().leads());
 }
 
-TEST_F(RolledBack, AnHonestNodeKnowsItsOwnOpeningsAgain) {
+TEST_F(RolledBack, IntactNodeRecognizesItsOwnOpenings) {
   for (int boot_id = 0; boot_id < 5; ++boot_id) {
     cluster_.Write("n2", "a", "1");
     cluster_.Restart("n2");
@@ -260,7 +260,7 @@ TEST_F(RolledBackFar, ANodeFindsAnOpeningInTheSnapshotThatItIsSent) {
 
 // --- A committed entry that a leader contradicts ------------------------------------------------
 
-TEST_F(RolledBack, WhoIsContradictedByItsLeaderServesNothingAndHasToBeEmptied) {
+TEST_F(RolledBack, DivergedNodeStaysQuarantinedAfterARestart) {
   cluster_.Write("n1", "a", "1");
   cluster_.Advance(200);
   const raft::Raft& n1 = cluster_.node("n1").raft();
@@ -282,7 +282,7 @@ TEST_F(RolledBack, WhoIsContradictedByItsLeaderServesNothingAndHasToBeEmptied) {
 // --- All of them --------------------------------------------------------------------------------
 
 // All disks are restored from copies, and another client gets a writer with the same index.
-TEST_F(RolledBack, AClientsIdIsNotAnothersThatWasIssuedTheSameNumber) {
+TEST_F(RolledBack, ClientsWithTheSameReissuedNumberStayDistinct) {
   const Cluster::Copy copy = cluster_.CopyDisks();
   cluster_.RestoreDisks(copy);
   std::map<protocol::LogIndex, Client> old;

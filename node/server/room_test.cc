@@ -37,7 +37,7 @@ class LittleRoom : public testing::Sessions {
   }
 };
 
-TEST_F(LittleRoom, LackedByTheLeaderRefusesItsWrites) {
+TEST_F(LittleRoom, FullLeaderRejectsLocalWrites) {
   FillDisks();
   const Error error = AsError(cluster_.Write("n1", "x", "1"));
   EXPECT_EQ(error.code, ErrorCode::kUnavailable);
@@ -50,7 +50,7 @@ TEST_F(LittleRoom, LackedByTheLeaderRefusesItsWrites) {
 }
 
 // The write that comes meanwhile waits for the next leader.
-TEST_F(LittleRoom, LackedByTheLeaderAloneMakesAnotherOneLead) {
+TEST_F(LittleRoom, FullLeaderHandsOverToAPeerWithSpace) {
   cluster_.Advance(10'000);
   ASSERT_EQ(cluster_.leader(), "n1");
   cluster_.disk("n1").room = 0;
@@ -60,7 +60,7 @@ TEST_F(LittleRoom, LackedByTheLeaderAloneMakesAnotherOneLead) {
 }
 
 // n2 must open a writer first, for which there is no room either. The write itself was not sent.
-TEST_F(LittleRoom, LackedByTheLeaderRefusesTheFirstWriteOfAnother) {
+TEST_F(LittleRoom, FullLeaderRejectsAFollowersFirstWrite) {
   FillDisks();
   EXPECT_EQ(AsError(cluster_.Write("n2", "x", "1")).reason, Reason::kNoRoom);
   FreeDisks();
@@ -68,7 +68,7 @@ TEST_F(LittleRoom, LackedByTheLeaderRefusesTheFirstWriteOfAnother) {
 }
 
 // The first write that is forwarded may arrive twice, so it waits; those that come now are refused.
-TEST_F(LittleRoom, LackedByTheLeaderRefusesOthersWritesToo) {
+TEST_F(LittleRoom, FullLeaderRejectsForwardedWrites) {
   cluster_.Write("n2", "x", "0");
   FillDisks();
   const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
@@ -81,7 +81,7 @@ TEST_F(LittleRoom, LackedByTheLeaderRefusesOthersWritesToo) {
 }
 
 // The disk is not full but is making more room, and writes wait for it.
-TEST_F(LittleRoom, ThatGrowsMakesWritesWait) {
+TEST_F(LittleRoom, WritesWaitWhileSpaceIsAllocated) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
@@ -99,7 +99,7 @@ TEST_F(LittleRoom, ThatGrowsMakesWritesWait) {
 
 // n1 gets room in the step that deposes it. The waiting writes are handled before it notices that
 // it no longer leads, and it must not append them.
-TEST_F(LittleRoom, MadeInTheStepThatDeposesTheLeaderIsOfNoUseToIt) {
+TEST_F(LittleRoom, DeposedLeaderDoesNotUseNewSpace) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
@@ -120,7 +120,7 @@ TEST_F(LittleRoom, MadeInTheStepThatDeposesTheLeaderIsOfNoUseToIt) {
 }
 
 // n2 has failed and cannot repeat the request.
-TEST_F(LittleRoom, ThatGrowsIsWaitedForByWhatWasHandedIn) {
+TEST_F(LittleRoom, ForwardedWriteWaitsForSpaceAtTheLeader) {
   cluster_.Write("n2", "x", "0");
   for (const char* node : {"n1", "n2", "n3"}) cluster_.disk(node).full = false;
   FillDisks();
@@ -131,7 +131,7 @@ TEST_F(LittleRoom, ThatGrowsIsWaitedForByWhatWasHandedIn) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "y")), "2");
 }
 
-TEST_F(LittleRoom, LackedByAFollowerKeepsItBehindAndNothingElse) {
+TEST_F(LittleRoom, FullFollowerLagsWithoutBlockingWrites) {
   cluster_.disk("n3").room = 0;
   cluster_.Advance(200);
   const uint64_t index = IndexOf(cluster_.Write("n1", "x", "1"));
@@ -143,7 +143,7 @@ TEST_F(LittleRoom, LackedByAFollowerKeepsItBehindAndNothingElse) {
   EXPECT_EQ(cluster_.node("n3").applied(), cluster_.node("n1").applied());
 }
 
-TEST_F(LittleRoom, LackedByAllStillLetsThemVote) {
+TEST_F(LittleRoom, FullNodesStillVote) {
   FillDisks();
   const uint64_t term = cluster_.node("n1").raft().term().value();
   cluster_.Restart("n1");
@@ -153,7 +153,7 @@ TEST_F(LittleRoom, LackedByAllStillLetsThemVote) {
   EXPECT_GT(cluster_.node("n3").raft().term().value(), term);
 }
 
-TEST_F(LittleRoom, ThatIsReservedTakesNoWriteAndNoTickButTheNextTerm) {
+TEST_F(LittleRoom, ReserveIsForNewTermsNotWritesOrTicks) {
   cluster_.Ask("n1", WriteRequest{protocol::Write{"y", "1", {}, 3'600'000}, {}});
   cluster_.Advance(100);
   cluster_.Kill("n3");
@@ -210,7 +210,7 @@ class LongTail : public testing::Sessions {
   testing::Client client_;
 };
 
-TEST_F(LongTail, RefusesWhatIsTooMuch) {
+TEST_F(LongTail, RejectsWritesBeyondTheLimit) {
   Fill();
   for (int i = 0; i < 600; ++i) {
     ExpectOverloaded(cluster_.Write("n1", "x", "9"));
@@ -226,7 +226,7 @@ TEST_F(LongTail, RefusesWhatIsTooMuch) {
 }
 
 // The first write that is forwarded may arrive twice, so it waits; those that come now are refused.
-TEST_F(LongTail, RefusesOthersWritesBeforeTheyAreHandedIn) {
+TEST_F(LongTail, FollowerRejectsWritesBeforeForwarding) {
   Fill();
   const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);
@@ -237,7 +237,7 @@ TEST_F(LongTail, RefusesOthersWritesBeforeTheyAreHandedIn) {
   EXPECT_NE(IndexOf(*cluster_.Answer(first)), 0u);
 }
 
-TEST_F(LongTail, SaysNothingDefiniteOfWhatWasHandedIn) {
+TEST_F(LongTail, ForwardedWriteTimesOutAsIndefinite) {
   Fill();
   const int64_t first = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(11'000);
@@ -246,13 +246,13 @@ TEST_F(LongTail, SaysNothingDefiniteOfWhatWasHandedIn) {
 }
 
 // n3 has no writer yet, so it has not sent the write.
-TEST_F(LongTail, RefusesTheFirstWriteOfAnother) {
+TEST_F(LongTail, RejectsAFollowersFirstWrite) {
   Fill();
   ExpectOverloaded(cluster_.Write("n3", "x", "1"));
 }
 
 // The retry may succeed, because the first attempt may.
-TEST_F(LongTail, SaysNothingDefiniteUnderAnIdThatIsInIt) {
+TEST_F(LongTail, DoesNotRejectARetryOfAnUncommittedWrite) {
   Fill(4);
   const int64_t first = cluster_.Send("n2", testing::PutOnce("1", client_.Id(1, 1)));
   cluster_.Advance(50);
@@ -267,7 +267,7 @@ TEST_F(LongTail, SaysNothingDefiniteUnderAnIdThatIsInIt) {
 }
 
 // n2 has answered with error 13. Its disk is full, and only n1 has the write.
-TEST_F(LongTail, SaysNothingDefiniteUnderAnIdThatWasHandedInBefore) {
+TEST_F(LongTail, DoesNotRejectARetryOfAForwardedWrite) {
   Fill(4);
   cluster_.Send("n2", testing::PutOnce("1", client_.Id(1, 1)));
   cluster_.Advance(11'000);
@@ -282,7 +282,7 @@ TEST_F(LongTail, SaysNothingDefiniteUnderAnIdThatWasHandedInBefore) {
 }
 
 // The entries in a new leader's log may or may not be committed, which one round trip will show.
-TEST_F(LongTail, OfANewLeaderMakesWritesWait) {
+TEST_F(LongTail, WritesWaitForANewLeadersFirstCommit) {
   FreeDisks();
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Restart(node);
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.leader().empty(); }));
@@ -299,7 +299,7 @@ TEST_F(LongTail, OfANewLeaderMakesWritesWait) {
 }
 
 // Clients of a former leader wait at n2, which leads now and has the former leader's entries.
-TEST_F(LongTail, TakesInTheEndWhatAFormerLeaderWasHandedIn) {
+TEST_F(LongTail, WriteForwardedToAFormerLeaderEventuallyCommits) {
   Fill();
   const int64_t write = cluster_.Send("n2", WriteRequest{protocol::Write{"x", "1"}, {}});
   cluster_.Advance(50);

@@ -21,7 +21,7 @@ using protocol::WriteRequest;
 
 namespace {
 
-TEST_F(Sessions, AReplyNamesTheEntryItHoldsAt) {
+TEST_F(Sessions, TokenNamesTheEntryOfTheReply) {
   const Reply wrote = cluster_.AskInSession("n2", Put("1"));
   ASSERT_TRUE(wrote.session);
   const protocol::Session& at = *wrote.session;
@@ -32,7 +32,7 @@ TEST_F(Sessions, AReplyNamesTheEntryItHoldsAt) {
   EXPECT_EQ(at.stamp, ConfigurationIn(*log.At(Index(1)))->stamp.value());
 }
 
-TEST_F(Sessions, EveryAnswerThatSawTheStateCarriesOne) {
+TEST_F(Sessions, EveryReplyThatReadTheStateCarriesAToken) {
   EXPECT_TRUE(cluster_.AskInSession("n1", Get()).session);
   EXPECT_TRUE(cluster_.AskInSession("n2", Get()).session);
   EXPECT_TRUE(cluster_.AskInSession("n2", GetOwn()).session);
@@ -47,7 +47,7 @@ TEST_F(Sessions, EveryAnswerThatSawTheStateCarriesOne) {
   EXPECT_TRUE(missing.session);
 }
 
-TEST_F(Sessions, ASessionNamesAllThatItsAnswerShows) {
+TEST_F(Sessions, TokenCoversEverythingInItsReply) {
   for (const char* node : {"n1", "n2", "n3"}) {
     for (const bool prefer_follower : {false, true}) {
       SCOPED_TRACE(node);
@@ -59,7 +59,7 @@ TEST_F(Sessions, ASessionNamesAllThatItsAnswerShows) {
   }
 }
 
-TEST_F(Sessions, WhoAsksForNoneGetsNone) {
+TEST_F(Sessions, RequestWithoutASessionGetsNoToken) {
   for (const char* node : {"n1", "n2"}) {
     for (const RequestBody& body : {Put("1"), Get(), GetOwn()}) {
       const int64_t msg_id = cluster_.Send(node, body);
@@ -115,7 +115,7 @@ TEST_F(Sessions, AVerdictComesWithinTwoRoundTrips) {
 }
 
 // A leader that is cut off does not know what others have committed.
-TEST_F(Sessions, NobodyJudgesWhatHeCannotKnow) {
+TEST_F(Sessions, PartitionedLeaderDoesNotRejectANewerToken) {
   CutOffLeader();
   cluster_.Advance(1000);
   const Token token = cluster_.AskInSession("n2", Put("1")).session;
@@ -130,7 +130,7 @@ TEST_F(Sessions, NobodyJudgesWhatHeCannotKnow) {
 
 // The entry of a cut-off node at the token's index may still be replaced by the one that the token
 // names.
-TEST_F(Sessions, AnUncommittedEntryRefusesNobody) {
+TEST_F(Sessions, UncommittedEntryInvalidatesNoToken) {
   const protocol::Session own = MakeUpTokenOfN1sOwn();
   CutOffLeader();
   const Token token = cluster_.AskInSession("n2", Get()).session;
@@ -143,7 +143,7 @@ TEST_F(Sessions, AnUncommittedEntryRefusesNobody) {
   EXPECT_EQ(ValueOf(*cluster_.Answer(asked)), "0");
 }
 
-TEST_F(Sessions, NobodyHasSeenTheWriteThatHeIsSending) {
+TEST_F(Sessions, TokenOfTheWritesOwnIndexIsRejected) {
   protocol::Session token = *cluster_.AskInSession("n1", Put("1")).session;
   ++token.index;
   ASSERT_GT(token.index, Log("n1").last_index().value());

@@ -119,7 +119,7 @@ TEST(SlowIsNotDead, FailoverIsQuickAgainAfterwards) {
   });
 }
 
-TEST(SlowIsNotDead, EachNodeSaysOnceThatItAdapts) {
+TEST(SlowIsNotDead, EachNodeReportsLongerTimeoutsOnce) {
   SlowCluster cluster(1);
   int lengthened = 0;
   cluster->on_output = [&](const Output& out) {

@@ -76,7 +76,7 @@ class PacedSnapshots : public ::testing::Test {
   std::set<Index> sent_;
 };
 
-TEST_F(PacedSnapshots, AreAsFarApartAsTheStateIsLarge) {
+TEST_F(PacedSnapshots, IntervalGrowsWithTheStateSize) {
   std::set<Index> taken;
   uint64_t max_in_memory = 0;
   for (int i = 0; i < 3 * kKeys; ++i) {

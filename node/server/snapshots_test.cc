@@ -82,7 +82,7 @@ class Snapshots : public ::testing::Test {
   int written_ = 0;
 };
 
-TEST_F(Snapshots, TakeTheLogsPlaceOnEveryNode) {
+TEST_F(Snapshots, CompactTheLogOnEveryNode) {
   Fill();
   for (const char* node : {"n1", "n2", "n3"}) {
     ASSERT_TRUE(cluster_.disk(node).snapshot()) << node;
@@ -94,7 +94,7 @@ TEST_F(Snapshots, TakeTheLogsPlaceOnEveryNode) {
   ExpectEqualStates();
 }
 
-TEST_F(Snapshots, AreWhatANodeStartsFrom) {
+TEST_F(Snapshots, RestoreTheStateAtRestart) {
   Fill();
   const uint64_t state = cluster_.node("n2").machine().Hash();
   for (const char* node : {"n1", "n2", "n3"}) cluster_.Kill(node);
@@ -112,7 +112,7 @@ TEST_F(Snapshots, AreWhatANodeStartsFrom) {
 }
 
 // The hash of n3's earlier state must not be used for the new one.
-TEST_F(Snapshots, LetANodeSayNothingOfTheStateBefore) {
+TEST_F(Snapshots, InstallDiscardsEarlierStateHashes) {
   cluster_.lose = [](const PeerMessage& message) {
     return std::holds_alternative<StateHash>(message.body);
   };
@@ -134,7 +134,7 @@ TEST_F(Snapshots, LetANodeSayNothingOfTheStateBefore) {
   EXPECT_EQ(output, 0);
 }
 
-TEST_F(Snapshots, BringBackWhoIsTooFarBehind) {
+TEST_F(Snapshots, CatchUpALaggingFollower) {
   cluster_.Kill("n3");
   Fill();
   ASSERT_GT(FirstOf("n1"), Index(20));
@@ -205,7 +205,7 @@ TEST_F(SnapshotsForOneFarAway, ArriveThoughNewerOnesAreTaken) {
 }
 
 // Its disk hangs in the middle of a snapshot.
-TEST_F(SnapshotsForOneFarAway, AreNotKeptForWhoTakesNothing) {
+TEST_F(SnapshotsForOneFarAway, StalledReceiverDoesNotBlockCompaction) {
   Run(6);
   cluster_.Hang("n3");
   Run(60);
@@ -215,7 +215,7 @@ TEST_F(SnapshotsForOneFarAway, AreNotKeptForWhoTakesNothing) {
   EXPECT_LE(Lacking(), 3u * 18u);
 }
 
-TEST_F(Snapshots, TeachWhoComesBackEmpty) {
+TEST_F(Snapshots, CatchUpAWipedNode) {
   Fill();
   cluster_.Restart("n3", /*wipe=*/true);
   cluster_.Advance(300);
@@ -225,7 +225,7 @@ TEST_F(Snapshots, TeachWhoComesBackEmpty) {
 
 // A read waits at a follower for an entry that the snapshot contains. No entry follows that could
 // wake it.
-TEST_F(Snapshots, ServeThoseWhoWaited) {
+TEST_F(Snapshots, InstallWakesWaitingReads) {
   cluster_.Kill("n3");
   cluster_.Write("n1", "x", "7");
   Fill();
@@ -240,7 +240,7 @@ TEST_F(Snapshots, ServeThoseWhoWaited) {
   EXPECT_NE(Follower(*cluster_.Answer(read)), nullptr) << "it was there in time";
 }
 
-TEST_F(Snapshots, HoldWhatCameOfClientsWrites) {
+TEST_F(Snapshots, IncludeTheOutcomesOfClientWrites) {
   const testing::Client client = testing::OpenAt(&cluster_, "n1");
   const uint64_t index = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(1, 1))));
   cluster_.Ask("n1", Put("2"));
@@ -275,7 +275,7 @@ TEST_F(Snapshots, HoldTheHistoryThatSessionsAreJudgedBy) {
 }
 
 // Writes between two slices must not be in the snapshot.
-TEST_F(Snapshots, AreOfOneMoment) {
+TEST_F(Snapshots, ArePointInTime) {
   cluster_.disk("n2").slow = true;
   Write(100, /*value_bytes=*/10'000);
   ASSERT_TRUE(cluster_.disk("n2").snapshot());
@@ -284,7 +284,7 @@ TEST_F(Snapshots, AreOfOneMoment) {
   ExpectEqualStates();
 }
 
-TEST_F(Snapshots, SurviveTheLeaderThatSendsThem) {
+TEST_F(Snapshots, CatchUpSurvivesALeaderCrash) {
   cluster_.Kill("n3");
   Fill(200);
   cluster_.Restart("n3");
@@ -301,7 +301,7 @@ TEST_F(Snapshots, SurviveTheLeaderThatSendsThem) {
 
 // The disk reports that it had no room for a snapshot which was given up meanwhile. That says
 // nothing about the next one.
-TEST(SnapshotTakerTest, TakesNoAnswerAboutAnAbandonedSnapshotForOneAboutTheNext) {
+TEST(SnapshotTakerTest, IgnoresRepliesAboutAnAbandonedSnapshot) {
   Cluster::Setup alone;
   alone.node_ids = {"n1"};
   Cluster cluster(alone);

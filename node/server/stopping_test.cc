@@ -42,7 +42,7 @@ class StoppingNode : public ::testing::Test {
   testing::Cluster cluster_{{}};
 };
 
-TEST_F(StoppingNode, SaysThatWhatItKeptForItselfDidNotHappen) {
+TEST_F(StoppingNode, FailsUnforwardedRequestsDefinitely) {
   cluster_.Partition({{"n1"}, {"n2", "n3"}});
   const std::vector<RequestBody> requests = {
       WriteRequest{protocol::Write{"x", "1"}}, ReadRequest{"x"},
@@ -53,7 +53,7 @@ TEST_F(StoppingNode, SaysThatWhatItKeptForItselfDidNotHappen) {
   }
 }
 
-TEST_F(StoppingNode, SaysThatTheOutcomeOfOtherWritesIsOpen) {
+TEST_F(StoppingNode, FailsProposedWritesAsIndefinite) {
   cluster_.Write("n1", "x", "0");
   ASSERT_EQ(cluster_.leader(), "n1");
   cluster_.Partition({{"n1"}, {"n2", "n3"}});

@@ -37,7 +37,7 @@ class EmptiedFounder : public ::testing::Test {
   Cluster cluster_;
 };
 
-TEST_F(EmptiedFounder, LearnsAgain) {
+TEST_F(EmptiedFounder, CatchesUpAgain) {
   StartThreeTimesCutOff();
   const Member before = Raft("n1").self();
   EXPECT_TRUE(Written(cluster_.Write("n2", "x", "2")));
@@ -50,7 +50,7 @@ TEST_F(EmptiedFounder, LearnsAgain) {
   EXPECT_TRUE(Written(cluster_.Write("n1", "x", "3")));
 }
 
-TEST_F(EmptiedFounder, IsTheNewIncarnationAfterAStartToo) {
+TEST_F(EmptiedFounder, KeepsItsNewIncarnationAfterARestart) {
   StartThreeTimesCutOff();
   cluster_.Heal();
   cluster_.Advance(2'000);

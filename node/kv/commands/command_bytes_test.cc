@@ -49,7 +49,7 @@ const std::string kId = "\4\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\2\0\0\
 const std::string kNoId(32, '\0');
 const std::string kSession = "\x20\x1c\x3a\x9f\xc\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\x9a\xc0\xe1\x5b"s;
 
-TEST(CommandBytes, HaveThisEncodingForGood) {
+TEST(CommandBytes, EncodingIsStable) {
   using Kind = TxnOp::Kind;
   const WriteId id{4, 3, 1, 2};
   const Session seen{0x9f3a1c20, 12, 2, 0x5be1c09a};
@@ -76,7 +76,7 @@ TEST(CommandBytes, HaveThisEncodingForGood) {
   }
 }
 
-TEST(CommandBytes, TellTheIdWithoutBeingDecoded) {
+TEST(CommandBytes, IdIsReadableWithoutDecoding) {
   const SharedBytes write = Encode({{4, 3, 1, 2}, Write{"1", "2"}, true});
   EXPECT_EQ(IdOf(write), (WriteId{4, 3, 1, 2}));
   EXPECT_TRUE(HasClientsId(write));
@@ -92,7 +92,7 @@ TEST(CommandBytes, HaveAnOutlineWithoutTexts) {
   EXPECT_EQ(OutlineOf(Encode({id, OpenClient{8}})), (Command{id, OpenClient{8}}));
 }
 
-TEST(CommandBytes, AreReadOutOfLongerBytes) {
+TEST(CommandBytes, DecodeFromALongerBuffer) {
   const std::string command = BytesOf({{4, 3, 1, 2}, Write{"1", "2"}});
   const std::string bytes = "ab" + command + "cd";
   ByteReader in(bytes);
@@ -142,7 +142,7 @@ TEST(CommandBytes, AreRefusedWithFieldAndOffset) {
   }
 }
 
-TEST(CommandBytes, OfASessionWithoutAClusterAnIndexOrATermAreRefused) {
+TEST(CommandBytes, RejectSessionWithoutClusterIndexOrTerm) {
   const std::string bytes = "\3\2"s + kId + kSession + "\1\0\0\0001"s;
   EXPECT_EQ(CommandErrorOf(bytes), "taken");
   const auto without = [&bytes](size_t at, size_t size) {
@@ -181,7 +181,7 @@ TEST(CommandBytes, AreJudgedAlikeByDecodeAndTakeCommand) {
   }
 }
 
-TEST(CommandBytesDeathTest, AreNotMadeOfACommandThatNoNodeAccepts) {
+TEST(CommandBytesDeathTest, EncodingAnInvalidCommandAborts) {
   const WriteId id{4, 3, 1, 2};
   const Session nowhere{0, 12, 2, 0x5be1c09a};
   for (const Command& wrong : std::vector<Command>{

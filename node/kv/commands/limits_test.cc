@@ -53,7 +53,7 @@ class LimitsTest : public testing::Test {
   LogIndex last_ = 2;
 };
 
-TEST_F(LimitsTest, AValueHasAsManyBytesAsItMayAndNoMore) {
+TEST_F(LimitsTest, ValueSizeIsLimited) {
   EXPECT_EQ(Do(Write{"1", Of(30)}), Result(Done{}));
   EXPECT_EQ(Do(Write{"1", Of(31)}), Beyond(Limit::kValue));
   EXPECT_EQ(Value("1"), Of(30));
@@ -64,7 +64,7 @@ TEST_F(LimitsTest, AValueHasAsManyBytesAsItMayAndNoMore) {
   EXPECT_EQ(Value("2"), "(missing)") << "nothing of it is done";
 }
 
-TEST_F(LimitsTest, SoHasAKey) {
+TEST_F(LimitsTest, KeySizeIsLimited) {
   EXPECT_EQ(Do(Write{Of(20), "1"}), Result(Done{}));
   EXPECT_EQ(Do(Write{Of(21), "1"}), Beyond(Limit::kKey));
   EXPECT_EQ(Do(Cas{Of(21), "1", "2", true}), Beyond(Limit::kKey));
@@ -84,7 +84,7 @@ TEST_F(LimitsTest, AListGrowsToTheLimitOfAValue) {
   EXPECT_EQ(Value("1").size(), 29u);
 }
 
-TEST_F(LimitsTest, WhatATransactionAppendedItselfCounts) {
+TEST_F(LimitsTest, EarlierAppendsOfATransactionCount) {
   // [11,11,11,11,11,11,11,11,11] has 28 bytes; with one more element it would have 31.
   Txn txn;
   for (int i = 0; i < 9; ++i) txn.ops.push_back(A("1", "11"));
@@ -102,7 +102,7 @@ TEST_F(LimitsTest, WhatATransactionAppendedItselfCounts) {
   EXPECT_EQ(Value("2"), "[11]");
 }
 
-TEST_F(LimitsTest, AnAnswerHasAsManyBytesAsItMayAndNoMore) {
+TEST_F(LimitsTest, AnswerSizeIsLimited) {
   Do(Write{"1", Of(24)});
   // Each operation adds its value, 1 byte for its key and 16 for the JSON around them: 41 for each
   // of the four reads, which leaves 36 for the write.
@@ -116,7 +116,7 @@ TEST_F(LimitsTest, AnAnswerHasAsManyBytesAsItMayAndNoMore) {
 
 // What a command shows by itself is refused before it gets into the log. Nothing may be refused
 // there that the state machine would execute.
-TEST_F(LimitsTest, ByItselfACommandMayBeAsLongAsTheStateAllows) {
+TEST_F(LimitsTest, RequestCheckHasTheSameLimitsAsApply) {
   const std::optional<TooLarge> fits;
   const std::optional<TooLarge> long_value = TooLarge{Limit::kValue, kSmall.value};
   EXPECT_EQ(BeyondByItself(Txn{{A("1", Of(28))}}, kSmall), fits);  // with its brackets 30
@@ -128,7 +128,7 @@ TEST_F(LimitsTest, ByItselfACommandMayBeAsLongAsTheStateAllows) {
   EXPECT_EQ(BeyondByItself(txn, kSmall), (TooLarge{Limit::kAnswer, kSmall.answer}));
 }
 
-TEST_F(LimitsTest, WhatATransactionReadsIsCountedAsItIsRead) {
+TEST_F(LimitsTest, EachReadCountsWithTheValuesCurrentSize) {
   Txn txn{{W("2", "1"), A("1", Of(10)), R("1")}};
   EXPECT_TRUE(std::holds_alternative<TxnDone>(Do(txn)));  // 18 + 27 + 29
   for (int i = 0; i < 6; ++i) txn.ops.push_back(R("1"));  // [1111111111,1111111111]: 40 each
@@ -136,14 +136,14 @@ TEST_F(LimitsTest, WhatATransactionReadsIsCountedAsItIsRead) {
   EXPECT_EQ(Value("1"), "[1111111111]") << "its writes are undone";
 }
 
-TEST_F(LimitsTest, ThatWhichCannotBeDoneFirstDecides) {
+TEST_F(LimitsTest, FirstFailingOperationDecidesTheError) {
   Do(Write{"1", "1"});
   const Result no_list = NotAList{"1"};
   EXPECT_EQ(Do(Txn{{A("1", "1"), W("2", Of(31))}}), no_list);
   EXPECT_EQ(Do(Txn{{W("2", Of(31)), A("1", "1")}}), Beyond(Limit::kValue));
 }
 
-TEST_F(LimitsTest, TheyCountFromWhereTheyAreApplied) {
+TEST_F(LimitsTest, NewLimitsTakeEffectAtApply) {
   EXPECT_EQ(Do(Write{"1", Of(31)}), Beyond(Limit::kValue));
   const uint64_t before = machine_.Hash();
   machine_.Configure(++last_, 9, {.line = 256, .key = 20, .value = 31, .answer = 200});
@@ -151,7 +151,7 @@ TEST_F(LimitsTest, TheyCountFromWhereTheyAreApplied) {
   EXPECT_EQ(Do(Write{"1", Of(31)}), Result(Done{}));
 }
 
-TEST_F(LimitsTest, TheHashTellsThemApart) {
+TEST_F(LimitsTest, HashCoversEachLimit) {
   const auto hash = [](const Limits& limits) {
     StateMachine machine;
     machine.Configure(1, 9, limits);

@@ -112,7 +112,7 @@ class MovingItems : public testing::Test {
   std::map<std::string, Stored> model_;
 };
 
-TEST_F(MovingItems, GiveBackTheMemoryBetweenThemInSlices) {
+TEST_F(MovingItems, DefragmentationFreesMemoryIncrementally) {
   Fill(1'500);
   EXPECT_FALSE(data_.untidy());
   const size_t chunks = data_.chunks();
@@ -132,7 +132,7 @@ TEST_F(MovingItems, WaitUntilBothRegionsTogetherAreSmallEnough) {
   EXPECT_GT(DefragmentAll(), 0u) << "the node has had room for that before";
 }
 
-TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
+TEST_F(MovingItems, StayReadableAndWritableDuringDefragmentation) {
   Fill();
   Put(10, 50'000);
   KeepEveryTenth();
@@ -147,7 +147,7 @@ TEST_F(MovingItems, AreFoundAndChangedMeanwhile) {
   }
 }
 
-TEST_F(MovingItems, StayWhereTheyAreForACopy) {
+TEST_F(MovingItems, DefragmentationPausesDuringACopy) {
   Fill();
   KeepEveryTenth();
   data_.Defragment();
@@ -173,7 +173,7 @@ TEST_F(MovingItems, StayWhereTheyAreForACopy) {
   ExpectAsTheModel();
 }
 
-TEST_F(MovingItems, LeaveNothingOfWhatACopyHasKept) {
+TEST_F(MovingItems, MemoryRetainedForACopyIsFreed) {
   Fill();
   data_.BeginCopy();
   for (size_t number = 0; number < kKeys; ++number) Erase(number);

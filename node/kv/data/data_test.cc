@@ -123,7 +123,7 @@ int CopyAgainAndAgain(uint64_t seed) {
   return whole;
 }
 
-TEST(DataTest, ACopyIsOfTheMomentThatItBegan) {
+TEST(DataTest, CopyIsAPointInTimeView) {
   int whole = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -180,7 +180,7 @@ TEST(DataTest, LargeValuesComeOneByOne) {
   EXPECT_GE(slices, 20);
 }
 
-TEST(DataTest, AForkSpreadsToo) {
+TEST(DataTest, ForkGrowsWithoutChangingItsBase) {
   Data base;
   for (int i = 0; i < 100; ++i) base.Put(std::to_string(i), "1");
   Data fork(&base);
@@ -194,7 +194,7 @@ TEST(DataTest, AForkSpreadsToo) {
   EXPECT_EQ(base.Get("5"), "1");
 }
 
-TEST(DataDeathTest, NoForkIsCopiedAndNothingTwiceAtOnce) {
+TEST(DataDeathTest, CopyingAForkOrCopyingTwiceAborts) {
   Data base;
   Data fork(&base);
   EXPECT_DEATH(fork.BeginCopy(), "base_ == nullptr");

@@ -46,14 +46,14 @@ TEST_F(ItemTest, AppendingGivesTheTextAndTheHashOfWritingItWhole) {
   }
 }
 
-TEST_F(ItemTest, AListThatGrowsIsMovedEverMoreSeldom) {
+TEST_F(ItemTest, ListGrowthIsAmortized) {
   Item* list = Item::List(&blocks_, "1", "1", 7);
   size_t moves = 0;
   for (int i = 0; i < 100'000; ++i) moves += Append("1", &list) ? 0 : 1;
   EXPECT_LT(moves, 30u);
 }
 
-TEST_F(ItemTest, AssigningForgetsWhatWasThereBefore) {
+TEST_F(ItemTest, AssignReplacesTextAndHash) {
   Item* item = New("1", "[1,2,3,4,5,6,7,8,9]");
   ASSERT_TRUE(item->Fits(3));
   item->Assign(HashText(0, "1"), "[7]");
@@ -64,7 +64,7 @@ TEST_F(ItemTest, AssigningForgetsWhatWasThereBefore) {
   EXPECT_EQ(item->Hash(), New("1", "[7,8]")->Hash());
 }
 
-TEST_F(ItemTest, WhatIsMuchSmallerOrLargerIsNotPutInItsPlace) {
+TEST_F(ItemTest, IsReusedOnlyForAValueOfSimilarSize) {
   const Item* item = New("1", std::string(1000, '1'));
   EXPECT_TRUE(item->Fits(1000));
   EXPECT_TRUE(item->Fits(500));
@@ -92,7 +92,7 @@ TEST_F(ItemTest, TheHashIsTheSameInEveryProcess) {
   EXPECT_EQ(HashText(7, "[1,2,3,4,5]"), 0xd9fefc72c5aacb54u);
 }
 
-TEST_F(ItemTest, BlocksAreGivenAgainAndDoNotOverlap) {
+TEST_F(ItemTest, BlocksAreReusedAndDoNotOverlap) {
   Random random(1);
   std::map<char*, size_t> taken;
   for (int i = 0; i < 20'000; ++i) {

@@ -143,7 +143,7 @@ class Copied {
   CopyCounts* counts_;
 };
 
-TEST(CopyRandomTest, WhatIsBuiltFromACopyIsWhatTheMachineWasThen) {
+TEST(CopyRandomTest, RestoredStateEqualsTheStateWhenTheCopyBegan) {
   CopyCounts counts;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -80,7 +80,7 @@ class CopyTest : public testing::Test {
   uint64_t seq_ = 10;
 };
 
-TEST_F(CopyTest, ItIsBuiltAgainAsItWas) {
+TEST_F(CopyTest, RestoresTheSameState) {
   const uint64_t hash = machine_.Hash();
   machine_.BeginCopy();
   const auto restored = Finish();
@@ -92,13 +92,13 @@ TEST_F(CopyTest, ItIsBuiltAgainAsItWas) {
   EXPECT_FALSE(machine_.copying());
 }
 
-TEST_F(CopyTest, ItHasTheLimits) {
+TEST_F(CopyTest, IncludesTheLimits) {
   machine_.Configure(machine_.last_applied() + 1, 9, {.key = 20, .value = 30, .answer = 70});
   machine_.BeginCopy();
   EXPECT_EQ(Finish()->limits(), machine_.limits());
 }
 
-TEST_F(CopyTest, WhatIsChangedMeanwhileIsGivenAsItWas) {
+TEST_F(CopyTest, KeepsOldValuesOfKeysChangedMeanwhile) {
   // Its item has room for further elements.
   for (int i = 0; i < 9; ++i) Do(Txn{{{TxnOp::Kind::kAppend, "list", "1"}}});
   const uint64_t hash = machine_.Hash();
@@ -116,7 +116,7 @@ TEST_F(CopyTest, WhatIsChangedMeanwhileIsGivenAsItWas) {
   EXPECT_EQ(restored->Get("b"), "[1]");
 }
 
-TEST_F(CopyTest, WhatIsDeletedMeanwhileIsGiven) {
+TEST_F(CopyTest, IncludesKeysDeletedMeanwhile) {
   machine_.BeginCopy();
   Do(Delete{"a"});
   const auto restored = Finish();
@@ -124,7 +124,7 @@ TEST_F(CopyTest, WhatIsDeletedMeanwhileIsGiven) {
   EXPECT_EQ(restored->Get("a"), "1");
 }
 
-TEST_F(CopyTest, WhatIsDeletedAndWrittenAgainIsGivenAsItWas) {
+TEST_F(CopyTest, KeepsOldValuesOfKeysRecreatedMeanwhile) {
   machine_.BeginCopy();
   Do(Delete{"a"});
   Do(Write{"a", "2"});
@@ -134,7 +134,7 @@ TEST_F(CopyTest, WhatIsDeletedAndWrittenAgainIsGivenAsItWas) {
   EXPECT_EQ(restored->Get("a"), "1");
 }
 
-TEST_F(CopyTest, WhatIsNewIsNotGiven) {
+TEST_F(CopyTest, OmitsKeysCreatedMeanwhile) {
   machine_.BeginCopy();
   for (int i = 0; i < 100; ++i) Do(Write{std::to_string(i), "1"});
   const auto restored = Finish();
@@ -142,7 +142,7 @@ TEST_F(CopyTest, WhatIsNewIsNotGiven) {
   EXPECT_EQ(restored->size(), 2u);
 }
 
-TEST_F(CopyTest, ALaterCopyIsOfItsOwnMoment) {
+TEST_F(CopyTest, LaterCopyHasTheLaterState) {
   machine_.BeginCopy();
   Do(Write{"a", "2"});
   ASSERT_NE(Finish(), nullptr);
@@ -156,7 +156,7 @@ TEST_F(CopyTest, ALaterCopyIsOfItsOwnMoment) {
   EXPECT_EQ(restored->Get("b"), "3");
 }
 
-TEST_F(CopyTest, OutcomesThatAreDroppedMeanwhileAreGiven) {
+TEST_F(CopyTest, IncludesOutcomesDroppedMeanwhile) {
   machine_.BeginCopy();
   for (int i = 0; i < 20; ++i) Do(Delete{"x"});
   const auto restored = Finish();
@@ -165,7 +165,7 @@ TEST_F(CopyTest, OutcomesThatAreDroppedMeanwhileAreGiven) {
   EXPECT_EQ(restored->Apply(6, again).outcome, (Outcome{4, Done{}}));
 }
 
-TEST_F(CopyTest, WritersThatAreForgottenMeanwhileAreGiven) {
+TEST_F(CopyTest, IncludesWritersEvictedMeanwhile) {
   machine_.BeginCopy();
   for (uint64_t number = 1; number < 4; ++number) Open(number);
   EXPECT_EQ(machine_.writers().nodes().Find(2), nullptr);
@@ -176,7 +176,7 @@ TEST_F(CopyTest, WritersThatAreForgottenMeanwhileAreGiven) {
   EXPECT_EQ(restored->Apply(6, again).outcome, (Outcome{5, Done{}}));
 }
 
-TEST_F(CopyTest, AWriterThatIsClosedMeanwhileIsGivenOpen) {
+TEST_F(CopyTest, WriterClosedMeanwhileIsCopiedAsOpen) {
   machine_.BeginCopy();
   machine_.Apply(6, Command{{}, OpenWriter{"n1", 7, 3}});
   const auto restored = Finish();
@@ -185,7 +185,7 @@ TEST_F(CopyTest, AWriterThatIsClosedMeanwhileIsGivenOpen) {
   EXPECT_FALSE(restored->writers().nodes().Find(2)->closed);
 }
 
-TEST_F(CopyTest, WhatWasDroppedStaysDroppedInWhatIsBuilt) {
+TEST_F(CopyTest, DroppedOutcomesStayDroppedAfterRestore) {
   machine_.BeginCopy();
   const auto restored = Finish();
   ASSERT_NE(restored, nullptr);
@@ -194,7 +194,7 @@ TEST_F(CopyTest, WhatWasDroppedStaysDroppedInWhatIsBuilt) {
 }
 
 // Writes to each key just after it has been copied, while other keys of its table have not been.
-TEST_F(CopyTest, NothingIsGivenTwice) {
+TEST_F(CopyTest, EmitsNoPartTwice) {
   for (int i = 0; i < 3000; ++i) Do(Write{std::to_string(i), "1"});
   machine_.BeginCopy();
   std::map<std::string, std::string> given;
@@ -213,7 +213,7 @@ TEST_F(CopyTest, NothingIsGivenTwice) {
   EXPECT_EQ(given.size(), 3002u);
 }
 
-TEST_F(CopyTest, OneThatIsAbandonedLeavesNothingBehind) {
+TEST_F(CopyTest, AbandonedCopyDoesNotAffectTheNext) {
   machine_.BeginCopy();
   TakeAllButKeys();
   Do(Write{"a", "2"});
@@ -249,7 +249,7 @@ TEST_F(CopyTest, AnEmptyMachineIsCopiedToo) {
   EXPECT_TRUE(builder.Finish().ok());
 }
 
-TEST_F(CopyTest, WhatATransactionHasReadIsGivenThoughItIsDroppedMeanwhile) {
+TEST_F(CopyTest, IncludesTransactionReadsDroppedMeanwhile) {
   const uint64_t seq = seq_ + 1;
   const Txn txn{{{TxnOp::Kind::kRead, "a", ""}}};
   const Result answer = Do(txn);
@@ -268,7 +268,7 @@ TEST_F(CopyTest, WhatATransactionHasReadIsGivenThoughItIsDroppedMeanwhile) {
 using CopyDeathTest = CopyTest;
 
 // The texts belong to the machine. Here they change as those in faulty memory do.
-TEST_F(CopyDeathTest, WhatHasChangedByItselfIsNotTakenForTheState) {
+TEST_F(CopyDeathTest, AbortsOnMemoryCorruption) {
   const std::string value(1'000, '1');
   Do(Write{"c", value});
   const_cast<char&>(machine_.Get("c")->front()) = '2';
@@ -276,14 +276,14 @@ TEST_F(CopyDeathTest, WhatHasChangedByItselfIsNotTakenForTheState) {
   EXPECT_DEATH(Finish(), "data has changed in memory");
 }
 
-TEST_F(CopyDeathTest, NorIsWhatIsReplacedMeanwhile) {
+TEST_F(CopyDeathTest, AbortsOnCorruptionOfAValueOverwrittenMeanwhile) {
   const_cast<char&>(machine_.Get("a")->front()) = '2';
   machine_.BeginCopy();
   Do(Write{"a", "3"});
   EXPECT_DEATH(Finish(), "data has changed in memory");
 }
 
-TEST_F(CopyDeathTest, ForksAreNotCopiedAndNobodyIsCopiedTwiceAtOnce) {
+TEST_F(CopyDeathTest, CopyingAForkOrCopyingTwiceAborts) {
   StateMachine fork(&machine_);
   EXPECT_DEATH(fork.BeginCopy(), "base_ == nullptr");
   machine_.BeginCopy();

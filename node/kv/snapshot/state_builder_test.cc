@@ -75,7 +75,7 @@ StateHead& Head(Parts* parts) { return std::get<StateHead>((*parts)[0]); }
 WriterPart& Writer(Parts* parts, size_t at) { return std::get<WriterPart>((*parts)[at]); }
 OutcomePart& Outcomes(Parts* parts, size_t at) { return std::get<OutcomePart>((*parts)[at]); }
 
-TEST(StateBuilderTest, WhatAMachineGaveIsTaken) {
+TEST(StateBuilderTest, AcceptsAValidCopy) {
   const Parts parts = SampleParts();
   ASSERT_EQ(parts.size(), 9u);
   EXPECT_EQ(ErrorOf(parts), "taken");
@@ -86,7 +86,7 @@ struct Case {
   std::function<void(Parts*)> change;
 };
 
-TEST(StateBuilderTest, WhatCannotBeIsRefused) {
+TEST(StateBuilderTest, RejectsInconsistentParts) {
   const Case cases[] = {
       {"the state is empty: not even its head is there", [](Parts* p) { p->clear(); }},
       {"a state begins with its head", [](Parts* p) { p->erase(p->begin()); }},

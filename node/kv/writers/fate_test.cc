@@ -80,7 +80,7 @@ class FateTest : public testing::Test {
   uint64_t asked_ = 1000;
 };
 
-TEST_F(FateTest, WhatWasDoneIsCommittedWhereItWasDoneFirst) {
+TEST_F(FateTest, ReportsTheIndexOfTheFirstExecution) {
   Apply(Once(5, Write{"1", "2"}));
   Apply(Once(5, Write{"1", "2"}));
   Apply(Once(6, Txn{}));
@@ -89,7 +89,7 @@ TEST_F(FateTest, WhatWasDoneIsCommittedWhereItWasDoneFirst) {
   EXPECT_EQ(FateOf({2, 0}), (Fated{Kind::kCommitted, 3})) << "that of an opening";
 }
 
-TEST_F(FateTest, OfARefusalItTellsTheReason) {
+TEST_F(FateTest, ReportsTheReasonOfARefusal) {
   Apply(Once(1, Delete{"1"}));
   Apply(Once(2, Write{"1", "2"}));
   Apply(Once(3, Cas{"1", "3", "4"}));
@@ -110,7 +110,7 @@ TEST_F(FateTest, OfARefusalItTellsTheReason) {
   }
 }
 
-TEST_F(FateTest, WhatHasNotArrivedIsCancelledForGood) {
+TEST_F(FateTest, CancelsAWriteThatHasNotArrived) {
   EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kCancelled});
   const LogIndex cancelled_at = last_;
   EXPECT_EQ(Apply(Once(5, Write{"1", "2"})), (Outcome{cancelled_at, Cancelled{}}));
@@ -125,7 +125,7 @@ TEST_F(FateTest, ANodesWriteHasAFateToo) {
   EXPECT_EQ(Apply(Command{{2, 5, 0, kNodeBits}, Write{"1", "2"}}), (Outcome{4, Cancelled{}}));
 }
 
-TEST_F(FateTest, OfWhatIsNoLongerKnownItSaysSo) {
+TEST_F(FateTest, IsUnknownForAForgottenWrite) {
   Command command = Once(5, Write{"1", "2"});
   Apply(command);
   command.id = {3, 9, 8, kClientBits};
@@ -151,7 +151,7 @@ TEST_F(FateTest, AClosedWriterExecutesNothingMoreSoNothingNeedBeKept) {
   EXPECT_EQ(Apply(Command{{2, 5, 0, kNodeBits}, Write{"1", "3"}}).result, Result(WriterClosed{}));
 }
 
-TEST_F(FateTest, AFateHandedInAgainIsTheFirstOne) {
+TEST_F(FateTest, RepeatedQueryGetsTheFirstResult) {
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({3, 5})};
   const Outcome first = Apply(ask);
   EXPECT_EQ(first.result, Result(Fated{Kind::kCancelled}));
@@ -159,21 +159,21 @@ TEST_F(FateTest, AFateHandedInAgainIsTheFirstOne) {
   EXPECT_EQ(FateOf({2, 50}), (Fated{Kind::kCommitted, 4})) << "the fate of a fate";
 }
 
-TEST_F(FateTest, OneThatAsksForItselfLearnsNothingAndIsRemembered) {
+TEST_F(FateTest, QueryAboutItselfIsUnknownAndRemembered) {
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({2, 50})};
   const Outcome first = Apply(ask);
   EXPECT_EQ(first, (Outcome{4, Fated{Kind::kUnknown}}));
   EXPECT_EQ(Apply(ask), first);
 }
 
-TEST_F(FateTest, ItIsEvaluatedAtItsPlaceAndItsSessionIsJudgedBefore) {
+TEST_F(FateTest, QueryWithAnInvalidTokenCancelsNothing) {
   Command ask{{2, 50, 0, kNodeBits}, AskFor({3, 5})};
   ask.session = Session{kCluster, 1, 1, 12};
   EXPECT_EQ(Apply(ask).result, Result(SessionRefused{Verdict::kLostHistory}));
   EXPECT_EQ(Apply(Once(5, Write{"1", "2"})).result, Result(Done{})) << "nothing was cancelled";
 }
 
-TEST_F(FateTest, AGuessedNameCancelsNothing) {
+TEST_F(FateTest, WrongTagCancelsNothing) {
   for (const WriteName& name : {WriteName{2, 8}, WriteName{3, 8}}) {
     // A client that knows the tag of write 7 guesses the one of write 8, and a client that knows
     // the tags of one writer tries them on the other.
@@ -188,7 +188,7 @@ TEST_F(FateTest, AGuessedNameCancelsNothing) {
   EXPECT_EQ(Apply(Once(8, Write{"1", "3"})).result, Result(Done{}));
 }
 
-TEST_F(FateTest, AGuessedNameTellsNothing) {
+TEST_F(FateTest, WrongTagRevealsNothing) {
   Apply(Once(5, Write{"1", "2"}));
   const Fate guessed{{3, 5, Tagged({3, 5}).tag + 1}};
   EXPECT_EQ(Apply(Command{{2, ++asked_, 0, kNodeBits}, guessed}).result, Result(Fated{}));
@@ -200,7 +200,7 @@ class CrampedFateTest : public FateTest {
   CrampedFateTest() : FateTest({.max_writers = 2, .max_outcomes = 1, .max_outcome_bytes = 330}) {}
 };
 
-TEST_F(CrampedFateTest, WhatHasNoRoomForItsCancellingIsNotExecutedEither) {
+TEST_F(CrampedFateTest, WriteIsNotExecutedAfterItsCancellationIsEvicted) {
   Apply(Once(9, Write{"1", "2"}));
   EXPECT_EQ(FateOf({3, 5}), Fated{Kind::kCancelled});
   EXPECT_EQ(Apply(Once(5, Write{"1", "3"})).result, Result(OutcomeForgotten{}));
@@ -208,7 +208,7 @@ TEST_F(CrampedFateTest, WhatHasNoRoomForItsCancellingIsNotExecutedEither) {
   EXPECT_EQ(Apply(Once(9, Write{"1", "2"})).result, Result(Done{})) << "9 has stayed";
 }
 
-TEST_F(CrampedFateTest, ACancellingMayTakeTheRoomOfTheFateItself) {
+TEST_F(CrampedFateTest, CancellationMayEvictTheQuerysOutcome) {
   // The outcome of 70 takes the place of the outcome of 60. Then 50 is below the last dropped seq.
   Apply(Command{{2, 60, 0, kNodeBits}, Write{"1", "2"}});
   const Command ask{{2, 50, 0, kNodeBits}, AskFor({2, 70})};
@@ -217,7 +217,7 @@ TEST_F(CrampedFateTest, ACancellingMayTakeTheRoomOfTheFateItself) {
   EXPECT_EQ(Apply(Command{{2, 70, 0, kNodeBits}, Write{"1", "3"}}).result, Result(Cancelled{}));
 }
 
-TEST_F(CrampedFateTest, ACancellingMayTakeTheWriterOfTheFateItself) {
+TEST_F(CrampedFateTest, CancellationMayEvictTheQuerysWriter) {
   Apply(Command{{}, OpenWriter{"n2", 7, 1, kNodeBits}});
   const LogIndex other = last_;
   Apply(Once(9, Write{"1", std::string(100, '1')}));

@@ -30,7 +30,7 @@ namespace {
 
 const Outcome kDone{2, Done{}};
 
-TEST(OutcomesTest, WhatAnOutcomeTakesIsDecidedByItsTexts) {
+TEST(OutcomesTest, SizeDependsOnTheStoredTexts) {
   EXPECT_EQ(OutcomeBytes(kDone), 160u);
   EXPECT_EQ(OutcomeBytes({2, Fated{}}), 160u);
   EXPECT_EQ(OutcomeBytes({2, CasMismatch{"12345"}}), 165u);
@@ -39,7 +39,7 @@ TEST(OutcomesTest, WhatAnOutcomeTakesIsDecidedByItsTexts) {
   EXPECT_EQ(OutcomeBytes({2, TxnDone{{op, op}}}), 160u + 2 * (72 + 5));
 }
 
-TEST(OutcomesTest, TheSumsAreThoseOfWhatIsKept) {
+TEST(OutcomesTest, TotalsCountOnlyRetainedOutcomes) {
   Outcomes outcomes;
   outcomes.Add(5, 1, kDone);
   outcomes.Add(7, 1, {3, CasMismatch{"12345"}});
@@ -53,7 +53,7 @@ TEST(OutcomesTest, TheSumsAreThoseOfWhatIsKept) {
 }
 
 // The highest possible seq has no successor that could be stored as "the lowest seq not dropped".
-TEST(OutcomesTest, WhereTheHighestSeqIsDroppedAllAre) {
+TEST(OutcomesTest, DroppingTheMaximumSeqDropsAll) {
   Outcomes outcomes;
   outcomes.Add(UINT64_MAX, 1, kDone);
   outcomes.DropLowest();
@@ -89,7 +89,7 @@ TEST(OutcomesTest, AForkDropsItsBasesOutcomesAndItsOwnByTheirSeqs) {
   EXPECT_NE(base.Find(2), nullptr);
 }
 
-TEST(OutcomesTest, AForkHashesAsOneThatDidItAllDoes) {
+TEST(OutcomesTest, ForkHashesLikeAnEqualUnforkedSet) {
   Outcomes base;
   base.Add(2, 1, kDone);
   base.Add(4, 1, kDone);

@@ -71,7 +71,7 @@ class WritersTest : public testing::Test {
 };
 
 // They are part of the protocol. If two nodes had different ones, their states would differ.
-TEST(WriterLimitsTest, AreThoseThatTheProtocolPromises) {
+TEST(WriterLimitsTest, MatchTheProtocol) {
   const WriterLimits limits;
   EXPECT_EQ(limits.max_writers, 1'024u);
   EXPECT_EQ(limits.max_clients, 65'536u);
@@ -79,7 +79,7 @@ TEST(WriterLimitsTest, AreThoseThatTheProtocolPromises) {
   EXPECT_EQ(limits.max_outcome_bytes, 128u << 20);
 }
 
-TEST_F(WritersTest, AnOpenWriterExecutesWhatItHasNotYetDone) {
+TEST_F(WritersTest, OpenWriterExecutesANewSeq) {
   EXPECT_EQ(Open(1, 1), Result(Opened{}));
   EXPECT_EQ(Lookup(2, 1, 5), std::nullopt);
 }
@@ -121,14 +121,14 @@ TEST_F(WritersTest, AnOpeningIsVoidAfterAHigherNumber) {
   EXPECT_EQ(Lookup(4, 2, 0), Forgotten(4));
 }
 
-TEST_F(WritersTest, AnOpeningThatStandsTwiceInTheLogOpensOneWriter) {
+TEST_F(WritersTest, DuplicateOpeningOpensOneWriter) {
   Open(1, 1);
   EXPECT_EQ(Open(2, 1), Result(OpeningVoid{}));
   EXPECT_EQ(writers_.nodes().size(), 1u);
   EXPECT_EQ(Lookup(3, 1, 0), std::nullopt);
 }
 
-TEST_F(WritersTest, WhatIsAnsweredIsDroppedAndNeverExecuted) {
+TEST_F(WritersTest, AcknowledgedSeqsAreDroppedAndNeverExecuted) {
   Open(1, 1);
   Execute(2, 1, 5);
   Execute(3, 1, 6);
@@ -139,7 +139,7 @@ TEST_F(WritersTest, WhatIsAnsweredIsDroppedAndNeverExecuted) {
   EXPECT_EQ(Lookup(7, 1, 6), Did(3));
 }
 
-TEST_F(WritersTest, WhatIsAnsweredIsDroppedByARetryAndInAClosedWriterToo) {
+TEST_F(WritersTest, RetriesAndClosedWritersAlsoDropAcknowledgedSeqs) {
   Open(1, 1);
   Execute(2, 1, 5);
   Execute(3, 1, 6);
@@ -151,7 +151,7 @@ TEST_F(WritersTest, WhatIsAnsweredIsDroppedByARetryAndInAClosedWriterToo) {
   EXPECT_EQ(writers_.nodes().outcomes(), 0u);
 }
 
-TEST_F(WritersTest, AnIdThatCallsItselfAnsweredIsForgotten) {
+TEST_F(WritersTest, IdBelowItsOwnFirstUnansweredIsForgotten) {
   Open(1, 1);
   EXPECT_EQ(Lookup(2, 1, 5, 6), Forgotten(2));
 }
@@ -208,7 +208,7 @@ TEST_F(WritersTest, AnIncarnationThatIsForgottenMayOpenAnyNumber) {
   EXPECT_EQ(Lookup(7, 5, 0), std::nullopt);
 }
 
-TEST_F(WritersTest, AnIdIsOneOperations) {
+TEST_F(WritersTest, IdCannotBeReusedForAnotherOperation) {
   Open(1, 1);
   Execute(2, 1, 5);
   Execute(3, 1, 6);
@@ -218,7 +218,7 @@ TEST_F(WritersTest, AnIdIsOneOperations) {
   EXPECT_EQ(Lookup(5, 1, 6), Did(3));
 }
 
-TEST_F(WritersTest, AnIdWithoutTheKeyIsForgottenAndLetsGoOfNothing) {
+TEST_F(WritersTest, IdWithAWrongKeyIsUnknownAndReleasesNothing) {
   writers_.Open(1, OpenWriter{"n1", 7, 1, 0xab});
   writers_.OpenClient(2, OpenClient{0xcd});
   for (const bool of_client : {false, true}) {
@@ -241,7 +241,7 @@ TEST_F(WritersTest, AnIdWithoutTheKeyIsForgottenAndLetsGoOfNothing) {
   }
 }
 
-TEST_F(WritersTest, TheHashTellsBitsApart) {
+TEST_F(WritersTest, HashCoversWriterSecrets) {
   const auto after = [](uint64_t node, uint64_t client) {
     Writers writers(WriterLimits{});
     writers.Open(1, OpenWriter{"n1", 7, 1, node});
@@ -313,7 +313,7 @@ TEST_F(WritersBytesTest, AnOldestWriterThatHasJustWrittenDropsItsLowest) {
   EXPECT_EQ(Lookup(9, 2, 0), Did(3));
 }
 
-TEST_F(WritersBytesTest, WritersWithoutOutcomesAreTakenAsTheyStand) {
+TEST_F(WritersBytesTest, WritersWithoutOutcomesAreEvictedInLogOrder) {
   for (LogIndex index = 1; index <= 3; ++index) Open(index, 1, index);
   Execute(4, 2, 0);
   Execute(5, 2, 1);
@@ -323,7 +323,7 @@ TEST_F(WritersBytesTest, WritersWithoutOutcomesAreTakenAsTheyStand) {
   EXPECT_EQ(Lookup(8, 3, 0), Did(6));
 }
 
-TEST_F(WritersBytesTest, WhatIsTooLargeByItselfIsForgottenAtOnce) {
+TEST_F(WritersBytesTest, OversizedOutcomeIsDroppedImmediately) {
   Open(1, 1);
   Execute(2, 1, 5);
   writers_.Remember(Named(1, 6), kHash, Outcome{3, CasMismatch{std::string(400, '1')}});
@@ -332,7 +332,7 @@ TEST_F(WritersBytesTest, WhatIsTooLargeByItselfIsForgottenAtOnce) {
   EXPECT_EQ(Lookup(5, 1, 7), std::nullopt);
 }
 
-TEST_F(WritersBytesTest, ClientsHaveBytesOfTheirOwn) {
+TEST_F(WritersBytesTest, ClientsHaveASeparateByteLimit) {
   Open(1, 1);
   writers_.OpenClient(2, OpenClient{});
   for (uint64_t seq = 0; seq < 3; ++seq) {
@@ -397,7 +397,7 @@ TEST_F(WritersTest, TheHashTellsOutcomesApart) {
   }
 }
 
-TEST_F(WritersTest, TheHashTellsOperationsAndWhoseTheyAreApart) {
+TEST_F(WritersTest, HashCoversOperationsAndTheirWriters) {
   const auto after = [](bool of_client, uint64_t operation_hash) {
     Writers writers(WriterLimits{});
     writers.Open(1, OpenWriter{"", 0, 0});
@@ -413,7 +413,7 @@ TEST_F(WritersTest, TheHashTellsOperationsAndWhoseTheyAreApart) {
 }
 
 // The sums are updated step by step. They must equal those of a new set that contains the same.
-TEST_F(WritersTest, TheHashOfWhatIsLeftIsThatOfAFreshStart) {
+TEST_F(WritersTest, IncrementalHashEqualsAFreshOne) {
   Open(1, 1);
   for (uint64_t seq = 0; seq < 50; ++seq) Execute(2 + seq, 1, seq, seq / 2);
   Lookup(90, 1, 49, 48);

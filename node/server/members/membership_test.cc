@@ -122,7 +122,7 @@ TEST_F(Members, AreReplaced) {
   EXPECT_EQ(ValueOf(cluster_.Read("n4", "x")), "0");
 }
 
-TEST_F(Members, AreReplacedByTheOneThatComes) {
+TEST_F(Members, AbsentReplacementCanBeReplaced) {
   cluster_.Kill("n3");
   ExpectDone("n1", Changes::kReplace, "n3", "n4");
   cluster_.Advance(1'000);
@@ -137,7 +137,7 @@ TEST_F(Members, AreReplacedByTheOneThatComes) {
 }
 
 // n3 is wanted again before it has left.
-TEST_F(Members, TakeThePlaceOfOneThatNeverCame) {
+TEST_F(Members, LeavingMemberCanReplaceAnAbsentOne) {
   ExpectDone("n1", Changes::kAdd, "n4");
   cluster_.Send("n1", ChangeOf(Changes::kRemove, "n3"));
   cluster_.Send("n1", ChangeOf(Changes::kReplace, "n4", "n3"));
@@ -149,7 +149,7 @@ TEST_F(Members, TakeThePlaceOfOneThatNeverCame) {
   EXPECT_LT(cluster_.node("n1").raft().log().last_index(), Index(20));
 }
 
-TEST_F(Members, LeaveThoughTheyLead) {
+TEST_F(Members, LeaderCanBeRemoved) {
   ExpectDone("n1", Changes::kRemove, "n1");
   Await("n2 n3");
   AwaitRemovalOf("n1");
@@ -200,7 +200,7 @@ TEST_F(Members, LearnOfTheirRemovalAfterTheyWereDown) {
 
 // --- Nodes without their data --------------------------------------------------------------------
 
-TEST_F(Members, CountAgainAfterTheyHaveLostTheirData) {
+TEST_F(Members, AreReadmittedAfterAWipe) {
   const MemoryDisk former = cluster_.disk("n3");
   cluster_.Restart("n3", /*wipe=*/true);
   EXPECT_TRUE(cluster_.AdvanceUntil([&] {
@@ -236,7 +236,7 @@ class MembersWithSnapshots : public Members {
   }
 };
 
-TEST_F(MembersWithSnapshots, AreWhatTheSnapshotSays) {
+TEST_F(MembersWithSnapshots, AreRestoredFromTheSnapshot) {
   ExpectDone("n1", Changes::kAdd, "n4");
   cluster_.Advance(1'000);  // the log keeps what n4 lacks while n4 may answer
   Fill();
@@ -310,7 +310,7 @@ class RecoveringLeader : public ::testing::Test {
   uint64_t sequence_ = 0;
 };
 
-TEST_F(RecoveringLeader, TellsConsensusOfNoMembershipBeforeAllIsApplied) {
+TEST_F(RecoveringLeader, DefersMembershipChangesUntilTheLogIsApplied) {
   Step();
   Step();
   ASSERT_TRUE(server_.raft().leads());
@@ -328,7 +328,7 @@ TEST_F(RecoveringLeader, TellsConsensusOfNoMembershipBeforeAllIsApplied) {
 
 // --- Another leader ------------------------------------------------------------------------------
 
-TEST_F(Members, TakeOverWhenAClientOfAFollowerAsksForIt) {
+TEST_F(Members, FollowerForwardsALeadershipTransfer) {
   EXPECT_EQ(cluster_.Ask("n2", TransferRequest{"n3"}), ReplyBody(TransferOk{"n3"}));
   EXPECT_EQ(cluster_.leader(), "n3");
   const ReplyBody reply = cluster_.Ask("n3", TransferRequest{});
@@ -337,7 +337,7 @@ TEST_F(Members, TakeOverWhenAClientOfAFollowerAsksForIt) {
   EXPECT_EQ(cluster_.leader(), std::get<TransferOk>(reply).leader);
 }
 
-TEST_F(Members, DoNotTakeOverIfTheyCannot) {
+TEST_F(Members, ImpossibleLeadershipTransferIsRejected) {
   cluster_.Kill("n3");
   cluster_.Advance(1'000);
   for (const char* asked : {"n1", "n2"}) {
@@ -352,7 +352,7 @@ TEST_F(Members, DoNotTakeOverIfTheyCannot) {
 
 // --- Clients that wait ---------------------------------------------------------------------------
 
-TEST_F(Members, HaveChangedWhenTheAnswerComesIfTheClientWaits) {
+TEST_F(Members, WaitingClientIsAnsweredAfterTheChange) {
   cluster_.Join("n4");
   const struct {
     Changes kind;
@@ -402,7 +402,7 @@ TEST_F(Members, HaveLeftWhenTheirOwnClientIsAnswered) {
 }
 
 // n4 does not run.
-TEST_F(Members, AreStillChangingIfTheClientHasWaitedLongEnough) {
+TEST_F(Members, ReplyReportsAnUnfinishedChangeAfterTheWait) {
   RequestBody change = ChangeOf(Changes::kAdd, "n4");
   std::get<WriteRequest>(change).wait = true;
   const ReplyBody reply = cluster_.Ask("n2", change);
@@ -412,7 +412,7 @@ TEST_F(Members, AreStillChangingIfTheClientHasWaitedLongEnough) {
 
 // --- Refusals ------------------------------------------------------------------------------------
 
-TEST_F(Members, AreNotChangedInWaysThatAreImpossible) {
+TEST_F(Members, InvalidChangesAreRejected) {
   ExpectRefusal("n1", ChangeOf(Changes::kAdd, "n2"), Reason::kMembershipRefused,
                 "n2 is a member already");
   ExpectRefusal("n2", ChangeOf(Changes::kReplace, "n1", "n3"), Reason::kMembershipRefused,
@@ -426,7 +426,7 @@ TEST_F(Members, AreNotChangedInWaysThatAreImpossible) {
 }
 
 // n3 is down.
-TEST_F(Members, AreNotRemovedIfTooFewWouldAnswer) {
+TEST_F(Members, RemovalThatWouldLoseTheQuorumIsRejected) {
   cluster_.Kill("n3");
   cluster_.Advance(1'000);
   for (const char* asked : {"n1", "n2"}) {
@@ -443,7 +443,7 @@ TEST_F(Members, AreNotRemovedIfTooFewWouldAnswer) {
 }
 
 // n2 was demoted and promoted again, and n3 is down.
-TEST_F(Members, AreNotChangedByARequestThatComesAgain) {
+TEST_F(Members, RepeatedRequestChangesNothing) {
   const Client client = Open("n1");
   RequestBody request = ChangeOf(Changes::kDemote, "n2");
   std::get<WriteRequest>(request).once = client.Id(1);
@@ -464,7 +464,7 @@ TEST_F(Members, AreNotChangedByARequestThatComesAgain) {
 }
 
 // n1 has appended the configuration without n3. If n1 ended now, n2 would still need n3.
-TEST_F(Members, HaveLeftWhenThatIsCommitted) {
+TEST_F(Members, RemovalCompletesAtCommit) {
   ExpectDone("n1", Changes::kRemove, "n3");
   const raft::Raft& n1 = cluster_.node("n1").raft();
   ASSERT_TRUE(cluster_.AdvanceUntil([&] {
@@ -481,7 +481,7 @@ TEST_F(Members, HaveLeftWhenThatIsCommitted) {
   EXPECT_EQ(after.members.size(), 2u);
 }
 
-TEST_F(Members, AreListedWithWhatIsWanted) {
+TEST_F(Members, AreListedWithTheirIntendedRoles) {
   ExpectDone("n1", Changes::kAdd, "n4");
   cluster_.Advance(500);
   const ReplyBody reply = cluster_.Ask("n2", MembersRequest{});
@@ -529,21 +529,21 @@ class ReadmitsOnRequest : public Members {
   }
 };
 
-TEST_F(ReadmitsOnRequest, ThatAreAskedOneAfterTheOther) {
+TEST_F(ReadmitsOnRequest, SequentialRemoveAndAddReadmitANode) {
   ExpectDone("n2", Changes::kRemove, "n3");
   ExpectDone("n2", Changes::kAdd, "n3");
   cluster_.Advance(3'000);
   EXPECT_TRUE(Counts("n3"));
 }
 
-TEST_F(ReadmitsOnRequest, ThatAreAskedAtOnce) {
+TEST_F(ReadmitsOnRequest, ConcurrentRemoveAndAddReadmitANode) {
   cluster_.Send("n1", ChangeOf(Changes::kRemove, "n3"));
   cluster_.Send("n1", ChangeOf(Changes::kAdd, "n3"));
   cluster_.Advance(3'000);
   EXPECT_TRUE(Counts("n3"));
 }
 
-TEST_F(Members, SayThatAnEmptiedNodeDoesNotCountUntilItHasTakenItsPlace) {
+TEST_F(Members, StatusShowsAWipedNodeAsNonVotingUntilReadmitted) {
   cluster_.lose = [](const PeerMessage& message) {
     const auto* append = In<raft::AppendEntries>(message);
     return append != nullptr && !append->entries.empty() && message.header.to.id == "n3";
@@ -570,7 +570,7 @@ TEST_F(Members, SayThatAnEmptiedNodeDoesNotCountUntilItHasTakenItsPlace) {
   EXPECT_FALSE(status().unlisted || status().learner || changing());
 }
 
-TEST_F(Members, SayWhoHasNoVote) {
+TEST_F(Members, StatusShowsLearners) {
   ExpectDone("n1", Changes::kDemote, "n3");
   cluster_.Advance(500);
   for (const char* node : {"n1", "n2", "n3"}) {
@@ -582,7 +582,7 @@ TEST_F(Members, SayWhoHasNoVote) {
 
 // The joint configuration has the new role already. n2 knows that it is committed, and does not get
 // the one after it.
-TEST_F(Members, AreNotSaidToHaveChangedWhileTheConfigurationIsJoint) {
+TEST_F(Members, ChangeIsUnfinishedDuringJointConsensus) {
   cluster_.lose = [&](const PeerMessage& message) {
     const auto* append = In<raft::AppendEntries>(message);
     return append != nullptr && !append->entries.empty() && message.header.to.id == "n2" &&
@@ -607,7 +607,7 @@ TEST_F(Members, AreNotSaidToHaveChangedWhileTheConfigurationIsJoint) {
   EXPECT_FALSE(std::get<ChangeMemberOk>(*cluster_.Answer(change)).changing);
 }
 
-TEST_F(Members, OfTwoNeedEachOtherForEverything) {
+TEST_F(Members, TwoVotersNeedBothForReadsAndWrites) {
   ExpectDone("n1", Changes::kRemove, "n3");
   Await("n1 n2");
   cluster_.Advance(200);
@@ -624,7 +624,7 @@ TEST_F(Members, OfTwoNeedEachOtherForEverything) {
   EXPECT_EQ(cluster_.Answer(read), nullptr);
 }
 
-TEST_F(Members, SayExactlyHowFarTheyAre) {
+TEST_F(Members, StatusShowsExactIndexes) {
   const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
   cluster_.Advance(200);
   CutOffLeader();

@@ -52,7 +52,7 @@ TEST_F(BatchReads, WaitForTheSessionAndAppendNothing) {
   EXPECT_EQ(Log("n1").last_index().value(), token.index);
 }
 
-TEST_F(BatchReads, AreDecidedAsScansAreAtAFollowerThatIsBehind) {
+TEST_F(BatchReads, BehaveLikeScansAtALaggingFollower) {
   StarveN2();
   protocol::Session token = Set("a", "1");
   EXPECT_EQ(Listed(cluster_.AskInSession("n2", Batch()).body), R"("b"= "a"= )");
@@ -83,7 +83,7 @@ TEST_F(BatchReads, NameTheFirstKeyThatDoesNotFit) {
   }
 }
 
-TEST_F(BatchReads, ATokenProvesWhatTheNewOperationsHaveDone) {
+TEST_F(BatchReads, ProvedReadsSeeLevel3Operations) {
   const auto proved = [&](std::vector<TxnOp> ops) {
     const protocol::Session token = *Do(std::move(ops)).session;
     EXPECT_LT(cluster_.node("n2").applied().value(), token.index);
@@ -114,7 +114,7 @@ class BelowLevel3 : public BatchReads {
   BelowLevel3() : BatchReads(raft::Level(2)) {}
 };
 
-TEST_F(BelowLevel3, NoNodeTakesThemOrTheNewOperations) {
+TEST_F(BelowLevel3, BatchReadsAndLevel3OperationsAreRejected) {
   const Index last = Log("n1").last_index();
   for (const char* node : {"n1", "n2"}) {
     ExpectUnavailable(cluster_.Ask(node, Batch(Within(0))), Reason::kLevelTooLow);

@@ -8,7 +8,7 @@ namespace {
 Time AtMs(int64_t ms) { return Time{ms * 1000}; }
 Index I(uint64_t index) { return Index(index); }
 
-TEST(CatchUpForecast, KnowsNothingAtFirstAndHasItTried) {
+TEST(CatchUpForecast, RecommendsWaitingWithoutMeasurements) {
   const CatchUpForecast forecast;
   const Prediction prediction = forecast.Predict(I(1), I(1000));
   EXPECT_FALSE(prediction.wait);
@@ -16,7 +16,7 @@ TEST(CatchUpForecast, KnowsNothingAtFirstAndHasItTried) {
   EXPECT_TRUE(prediction.waiting_helps());
 }
 
-TEST(CatchUpForecast, WhatIsOnItsWayIsHalfARoundTripAway) {
+TEST(CatchUpForecast, EntryInFlightTakesHalfARoundTrip) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   const Prediction prediction = forecast.Predict(I(9), I(10));
@@ -25,7 +25,7 @@ TEST(CatchUpForecast, WhatIsOnItsWayIsHalfARoundTripAway) {
   EXPECT_TRUE(prediction.waiting_helps());
 }
 
-TEST(CatchUpForecast, FarBehindTheLeaderIsFaster) {
+TEST(CatchUpForecast, RecommendsRedirectingWhenFarBehind) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   forecast.NoteLeaderCommit(I(10'000));
@@ -47,7 +47,7 @@ TEST(CatchUpForecast, AnIdleNodeIsNotASlowOne) {
   EXPECT_FALSE(forecast.entries_per_second());
 }
 
-TEST(CatchUpForecast, StepsOfOneMomentAreOne) {
+TEST(CatchUpForecast, SimultaneousStepsAreOneSample) {
   CatchUpForecast forecast;
   forecast.NoteLeaderCommit(I(1000));
   forecast.Advanced(AtMs(0), I(100));
@@ -56,7 +56,7 @@ TEST(CatchUpForecast, StepsOfOneMomentAreOne) {
   EXPECT_EQ(forecast.entries_per_second(), 2000);
 }
 
-TEST(CatchUpForecast, IsSmoothedAndForgetsTheWayToAFormerLeader) {
+TEST(CatchUpForecast, SmoothsTheRoundTripAndResetsItForANewLeader) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(8));
   forecast.RoundTrip(Duration::Millis(16));
@@ -66,7 +66,7 @@ TEST(CatchUpForecast, IsSmoothedAndForgetsTheWayToAFormerLeader) {
 }
 
 // A made-up index must not cause an overflow.
-TEST(CatchUpForecast, TheFarthestNeedIsFar) {
+TEST(CatchUpForecast, HugeIndexPredictsALongWait) {
   CatchUpForecast forecast;
   forecast.RoundTrip(Duration::Millis(4));
   forecast.NoteLeaderCommit(I(10));

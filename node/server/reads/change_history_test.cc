@@ -195,7 +195,7 @@ TEST_F(RecordedChanges, TheLastEntryStaysHoweverLargeItIs) {
   EXPECT_EQ(PageAfter(4).changes, std::vector{all_.back()});
 }
 
-TEST(WatchedKeys, FindsWhatALoopFinds) {
+TEST(WatchedKeys, MatchesALinearSearch) {
   Random random(2);
   const auto key = [&random] {
     std::string text;

@@ -69,7 +69,7 @@ TEST_F(Listings, EveryWayOfReadingGivesTheVersion) {
             (std::vector<uint64_t>{1, 1, 2, 1, 2}));
 }
 
-TEST_F(Listings, AScanWaitsWhereAReadIsProved) {
+TEST_F(Listings, ScanWaitsForApplyInsteadOfUsingAProof) {
   const protocol::Session token = Set("a", "1");
   ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
   const Reply reply = cluster_.AskInSession("n2", ScanOf("a"), token);
@@ -226,7 +226,7 @@ TEST_F(Listings, ASnapshotHidesNoChange) {
   EXPECT_TRUE(cluster_.node("n2").raft().snapshot());
 }
 
-TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
+TEST_F(Listings, RestartKeepsOnlyChangesAfterTheSnapshot) {
   const protocol::Session before = Position();
   Set("a", "1");
   for (const bool with_snapshot : {false, true}) {
@@ -241,7 +241,7 @@ TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
   }
 }
 
-TEST_F(Listings, APositionIsJudgedAsASessionIs) {
+TEST_F(Listings, PositionIsValidatedLikeASessionToken) {
   const protocol::Session good = Set("a", "1");
   const protocol::Session later = Set("a", "2");
   const protocol::Session lost{good.cluster, good.index, good.term, good.stamp + 1};
@@ -308,7 +308,7 @@ TEST_F(Listings, AReplyIsCompleteOnlyIfTheBoundHoldsWhenItIsSent) {
   EXPECT_FALSE(is_complete(100, IfBehind::kRedirect));
 }
 
-TEST_F(Listings, FromNowOnLeavesOutWhatWasAcknowledgedBefore) {
+TEST_F(Listings, WatchFromNowOmitsEarlierAcknowledgedWrites) {
   Set("a", "1");
   const int64_t watcher = cluster_.Send("n2", ChangesOf("a", {}, 5'000, Within(0)));
   cluster_.Advance(200);

@@ -63,7 +63,7 @@ TEST_F(Outage, BeginsAfterTwoElectionTimeoutsAndEndsWithARenewal) {
   EXPECT_EQ(BoundsOf(fresh), OrStale());
 }
 
-TEST_F(Outage, AlsoBefallsALeader) {
+TEST_F(Outage, AlsoAppliesToALeader) {
   cluster_.Ask("n1", GetWith(OrStale()));
   CutOffLeader();
   cluster_.Advance(100);
@@ -71,14 +71,14 @@ TEST_F(Outage, AlsoBefallsALeader) {
   ExpectStale(cluster_.Ask("n1", GetWith(OrStale())));
 }
 
-TEST_F(Outage, IsNoElection) {
+TEST_F(Outage, IsNotTriggeredByAnElection) {
   cluster_.Ask("n2", GetWith(OrStale()));
   cluster_.Kill("n1");
   cluster_.Advance(100);
   EXPECT_EQ(BoundsOf(cluster_.Ask("n2", GetWith(OrStale()))), OrStale());
 }
 
-TEST_F(Outage, TellsAnAgeThatAllowsForASlowClockAndKeepsToIt) {
+TEST_F(Outage, ReportedAgeAllowsForClockDriftAndIsEnforced) {
   const int64_t asked_ms = cluster_.now_ms();
   cluster_.Send("n2", GetWith(OrStale()));
   cluster_.Advance(10);
@@ -92,7 +92,7 @@ TEST_F(Outage, TellsAnAgeThatAllowsForASlowClockAndKeepsToIt) {
   ExpectUnavailable(cluster_.Ask("n2", GetWith(OrStale(age))), Reason::kStale);
 }
 
-TEST_F(Outage, LeavesAnUnknownAgeToWhoTakesAny) {
+TEST_F(Outage, UnknownAgeIsServedOnlyIfAnyAgeIsAccepted) {
   CutOffN2();
   ExpectUnavailable(cluster_.Ask("n2", GetWith(OrStale(Duration::Millis(86'400'000)))),
                     Reason::kStale);
@@ -132,7 +132,7 @@ TEST_F(Outage, IsFoundByReadsThatDoNotWait) {
   }
 }
 
-TEST_F(Outage, ServesWhoPrefersTheLeader) {
+TEST_F(Outage, ServesReadsThatPreferTheLeader) {
   RywReadRequest read = GetWith(OrStale(Duration::Millis(60'000)));
   read.prefer_follower = false;
   const ReplyBody usual = cluster_.Ask("n2", read);
@@ -150,7 +150,7 @@ class KeptFresh : public Outage {
   KeptFresh() : Outage({.options = {.keep_fresh = Duration::Millis(100)}}) {}
 };
 
-TEST_F(KeptFresh, AQuietNodeKnowsOfAnOutageAndIsYoungThen) {
+TEST_F(KeptFresh, IdleNodeDetectsAnOutageWithRecentData) {
   cluster_.Advance(20'000);
   CutOffN2();
   cluster_.Advance(outage_ms_ + 100);

@@ -95,7 +95,7 @@ class TwoUnheardOf : public Proofs {
   protocol::Session second_;
 };
 
-TEST_F(TwoUnheardOf, EachTokenProvesWhatItNamesAndNoMore) {
+TEST_F(TwoUnheardOf, TokenProvesOnlyUpToItsIndex) {
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n2", GetOwn(), second_).body), "2");
   const Reply read = cluster_.AskInSession("n2", GetOwn(), first_);
   ASSERT_NE(Follower(read.body), nullptr);
@@ -103,13 +103,13 @@ TEST_F(TwoUnheardOf, EachTokenProvesWhatItNamesAndNoMore) {
   EXPECT_EQ(ValueOf(read.body), "1") << "as of the index that it was proved for";
 }
 
-TEST_F(TwoUnheardOf, ATokenDoesNotProveTheWriteBehindIt) {
+TEST_F(TwoUnheardOf, TokenDoesNotProveALaterWrite) {
   const Reply read = cluster_.AskInSession("n2", GetOwn(second_.index), first_);
   EXPECT_EQ(ValueOf(read.body), "2");
 }
 
 // In the follower's log, a new leader's first entry follows the entry in question.
-TEST_F(TwoUnheardOf, TheTermInWhichALogEndsProvesNothingOfWhatStandsBefore) {
+TEST_F(TwoUnheardOf, LastTermDoesNotValidateATokenForAnEarlierEntry) {
   CutOffLeader();
   const NodeId leader = AwaitSuccessor();
   const NodeId node = leader == "n2" ? "n3" : "n2";
@@ -122,7 +122,7 @@ TEST_F(TwoUnheardOf, TheTermInWhichALogEndsProvesNothingOfWhatStandsBefore) {
 
 // n1 executes its own uncommitted entry ahead for a client with a made-up token. Then the new
 // leader's entry replaces it, before n1 knows that it is committed.
-TEST_F(Proofs, WhatWasLookedAtAndIsLostIsNotSeenAgain) {
+TEST_F(Proofs, TruncatedSpeculativeWriteIsNotServed) {
   const protocol::Session forged = MakeUpTokenOfN1sOwn();
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n1", GetOwn(), forged).body), "666");
   CutOffLeader();
@@ -139,7 +139,7 @@ TEST_F(Proofs, WhatWasLookedAtAndIsLostIsNotSeenAgain) {
 }
 
 // n2 has 20 transactions that each read 10 kB, and does not know yet that they are committed.
-TEST(ProvedReads, ExecuteNoMoreThanAStepMay) {
+TEST(ProvedReads, StayWithinTheStepBudget) {
   Cluster::Setup setup;
   setup.options.applied_bytes_per_step = 50'000;
   Cluster cluster(setup);
@@ -180,7 +180,7 @@ TEST(ProvedReads, AreServedAsSoonAsTheEntryComes) {
 }
 
 // n1 has its own entries at the token's index and after it. They are replaced by fewer entries.
-TEST_F(Proofs, ALogThatWasReplacedIsLookedAtAgain) {
+TEST_F(Proofs, ReplacedLogIsExecutedAgain) {
   CutOffLeader();
   for (int i = 0; i < 5; ++i) cluster_.Send("n1", Put("666"));
   const NodeId leader = AwaitSuccessor();

@@ -132,7 +132,7 @@ class LateHeartbeats : public LeadsTwice {
 
 TEST_F(LateHeartbeats, ConfirmNoRead) { ExpectNoOldValue(); }
 TEST_F(LateHeartbeats, JudgeNoToken) { ExpectNoVerdict(); }
-TEST_F(LateHeartbeats, KeepNoLeaderInOffice) { ExpectThatItStepsDown(); }
+TEST_F(LateHeartbeats, DoNotPreventStepDown) { ExpectThatItStepsDown(); }
 
 class LateAnswers : public LeadsTwice {
  protected:
@@ -144,7 +144,7 @@ class LateAnswers : public LeadsTwice {
 
 TEST_F(LateAnswers, ConfirmNoRead) { ExpectNoOldValue(); }
 TEST_F(LateAnswers, JudgeNoToken) { ExpectNoVerdict(); }
-TEST_F(LateAnswers, KeepNoLeaderInOffice) { ExpectThatItStepsDown(); }
+TEST_F(LateAnswers, DoNotPreventStepDown) { ExpectThatItStepsDown(); }
 
 // The same with another boot id: n1 is restarted in between.
 class LateAnswersOfAnotherBoot : public LeadsTwice {
@@ -167,7 +167,7 @@ class LateAnswersOfAnotherBoot : public LeadsTwice {
 
 TEST_F(LateAnswersOfAnotherBoot, ConfirmNoRead) { ExpectNoOldValue(); }
 TEST_F(LateAnswersOfAnotherBoot, JudgeNoToken) { ExpectNoVerdict(); }
-TEST_F(LateAnswersOfAnotherBoot, KeepNoLeaderInOffice) { ExpectThatItStepsDown(); }
+TEST_F(LateAnswersOfAnotherBoot, DoNotPreventStepDown) { ExpectThatItStepsDown(); }
 
 // n2 asks n1 to confirm its leadership, and repeats the question when n1 leads again. The result of
 // the first round must not answer the second question.

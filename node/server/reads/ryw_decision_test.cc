@@ -93,7 +93,7 @@ TEST(RywDecision, FollowsTheTable) {
 }
 
 // In every situation, only a node that has applied the read's index serves it.
-TEST(RywDecision, NeverServesBehindTheReader) {
+TEST(RywDecision, NeverServesBelowTheRequiredIndex) {
   for (int bits = 0; bits < 16; ++bits) {
     const RywDecision decision = DecideRyw({.leads = (bits & 1) != 0,
                                             .applied = kBehind,

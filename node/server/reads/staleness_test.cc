@@ -49,7 +49,7 @@ TEST_F(Staleness, AFollowerThatIsCutOffServesOnlyWithinTheBound) {
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000)))), "0");
 }
 
-TEST_F(Staleness, ALeaderThatIsCutOffDoesToo) {
+TEST_F(Staleness, PartitionedLeaderServesOnlyWithinTheBound) {
   ASSERT_EQ(ValueOf(cluster_.Ask("n1", GetWith(Within(100)))), "0");
   CutOffLeader();
   EXPECT_TRUE(IsAnsweredAtOnce("n1", GetWith(Within(100))));
@@ -74,14 +74,14 @@ TEST_F(Staleness, HeartbeatsProveNothing) {
   EXPECT_EQ(cluster_.node("n2").raft().leader(), "n1");
 }
 
-TEST_F(Staleness, TheAgeCountsFromTheQuestion) {
+TEST_F(Staleness, AgeCountsFromTheReadIndexRequest) {
   Delay<ReadIndexReply>(240);
   const RywReadRequest read = GetWith(Within(200, IfBehind::kWait));
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", read)), "0") << "it was asked after this one had come";
   EXPECT_FALSE(IsAnsweredAtOnce("n2", read));
 }
 
-TEST_F(Staleness, LeavesATenthForASlowClock) {
+TEST_F(Staleness, AllowsTenPercentClockDrift) {
   cluster_.Send("n2", GetWith(Within(1'000)));
   LoseQuestions();
   cluster_.Advance(890);
@@ -109,7 +109,7 @@ TEST_F(Staleness, AProofDoesNotReplaceTheBound) {
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n2", GetOwn(), token).body), "1");
 }
 
-TEST_F(Staleness, ZeroNeedsAQuestionOfItsOwnStep) {
+TEST_F(Staleness, ZeroBoundNeedsANewReadIndex) {
   const int64_t first = cluster_.Send("n2", GetWith(Within(0)));
   LoseQuestions();
   const int64_t second = cluster_.Send("n2", GetWith(Within(0)));
@@ -148,7 +148,7 @@ TEST_F(Staleness, IsRenewedOnlyWhileSuchReadsCome) {
   EXPECT_TRUE(questions_.empty());
 }
 
-TEST_F(Staleness, ReadsShareTheirQuestions) {
+TEST_F(Staleness, ReadsShareReadIndexRequests) {
   CountQuestions();
   for (int i = 0; i < 100; ++i) cluster_.Send("n2", GetWith(Within(1'000)));
   cluster_.Advance(100);
@@ -156,7 +156,7 @@ TEST_F(Staleness, ReadsShareTheirQuestions) {
   EXPECT_EQ(cluster_.node("n2").read_counters().waited, 100u);
 }
 
-TEST_F(Staleness, IfBehindChooses) {
+TEST_F(Staleness, IfBehindSelectsWaitRedirectOrFail) {
   StarveN2();
   const uint64_t index = IndexOf(cluster_.Write("n1", "x", "1"));
   const auto read = [index](IfBehind choice) { return GetWith({{}, choice}, index); };
@@ -178,7 +178,7 @@ TEST_F(Staleness, IfBehindChooses) {
   EXPECT_NE(Follower(*cluster_.Answer(patient)), nullptr);
 }
 
-TEST_F(Staleness, FailWaitsForTheLeadersWord) {
+TEST_F(Staleness, IfBehindFailStillWaitsForTheReadIndex) {
   EXPECT_EQ(ValueOf(cluster_.Ask("n2", GetWith(Within(1'000, IfBehind::kFail)))), "0");
   StarveN2();
   cluster_.Write("n1", "x", "1");
@@ -196,7 +196,7 @@ class StalenessOfBusyLeader : public Queries {
   StalenessOfBusyLeader() : Queries({.options = {.applied_bytes_per_step = 1}}) {}
 };
 
-TEST_F(StalenessOfBusyLeader, ItAppliesWhatIsCommittedFirst) {
+TEST_F(StalenessOfBusyLeader, AppliesCommittedEntriesBeforeServing) {
   cluster_.lose = [](const PeerMessage& message) { return Asks<ReadIndexRequest>(message); };
   for (int i = 0; i < 6'000; ++i) cluster_.Send("n1", Put("1"));
   cluster_.Send("n1", Put("2"));

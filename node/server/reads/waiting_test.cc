@@ -40,7 +40,7 @@ TEST_F(Waiting, WaitingReadersShareOneQuestionARoundTrip) {
   EXPECT_EQ(pulls, 2);
 }
 
-TEST_F(Waiting, NewsOfOneWhoHasNotMadeSureRefusesNobody) {
+TEST_F(Waiting, UnconfirmedCatchUpReplyRejectsNoRead) {
   RecordPulls();
   const int64_t asked = cluster_.Send("n2", GetOwn(1000));
   CutOffLeader();
@@ -48,7 +48,7 @@ TEST_F(Waiting, NewsOfOneWhoHasNotMadeSureRefusesNobody) {
   EXPECT_EQ(cluster_.Answer(asked), nullptr);
 }
 
-TEST_F(Waiting, NewsRefusesThoseWhoWereThereWhenTheLeaderWasAsked) {
+TEST_F(Waiting, CatchUpReplyRejectsOnlyReadsOlderThanItsRequest) {
   RecordPulls();
   const int64_t before = cluster_.Send("n2", GetOwn(1000));
   const Question asked = pull_;
@@ -60,7 +60,7 @@ TEST_F(Waiting, NewsRefusesThoseWhoWereThereWhenTheLeaderWasAsked) {
   EXPECT_EQ(cluster_.Answer(after), nullptr) << "it may have seen what was committed since";
 }
 
-TEST_F(Waiting, ACutOffLeaderHasNoNewsOfWhatItLacks) {
+TEST_F(Waiting, PartitionedLeaderDoesNotAnswerForAMissingIndex) {
   CutOffLeader();
   bool reported = false;
   cluster_.on_send = [&](const PeerMessage& message) {
@@ -86,7 +86,7 @@ TEST(WaitingReads, GoToTheLeaderInTimeThoughTheLogGrows) {
   EXPECT_LE(cluster.now_ms() - start, 24) << "its wait, and two round trips";
 }
 
-TEST(WaitingReads, AreBoundedAndTheRestIsToldWhenToComeBack) {
+TEST(WaitingReads, ExcessReadsAreRejectedWithRetryAfter) {
   Cluster cluster({.options = {.max_waiting_reads = 3}});
   cluster.Write("n1", "x", "0");
   cluster.Advance(200);

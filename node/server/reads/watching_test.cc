@@ -63,7 +63,7 @@ TEST_F(Watching, ABoundShowsTheWritesOfOthersAtALaggingFollower) {
   }
 }
 
-TEST_F(Watching, IfBehindKeepsListingsFromTheLeader) {
+TEST_F(Watching, IfBehindPreventsForwardingOfListings) {
   StarveN2();
   const uint64_t index = Set("a", "1").index;
   cluster_.on_send = [](const PeerMessage& message) { EXPECT_FALSE(Asks<ForwardRead>(message)); };
@@ -108,7 +108,7 @@ TEST_F(Watching, ANodeAsksFourTimesWithinTheBoundForFiveSeconds) {
 }
 
 // The node's clock may be a tenth too slow, so only 180 ms of a bound of 200 ms count.
-TEST_F(Watching, CompleteLeavesATenthForASlowClock) {
+TEST_F(Watching, CompleteAllowsTenPercentClockDrift) {
   const auto is_complete_after = [this](int64_t delay_ms) {
     Delay<ReadIndexReply>(delay_ms);
     const ReplyBody reply = cluster_.Ask("n2", ChangesOf("a", {}, 0, Within(200, IfBehind::kWait)));

@@ -28,7 +28,7 @@ RoundVerdict Of(std::vector<MemberHash> words) {
   return VerdictOfRound(kOwn, words, raft::VoterSet(voters));
 }
 
-TEST(RoundVerdict, OfThree) {
+TEST(RoundVerdict, FollowsTheMajorityOfThree) {
   EXPECT_EQ(Of({Says(kOwn), Silent(), Silent()}), RoundVerdict::kNoDifference);
   EXPECT_EQ(Of({Says(kOwn), Says(kOwn), Silent()}), RoundVerdict::kAgreed);
   EXPECT_EQ(Of({Says(kOwn), Says(kOwn), Says(kOther)}), RoundVerdict::kAgreed);
@@ -37,7 +37,7 @@ TEST(RoundVerdict, OfThree) {
   EXPECT_EQ(Of({Says(kOwn), Says(kOther), Says(kOther)}), RoundVerdict::kOutvoted);
 }
 
-TEST(RoundVerdict, OfFive) {
+TEST(RoundVerdict, FollowsTheMajorityOfFive) {
   EXPECT_EQ(Of({Says(kOwn), Says(kOther), Says(kOther), Silent(), Silent()}), RoundVerdict::kOpen);
   // A majority is still possible for the other state, but not for this node's.
   EXPECT_EQ(Of({Says(kOwn), Says(kOther), Says(kOther), Says(kThird), Silent()}),
@@ -46,11 +46,11 @@ TEST(RoundVerdict, OfFive) {
             RoundVerdict::kOpen);
 }
 
-TEST(RoundVerdict, OfFiveWhereTwoAreSilent) {
+TEST(RoundVerdict, StaysOpenWhileSilentNodesCouldDecide) {
   EXPECT_EQ(Of({Says(kOwn), Says(kOwn), Says(kOther), Silent(), Silent()}), RoundVerdict::kOpen);
 }
 
-TEST(RoundVerdict, WhomAMajorityHasJudgedMakesNoDoubt) {
+TEST(RoundVerdict, IgnoresNodesKnownToHaveDiverged) {
   EXPECT_EQ(Of({Says(kOwn), Silent(), Odd(kOther)}), RoundVerdict::kNoDifference);
   // It does not make a majority either: the two that count differ.
   EXPECT_EQ(Of({Says(kOwn), Says(kOther), Odd(kOwn)}), RoundVerdict::kHopeless);
@@ -62,7 +62,7 @@ TEST(RoundVerdict, AMajorityAgainstThisNodeCountsWhoeverIsInIt) {
   EXPECT_EQ(Of({Says(kOwn), Says(kOther), Odd(kOther)}), RoundVerdict::kOutvoted);
 }
 
-TEST(RoundVerdict, OfOneThatCountsForNothing) {
+TEST(RoundVerdict, NonVoterIsJudgedByTheVoters) {
   EXPECT_EQ(Of({Says(kOther), Silent(), Silent()}), RoundVerdict::kOpen);
   EXPECT_EQ(Of({Says(kOwn), Says(kOwn), Silent()}), RoundVerdict::kAgreed);
   EXPECT_EQ(Of({Says(kOther), Says(kOther), Silent()}), RoundVerdict::kOutvoted);

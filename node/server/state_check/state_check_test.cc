@@ -52,7 +52,7 @@ class StateChecks : public ::testing::Test {
   Cluster cluster_;
 };
 
-TEST_F(StateChecks, FindNothingWhereAllIsWell) {
+TEST_F(StateChecks, PassOnEqualStates) {
   Compare();
   for (const char* node : {"n1", "n2", "n3"}) EXPECT_TRUE(cluster_.node(node).sound()) << node;
 }
@@ -121,7 +121,7 @@ TEST_F(StateChecks, StopTwoThatDifferUntilAThirdDecides) {
 
 // Messages arrive late and twice. An answer for a finished round must not begin it again, or copies
 // are answered by more copies.
-TEST_F(StateChecks, SayNothingMoreOfWhatIsOver) {
+TEST_F(StateChecks, IgnoreMessagesOfFinishedRounds) {
   std::optional<PeerMessage> early;
   cluster_.on_send = [&](const PeerMessage& message) {
     if (!early && std::holds_alternative<StateHash>(message.body)) early = message;
@@ -137,7 +137,7 @@ TEST_F(StateChecks, SayNothingMoreOfWhatIsOver) {
   EXPECT_EQ(output, 0);
 }
 
-TEST_F(StateChecks, AnswerThoseWhoWaitWithNothingFromTheState) {
+TEST_F(StateChecks, DivergedNodeDoesNotServeWaitingReads) {
   Tamper("n3", "666");
   // Reads wait at n3 for an index that does not exist yet, when n3 finds out that its state is
   // wrong.
@@ -151,7 +151,7 @@ TEST_F(StateChecks, AnswerThoseWhoWaitWithNothingFromTheState) {
 
 // n3 is under quarantine when n2 fails. n1 and n3 are a quorum for the log, and n1's state is
 // right.
-TEST_F(StateChecks, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
+TEST_F(StateChecks, ClusterServesWithOneNodeQuarantinedAndOneDown) {
   Tamper("n3", "666");
   Compare();
   ASSERT_TRUE(cluster_.node("n3").raft().quarantined());
@@ -168,7 +168,7 @@ TEST_F(StateChecks, GoOnWithOneThatIsKnownToDifferWhereOneMoreIsDown) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "z")), "2");
 }
 
-TEST_F(StateChecks, AreDoneWithOneThatIsUnderQuarantine) {
+TEST_F(StateChecks, QuarantinedNodeSendsNoHashes) {
   Tamper("n3", "666");
   Compare();
   int64_t output = 0;
@@ -183,7 +183,7 @@ TEST_F(StateChecks, AreDoneWithOneThatIsUnderQuarantine) {
 
 // n5's state differs. The leader does not hear that, and sees a majority. Another node hears it,
 // but not the majority. Then nothing is written any more.
-TEST(StateChecksOfFive, EndADoubtThatTheLeaderDoesNotHave) {
+TEST(StateChecksOfFive, SuspendedFollowerRecoversInAnIdleCluster) {
   Cluster cluster({.node_ids = {"n1", "n2", "n3", "n4", "n5"}});
   for (int i = 0; i < 10; ++i) cluster.Write("n1", "x", std::to_string(i));
   cluster.Advance(2'500);
@@ -248,7 +248,7 @@ class TestifiedStateChecks : public StateChecks {
 };
 
 // In each round, the wrong hash arrives first.
-TEST_F(TestifiedStateChecks, DoNotHangOnTheOrderOfWords) {
+TEST_F(TestifiedStateChecks, DoNotDependOnTheOrderOfHashes) {
   for (int round = 0; round < 3; ++round) {
     const int64_t read = cluster_.Send(leader_, ReadRequest{"x"});
     Say(odd_, 0xbad);
@@ -262,7 +262,7 @@ TEST_F(TestifiedStateChecks, DoNotHangOnTheOrderOfWords) {
   }
 }
 
-TEST_F(TestifiedStateChecks, HearNoMoreOfWhomAMajorityHasJudged) {
+TEST_F(TestifiedStateChecks, IgnoreAnOutvotedNode) {
   Say(odd_, 0xbad);
   Say(right_, named_.hash);
   Name();
@@ -274,7 +274,7 @@ TEST_F(TestifiedStateChecks, HearNoMoreOfWhomAMajorityHasJudged) {
   }
 }
 
-TEST_F(TestifiedStateChecks, DoubtOnceTheRestHasBeenSilentForLong) {
+TEST_F(TestifiedStateChecks, SuspendServiceIfAMismatchStaysUnresolved) {
   Say(odd_, 0xbad);
   cluster_.Advance(1'900);
   EXPECT_TRUE(Sound());
@@ -286,7 +286,7 @@ TEST_F(TestifiedStateChecks, DoubtOnceTheRestHasBeenSilentForLong) {
   EXPECT_TRUE(Sound());
 }
 
-TEST_F(TestifiedStateChecks, DoubtAtOnceWhereNobodyIsLeftToAgree) {
+TEST_F(TestifiedStateChecks, SuspendServiceImmediatelyIfNoMajorityIsPossible) {
   Say(odd_, 0xbad);
   Say(right_, 0xbed);
   EXPECT_FALSE(Sound());
@@ -294,7 +294,7 @@ TEST_F(TestifiedStateChecks, DoubtAtOnceWhereNobodyIsLeftToAgree) {
 
 // The node whose hash differs is right. One of the others came back empty, so the two equal hashes
 // are not a majority.
-TEST_F(TestifiedStateChecks, CountNobodyWhoIsNotNamed) {
+TEST_F(TestifiedStateChecks, IgnoreUnlistedIncarnations) {
   Say(right_, 0xbad);
   SayAs({odd_, Incarnation(0x99)}, 0xbad);
   EXPECT_FALSE(cluster_.node(leader_).raft().quarantined());
@@ -303,7 +303,7 @@ TEST_F(TestifiedStateChecks, CountNobodyWhoIsNotNamed) {
 }
 
 // An older round does not let a node serve again.
-TEST_F(TestifiedStateChecks, DoubtWhatCameLast) {
+TEST_F(TestifiedStateChecks, OlderRoundDoesNotResumeService) {
   const StateHash before = named_;
   Name();
   Say(odd_, 0xbad);
@@ -313,7 +313,7 @@ TEST_F(TestifiedStateChecks, DoubtWhatCameLast) {
 }
 
 // One peer sends hashes for many indexes that do not exist, and each peer is still heard.
-TEST_F(TestifiedStateChecks, SurviveWordsFromFarAway) {
+TEST_F(TestifiedStateChecks, DetectDivergenceAfterAFloodOfFutureHashes) {
   for (uint64_t i = 0; i < 1'000; ++i) Say(odd_, 0xbad, Index((uint64_t{1} << 53) - 1 - i));
   Name();
   Say(odd_, 0xbad);
@@ -321,7 +321,7 @@ TEST_F(TestifiedStateChecks, SurviveWordsFromFarAway) {
   EXPECT_TRUE(cluster_.node(leader_).raft().quarantined());
 }
 
-TEST_F(TestifiedStateChecks, AreAnsweredAfterWordsFromFarAway) {
+TEST_F(TestifiedStateChecks, AreAnsweredAfterAFloodOfFutureHashes) {
   std::string follower = right_;
   int64_t output = 0;
   cluster_.lose = nullptr;
@@ -356,7 +356,7 @@ TEST_F(TestifiedStateChecks, AreAnsweredThousandsOfEntriesLater) {
 }
 
 // The opening of the node's own writer is applied while it serves nothing.
-TEST_F(TestifiedStateChecks, OpenAWriterInDoubt) {
+TEST_F(TestifiedStateChecks, WriterOpensWhileServiceIsSuspended) {
   // Another node leads. It has not written anything yet, so it has no writer.
   const std::string former = leader_;
   cluster_.Kill(former);

@@ -99,7 +99,7 @@ TEST_F(Once, TwoOperationsWithOneHashAreNotMixedUp) {
   }
 }
 
-TEST_F(Once, ANodesWriterIsNobodyElses) {
+TEST_F(Once, ClientsCannotUseANodesWriter) {
   cluster_.Write("n1", "x", "1");
   const protocol::WriteId last = LastWriteOfN1();
   // The bits are never revealed, and would be useless.
@@ -110,7 +110,7 @@ TEST_F(Once, ANodesWriterIsNobodyElses) {
   EXPECT_EQ(LastWriteOfN1().writer, last.writer) << "with the same writer";
 }
 
-TEST_F(Once, WhoHasNotTheKeyIsToldNothingAndChangesNothing) {
+TEST_F(Once, WrongKeyRevealsAndChangesNothing) {
   const Client client = Open("n1");
   const uint64_t index = IndexOf(cluster_.Ask("n2", PutOnce("1", client.Id(1))));
   Client guesser = client;
@@ -151,7 +151,7 @@ TEST_F(Once, AGuessedNameCancelsNothing) {
       << "who was told the name settles it";
 }
 
-TEST_F(Once, WhatIsAnsweredIsForgottenAndNothingElse) {
+TEST_F(Once, OnlyAcknowledgedOutcomesAreForgotten) {
   const Client client = Open("n1");
   const uint64_t first = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(1, 1))));
   EXPECT_EQ(IndexOf(cluster_.Ask("n2", PutOnce("1", client.Id(1, 1)))), first);
@@ -166,7 +166,7 @@ TEST_F(Once, WhatIsAnsweredIsForgottenAndNothingElse) {
             protocol::Fated::Kind::kUnknown);
 }
 
-TEST_F(Once, WhatWasHandedToNobodyDidNotHappen) {
+TEST_F(Once, UnforwardedWriteFailsDefinitely) {
   const Client client = Open("n1");
   cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n2").raft().leader().empty(); }));
@@ -199,7 +199,7 @@ TEST_F(Once, AVerdictOnAWriteIsItsOutcome) {
   EXPECT_EQ(fate.refusal, protocol::Fated::Refusal::kLostHistory);
 }
 
-TEST_F(Once, FateOfWhatHappened) {
+TEST_F(Once, FateOfACommittedWriteHasItsIndex) {
   const Client client = Open("n1");
   const uint64_t index = IndexOf(cluster_.Ask("n1", PutOnce("1", client.Id(4, 1))));
   const protocol::Fated fate = FateIn(cluster_.Ask("n2", FateOf(client.Name(4))));
@@ -207,7 +207,7 @@ TEST_F(Once, FateOfWhatHappened) {
   EXPECT_EQ(fate.commit_index, index);
 }
 
-TEST_F(Once, WhatHadNotArrivedWhenItsFateWasAskedForNeverWill) {
+TEST_F(Once, FateCancelsAWriteThatHasNotArrived) {
   const Client client = Open("n1");
   EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf(client.Name(4)))).kind,
             protocol::Fated::Kind::kCancelled);
@@ -219,12 +219,12 @@ TEST_F(Once, WhatHadNotArrivedWhenItsFateWasAskedForNeverWill) {
             protocol::Fated::Kind::kCancelled);
 }
 
-TEST_F(Once, FateOfWhatNobodyKnows) {
+TEST_F(Once, FateOfAnUnknownWriterIsUnknown) {
   EXPECT_EQ(FateIn(cluster_.Ask("n2", FateOf({999, 4, 0}))).kind, protocol::Fated::Kind::kUnknown);
 }
 
 // n1 restarts and opens another writer. What the earlier one has not done will never happen.
-TEST_F(Once, FateOfWhatItsWriterCannotDoAnyMore) {
+TEST_F(Once, UnexecutedWriteOfAClosedWriterIsCancelled) {
   protocol::WriteId next = LastWriteOfN1();
   ++next.seq;
   cluster_.Restart("n1");
@@ -285,7 +285,7 @@ TEST_F(Once, AWriteSurvivesTheLeadersDeathAndHappensOnce) {
 }
 
 // For a retry, "nothing was done" concerns only this attempt.
-TEST_F(Once, ARetryThatNobodyTookSaysNothingOfTheFirstTry) {
+TEST_F(Once, FailedRetryLeavesTheFirstAttemptUndecided) {
   const Client client = Open("n1");
   cluster_.Ask("n1", PutOnce("1", client.Id(1, 1)));
   cluster_.Advance(200);  // now n2 knows that it is committed, so it is no longer in n2's tail
@@ -301,7 +301,7 @@ TEST_F(Once, ARetryThatNobodyTookSaysNothingOfTheFirstTry) {
 // n3 receives the log a second later than the other messages. The first answer to its question is
 // lost, and then the outcome is forgotten. That it was forgotten does not mean that the write has
 // not happened.
-TEST_F(Once, WhatTheLeaderHasForgottenTheLogStillTells) {
+TEST_F(Once, FollowerAnswersFromItsLogIfTheLeaderForgotTheOutcome) {
   const Client client = Open("n1");
   bool is_lost = false;
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
@@ -353,12 +353,12 @@ class OnceWithSnapshots : public Sessions {
   }
 };
 
-TEST_F(OnceWithSnapshots, TheStateTellsWhatHappened) {
+TEST_F(OnceWithSnapshots, OutcomeIsAnsweredFromTheSnapshot) {
   EXPECT_NE(IndexOf(AnswerAfterASnapshot(Open("n1"), 1)), 0u);
 }
 
 // A client would conclude from "forgotten" that its only attempt had no effect.
-TEST_F(OnceWithSnapshots, WhatTheStateHasForgottenIsOpen) {
+TEST_F(OnceWithSnapshots, OutcomeMissingFromTheSnapshotIsIndefinite) {
   const Error open = AsError(AnswerAfterASnapshot(Open("n1"), 2));
   EXPECT_EQ(open.code, ErrorCode::kIndefinite) << open.text;
   EXPECT_FALSE(open.reason);
@@ -366,7 +366,7 @@ TEST_F(OnceWithSnapshots, WhatTheStateHasForgottenIsOpen) {
 }
 
 // n3 is sent a snapshot that ends before the client was opened.
-TEST_F(OnceWithSnapshots, OfAClientThatIsOpenedLaterTheStateHasForgottenNothing) {
+TEST_F(OnceWithSnapshots, WriteOfAClientNewerThanTheSnapshotSucceeds) {
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   Fill();
   const Client client = Open("n1");
@@ -390,7 +390,7 @@ class OnceWithFewAnswers : public OnceWithSnapshots {
   }
 };
 
-TEST_F(OnceWithFewAnswers, WhatIsNotToldAtOnceIsToldLater) {
+TEST_F(OnceWithFewAnswers, DeferredOutcomesAreAnsweredLater) {
   const Client client = Open("n1");
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   std::vector<int64_t> asked;
@@ -409,7 +409,7 @@ TEST_F(OnceWithFewAnswers, WhatIsNotToldAtOnceIsToldLater) {
 
 // The snapshot has the outcomes of three writes, and n3 tells one of them at once. The others are
 // forgotten before their next copies are in the log.
-TEST_F(OnceWithFewAnswers, WhatIsForgottenBeforeItIsToldIsOpen) {
+TEST_F(OnceWithFewAnswers, OutcomeForgottenBeforeItsReplyIsIndefinite) {
   const Client client = Open("n1");
   cluster_.lose = [](const PeerMessage& message) { return message.header.to.id == "n3"; };
   std::vector<int64_t> asked;
@@ -456,7 +456,7 @@ class OpenOutcomes : public Sessions {
   }
 };
 
-TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
+TEST_F(OpenOutcomes, AreReleasedAfterATimeout) {
   const protocol::TaggedWriteName open = WriteThatStaysOpen();
   cluster_.Advance(500'000);
   EXPECT_EQ(FirstUnanswered(), open.seq);
@@ -467,7 +467,7 @@ TEST_F(OpenOutcomes, AreKeptForAWhileAndThenLetGoOf) {
 }
 
 // The outcome was released before the client asks. The answer must not be that it never happened.
-TEST_F(OpenOutcomes, AreNotGuessedOnceTheyAreLetGoOf) {
+TEST_F(OpenOutcomes, AreUnknownOnceReleased) {
   const protocol::TaggedWriteName open = WriteThatStaysOpen();
   cluster_.Advance(600'000);
   FirstUnanswered();
@@ -475,7 +475,7 @@ TEST_F(OpenOutcomes, AreNotGuessedOnceTheyAreLetGoOf) {
 }
 
 // A write that was never forwarded keeps no outcomes.
-TEST_F(OpenOutcomes, AreNoneOfWhatWasHandedToNobody) {
+TEST_F(OpenOutcomes, AreNotKeptForUnforwardedWrites) {
   cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
   ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n1").raft().leader().empty(); }));
   EXPECT_EQ(AsError(cluster_.Ask("n1", Put("1"))).code, ErrorCode::kUnavailable);
@@ -530,7 +530,7 @@ TEST_F(OpenOutcomesOfReads, ANodeWhoseWriterIsForgottenOpensAnother) {
 
 // The transaction reads more than the cluster remembers. n3 receives the log a second later than
 // the other messages, and the first answer to its question is lost.
-TEST_F(OpenOutcomesOfReads, WhatTheLeaderHasForgottenTheLogStillTells) {
+TEST_F(OpenOutcomesOfReads, FollowerAnswersFromItsLogIfTheLeaderForgotTheReads) {
   cluster_.Write("n1", "y", std::string(25'000, '1'));
   bool is_lost = false;
   cluster_.route = [&](const PeerMessage& message) -> std::vector<Duration> {
@@ -558,7 +558,7 @@ class ReadsAfterASnapshot : public OnceWithSnapshots {
   }
 };
 
-TEST_F(ReadsAfterASnapshot, AreCalledForgottenAndNotTheTransaction) {
+TEST_F(ReadsAfterASnapshot, OnlyTheReadsAreReportedAsForgotten) {
   cluster_.Write("n3", "y", "1");  // so that it has a writer
   cluster_.Write("n1", "z", std::string(25'000, '1'));
   cluster_.Advance(1'000);

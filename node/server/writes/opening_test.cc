@@ -54,7 +54,7 @@ TEST(Opening, WaitsForItsNumberToBeOnDisk) {
   EXPECT_TRUE(HasOpening(node.Step(Persisted{asked.sequence})));
 }
 
-TEST(Opening, IsNotBroughtForwardByWhatElseHappens) {
+TEST(Opening, OtherInputsDoNotBypassTheWaitForTheDisk) {
   Alone node;
   const Output asked = node.Step(ClientRequest{{"c1", 1}, WriteRequest{protocol::Write{"1", "2"}}});
   EXPECT_FALSE(

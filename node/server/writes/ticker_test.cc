@@ -69,7 +69,7 @@ TEST_F(Ticks, DoNotCountTheTimeBeforeAWrite) {
   EXPECT_LE(lived, 350);
 }
 
-TEST_F(Ticks, OfANewTermBeginWithNothingAndKeepWhatHasPassed) {
+TEST_F(Ticks, NewTermStartsAtZeroAndKeepsElapsedTime) {
   const int64_t sent = cluster_.now_ms();
   cluster_.Ask("n1", PutFor(5'000));
   cluster_.Advance(3'100);
@@ -84,7 +84,7 @@ TEST_F(Ticks, OfANewTermBeginWithNothingAndKeepWhatHasPassed) {
 }
 
 // The other leader has counted the time in between.
-TEST_F(Ticks, OfALeaderThatReturnsBeginWithNothingAgain) {
+TEST_F(Ticks, ReelectedLeaderDoesNotCountTimeTwice) {
   const int64_t sent = cluster_.now_ms();
   cluster_.Ask("n1", PutFor(5'000));
   cluster_.Advance(100);
@@ -94,7 +94,7 @@ TEST_F(Ticks, OfALeaderThatReturnsBeginWithNothingAgain) {
   EXPECT_GE(AwaitExpiry("n1") - sent, 5'000);
 }
 
-TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
+TEST_F(Ticks, PartitionedLeaderExpiresNoKey) {
   cluster_.Ask("n1", PutFor(100));
   cluster_.Advance(50);
   const Index before = Log("n1").last_index();
@@ -110,7 +110,7 @@ TEST_F(Ticks, OfALeaderThatIsCutOffRevokeNothing) {
 }
 
 // Its last tick was never committed, and had a higher index than the log reaches afterwards.
-TEST_F(Ticks, OfADeposedLeaderGoOnWhenItLeadsAgain) {
+TEST_F(Ticks, ResumeWhenADeposedLeaderIsReelected) {
   cluster_.Ask("n1", PutFor(8'000));
   cluster_.Advance(950);
   CutOffLeader();
@@ -148,7 +148,7 @@ TEST_F(Ticks, CountTheTimeOfLeadersThatCrashWithinASecond) {
   EXPECT_GE(cluster_.now_ms() - sent, 3'000);
 }
 
-TEST_F(Ticks, OfANewLeaderSlowDownToOneASecond) {
+TEST_F(Ticks, SlowToOnePerSecondAfterAnElection) {
   cluster_.Ask("n1", PutFor(60'000));
   cluster_.Ask("n1", TransferRequest{"n2"});
   const Index elected = Log("n2").last_index();
@@ -181,7 +181,7 @@ TEST_F(Ticks, BeforeRefusedHandOversAreBoundedInRate) {
   EXPECT_LE(TicksOf("n1").size(), 11u);
 }
 
-TEST_F(Ticks, ForWhichTheDiskHadNoRoomAreMadeUpFor) {
+TEST_F(Ticks, CatchUpAfterAFullDisk) {
   cluster_.Ask("n1", PutFor(2'000));
   cluster_.Advance(100);
   cluster_.disk("n1").room = 0;
@@ -192,7 +192,7 @@ TEST_F(Ticks, ForWhichTheDiskHadNoRoomAreMadeUpFor) {
   EXPECT_FALSE(Has("n1"));
 }
 
-TEST_F(Ticks, DoNotReachAFollowerThatIsCutOffSoOnlyABoundHidesItsKey) {
+TEST_F(Ticks, PartitionedFollowerServesAnExpiredKeyOnlyWithoutABound) {
   cluster_.Ask("n1", PutFor(500));
   cluster_.Advance(100);
   const RywReadRequest bounded{
@@ -209,7 +209,7 @@ TEST_F(Ticks, DoNotReachAFollowerThatIsCutOffSoOnlyABoundHidesItsKey) {
       << "it does not come back within a session";
 }
 
-TEST_F(Ticks, ThatAreForwardedAreDropped) {
+TEST_F(Ticks, AreDroppedIfForwarded) {
   cluster_.Ask("n1", PutFor(60'000));
   cluster_.Advance(50);
   cluster_.Deliver(
