@@ -145,7 +145,7 @@ TEST_F(Level3, AMissingKeyIsNotNull) {
   Do({W("null", "null")});
   EXPECT_EQ(Do({Del("none"), Ttl("none", "5"), TtlIfNone("none", "5")}), (Values{"", "", ""}));
   EXPECT_EQ(Changes(), "");
-  EXPECT_EQ(store_->Scan({.keys = {"null", "none", "null"}}).items,
+  EXPECT_EQ(store_->ReadBatch({.keys = {"null", "none", "null"}}).items,
             (std::vector<protocol::PageItem>{{"null", "null"}, {"none"}, {"null", "null"}}));
   EXPECT_EQ(Do({Ttl("null", "5"), Del("null"), Del("null")}), (Values{"5", "null", ""}));
   EXPECT_EQ(store_->expiring(), 0u);
@@ -198,8 +198,8 @@ TEST_F(Level3, AnswersAndValuesHaveTheirLimits) {
   Do({W("b", "99999999")});
   EXPECT_EQ(store_.Do(Txn{{Add("b", "1")}}), Result(TooLarge{Limit::kValue, 8}));
   EXPECT_EQ(store_.Do(Txn{{Del("a"), Del("b")}}), Result(TooLarge{Limit::kAnswer, 49}));
-  EXPECT_EQ(store_->Scan({.keys = {"a"}}).items.size(), 1u);
-  EXPECT_EQ(store_->Scan({.keys = {"a", "b", "c"}}), (Page{.count = 2, .next = "b"}));
+  EXPECT_EQ(store_->ReadBatch({.keys = {"a"}}).items.size(), 1u);
+  EXPECT_EQ(store_->ReadBatch({.keys = {"a", "b", "c"}}), (Page{.count = 2, .next = "b"}));
   EXPECT_EQ(Do({Del("a"), Del("a")}), (Values{"12345678", ""}));
 }
 

@@ -144,7 +144,8 @@ TEST_F(ReplicaForwards, AReplyThatDoesNotFitIsNotPassedOn) {
     return true;
   };
   EXPECT_EQ(AsError(Ask("r1", WriteOf("x", "1")).body).code, ErrorCode::kIndefinite);
-  const protocol::ScanRequest batch{.scan = {.keys = {Text("x")}}, .prefer_follower = false};
+  const protocol::ScanRequest batch{.scan = protocol::BatchRead{.keys = {Text("x")}},
+                                    .prefer_follower = false};
   EXPECT_TRUE(Has(Listed(Ask("r1", batch).body), "does not fit the request"));
 }
 

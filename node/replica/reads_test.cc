@@ -61,18 +61,21 @@ TEST_F(ReplicaReads, ARequestThatIsPartlyOutsideThePrefixIsForwardedAsAWhole) {
   const Session token = Set("b/1", "2");
   StartReady({.name = "r2", .upstreams = {"n1"}, .prefix = Text("a/")});
   ASSERT_TRUE(AwaitCovered("r2", token));
-  const auto scan = [&](protocol::Scan what) {
+  const auto scan = [&](protocol::Selection what) {
     const Reply reply = Ask("r2", protocol::ScanRequest{std::move(what)});
     return ServerOf(reply) + ": " + Listed(reply.body);
   };
   EXPECT_EQ(CopyOf("r2")->data().size(), 1u);
-  EXPECT_EQ(scan({.prefix = Text("a/")}), R"(r2: "a/1"=1 )");
-  EXPECT_EQ(scan({.start = Text("a/0"), .end = Text("a/9")}), R"(r2: "a/1"=1 )");
-  EXPECT_EQ(scan({.keys = {Text("a/1"), Text("a/2")}}), R"(r2: "a/1"=1 "a/2"= )");
-  EXPECT_EQ(scan({.prefix = Text("a")}), R"(n1: "a/1"=1 )");
-  EXPECT_EQ(scan({.start = Text("a/0"), .end = Text("c")}), R"(n1: "a/1"=1 "b/1"=2 )");
-  EXPECT_EQ(scan({.start = Text("a/0")}), R"(n1: "a/1"=1 "b/1"=2 "x"=0 )");
-  EXPECT_EQ(scan({.keys = {Text("a/1"), Text("b/1")}}), R"(n1: "a/1"=1 "b/1"=2 )");
+  EXPECT_EQ(scan(protocol::Scan{.prefix = Text("a/")}), R"(r2: "a/1"=1 )");
+  EXPECT_EQ(scan(protocol::Scan{.start = Text("a/0"), .end = Text("a/9")}), R"(r2: "a/1"=1 )");
+  EXPECT_EQ(scan(protocol::BatchRead{.keys = {Text("a/1"), Text("a/2")}}),
+            R"(r2: "a/1"=1 "a/2"= )");
+  EXPECT_EQ(scan(protocol::Scan{.prefix = Text("a")}), R"(n1: "a/1"=1 )");
+  EXPECT_EQ(scan(protocol::Scan{.start = Text("a/0"), .end = Text("c")}),
+            R"(n1: "a/1"=1 "b/1"=2 )");
+  EXPECT_EQ(scan(protocol::Scan{.start = Text("a/0")}), R"(n1: "a/1"=1 "b/1"=2 "x"=0 )");
+  EXPECT_EQ(scan(protocol::BatchRead{.keys = {Text("a/1"), Text("b/1")}}),
+            R"(n1: "a/1"=1 "b/1"=2 )");
   EXPECT_EQ(ServerOf(Ask("r2", ReadOf("a/2"))), "r2");
   EXPECT_EQ(ServerOf(Ask("r2", ReadOf("b/1"))), "n1");
   EXPECT_EQ(ServerOf(Ask("r2", ChangesOf("a/", token))), "r2");

@@ -105,8 +105,8 @@ TEST_F(Fairness, AStepThatAnswersAScanAppliesAllEntriesAndWakesTheirWatcher) {
 }
 
 TEST_F(Fairness, ReadsOfAKeyOrOfFewKeysDoNotQueueWithScans) {
-  for (const RequestBody& body :
-       std::vector<RequestBody>{GetWith({}), ScanRequest{{.prefix = Text("w"), .limit = 10}}}) {
+  for (const RequestBody& body : std::vector<RequestBody>{
+           GetWith({}), ScanRequest{protocol::Scan{.prefix = Text("w"), .limit = 10}}}) {
     const ClientRequest read = Request(body);
     StepWithScans({read});
     EXPECT_NE(cluster_.Answer(read.from.request), nullptr) << body.index();
@@ -151,8 +151,8 @@ TEST_F(LargePages, AreForwarded) {
     txn.ops.push_back({protocol::TxnOp::Kind::kWrite, Concat(i), "1"});
     if (txn.ops.size() == kKeys / 3) cluster_.Ask("n1", WriteRequest{std::exchange(txn, {})});
   }
-  const ReplyBody reply =
-      cluster_.Ask("n2", ScanRequest{.scan = {.limit = kKeys}, .prefer_follower = false});
+  const ReplyBody reply = cluster_.Ask(
+      "n2", ScanRequest{.scan = protocol::Scan{.limit = kKeys}, .prefer_follower = false});
   const auto* const ok = std::get_if<ScanOk>(&reply);
   ASSERT_NE(ok, nullptr) << AsError(reply).text;
   EXPECT_EQ(ok->page.items.size(), kKeys);

@@ -30,7 +30,7 @@ class BatchReads : public Queries {
       : Queries({.options = {.raft = {.limits = {.answer = 1'000}, .newest_level = level}}}) {}
 
   static ScanRequest Batch(const protocol::ReadBounds& bounds = {}) {
-    return {.scan = {.keys = {Text("b"), Text("a")}}, .bounds = bounds};
+    return {.scan = protocol::BatchRead{.keys = {Text("b"), Text("a")}}, .bounds = bounds};
   }
   static NodeId ServerOf(const ReplyBody& body) {
     const auto* ok = std::get_if<ScanOk>(&body);

@@ -40,7 +40,9 @@ class Listings : public Queries {
                              .change_history_bytes = 4'096,
                              .snapshot_log_bytes = 20'000}}) {}
 
-  static ScanRequest ScanOf(const std::string& prefix) { return {{.prefix = Text(prefix)}}; }
+  static ScanRequest ScanOf(const std::string& prefix) {
+    return {protocol::Scan{.prefix = Text(prefix)}};
+  }
   // Writes more than the history holds.
   void Flood(int writes = 50) {
     for (int i = 0; i < writes; ++i) Set("other", Text(std::string(100, 'o')));
@@ -135,7 +137,8 @@ TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
   };
   std::vector<Input> counts;
   for (int i = 0; i < 4; ++i) {
-    counts.emplace_back(ClientRequest{{"c", 1'000 + i}, ScanRequest{{.count_only = true}}});
+    counts.emplace_back(
+        ClientRequest{{"c", 1'000 + i}, ScanRequest{protocol::Scan{.count_only = true}}});
   }
   cluster_.DeliverTogether("n1", counts);
   EXPECT_EQ(max, 1u);

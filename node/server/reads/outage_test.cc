@@ -52,7 +52,9 @@ TEST_F(Outage, BeginsAfterTwoElectionTimeoutsAndEndsWithARenewal) {
   EXPECT_EQ(cluster_.now_ms() - before_ms, outage_ms_);
   ExpectStale(cluster_.Ask("n2", GetWith(OrStale()), 0));
   EXPECT_TRUE(
-      BoundsOf(cluster_.Ask("n2", ScanRequest{.scan = {.keys = {"x"}}, .bounds = OrStale()}, 0))
+      BoundsOf(cluster_.Ask(
+                   "n2",
+                   ScanRequest{.scan = protocol::BatchRead{.keys = {"x"}}, .bounds = OrStale()}, 0))
           .stale);
   EXPECT_EQ(cluster_.node("n2").read_counters().served_stale, 3u);
   cluster_.Write("n1", "x", "1");
@@ -105,7 +107,7 @@ TEST_F(Outage, NeverRelaxesTheSession) {
   ExpectStale(cluster_.Ask("n2", GetWith(OrStale())));
   ExpectUnavailable(cluster_.AskInSession("n2", GetWith(OrStale()), token).body, Reason::kNoLeader);
   ExpectUnavailable(cluster_.Ask("n2", GetWith(OrStale(), token.index)), Reason::kNoLeader);
-  const ScanRequest batch{.scan = {.keys = {"x"}}, .bounds = OrStale()};
+  const ScanRequest batch{.scan = protocol::BatchRead{.keys = {"x"}}, .bounds = OrStale()};
   ExpectUnavailable(cluster_.AskInSession("n2", batch, token).body, Reason::kNoLeader);
 }
 

@@ -31,8 +31,9 @@ class Watching : public Queries {
   std::vector<RequestBody> ListingsWith(const ReadBounds& bounds, uint64_t index = 0) const {
     ChangesRequest changes = ChangesOf("a", start_, 0, bounds);
     changes.last_write_index = Index(index);
-    return {ScanRequest{
-                .scan = {.prefix = Text("a")}, .last_write_index = Index(index), .bounds = bounds},
+    return {ScanRequest{.scan = protocol::Scan{.prefix = Text("a")},
+                        .last_write_index = Index(index),
+                        .bounds = bounds},
             changes};
   }
   int64_t MsUntilError(RequestBody request, Reason reason) {
@@ -136,7 +137,8 @@ TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
   for (const char* key : {"a1", "a2", "a3", "a4"}) Set(key, "0");
   const std::vector<NodeId> nodes = {"n1", "n2", "n3"};
   std::map<std::string, std::string> copy;
-  ScanRequest scan{{.prefix = Text("a"), .limit = 1}};
+  ScanRequest scan{protocol::Scan{.prefix = Text("a"), .limit = 1}};
+  std::string& after = std::get<protocol::Scan>(scan.scan).after;
   std::vector<protocol::Session> pages;
   do {
     const auto session = pages.empty() ? std::nullopt : std::optional(pages.back());
@@ -144,11 +146,11 @@ TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
         std::get<ScanOk>(cluster_.AskInSession(nodes[pages.size() % 3], scan, session).body);
     for (const protocol::PageItem& item : ok.page.items) copy[item.key] = item.value;
     pages.push_back(ok.since);
-    scan.scan.after = ok.page.next;
+    after = ok.page.next;
     if (pages.size() == 1) cluster_.Ask("n1", WriteRequest{protocol::Delete{Text("a1")}});
     Set("a3", Concat(pages.size()));
     Set("a0", Concat(pages.size()));
-  } while (!scan.scan.after.empty());
+  } while (!after.empty());
 
   ChangesRequest changes = ChangesOf("a", pages.front());
   changes.watch.limit = 1;
