@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -93,8 +94,16 @@ std::string CheckedText(const std::vector<std::string_view>& ran) {
 }
 
 // Prints the violations, each with its operations and what happened at the same time.
-void PrintViolations(const report::Run& run) {
-  for (const report::Problem& problem : run.problems) {
+// An operation that breaks several guarantees is explained for the first one only.
+void PrintViolations(const std::vector<check::Violation>& violations, const report::Run& run) {
+  std::set<size_t> explained;
+  for (size_t i = 0; i < violations.size(); ++i) {
+    const report::Problem& problem = run.problems[i];
+    const std::vector<size_t>& wrong = violations[i].wrong;
+    if (problem.check != "unknown" && wrong.size() == 1 && !explained.insert(wrong[0]).second) {
+      std::printf("  %s: also broken by #%zu\n", problem.check.c_str(), wrong[0]);
+      continue;
+    }
     const std::string drawn = report::TimeLines(run, report::Involved(run, problem, kMaxDrawn));
     std::printf("  %s: %s\n%s", problem.check.c_str(), ManyLines(problem.text).c_str(),
                 drawn.c_str());
@@ -111,7 +120,8 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   }
   std::vector<std::string_view> ran;
   const auto begin = std::chrono::steady_clock::now();
-  const std::vector<check::Violation> violations = CheckHistory(*history, options, &ran);
+  const std::vector<check::Violation> violations =
+      check::WithoutRepeats(CheckHistory(*history, options, &ran));
   const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - begin;
   Progress::Hide();
   std::printf("%s  %s  %zu operations, %.0f ms\n%s%s%s", violations.empty() ? "ok    " : "FAILED",
@@ -121,7 +131,7 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   if (!violations.empty()) {
     report::Run run = report::FromHistory(*history, violations, has_times);
     run.source = path;
-    PrintViolations(run);
+    PrintViolations(violations, run);
     const absl::Status written = report.empty() ? absl::OkStatus() : WritePage(run, report);
     if (!written.ok()) transcript::ReportError("check", MessageOf(written));
   }

@@ -89,6 +89,42 @@ std::string Written(const std::string& name, const std::string& text) {
   return path;
 }
 
+size_t Occurrences(std::string_view part, std::string_view text) {
+  size_t count = 0;
+  for (size_t at = text.find(part); at != text.npos; at = text.find(part, at + 1)) ++count;
+  return count;
+}
+
+TEST(CheckCommand, ListsAStaleReadOnce) {
+  const Ran ran = RunCheck({File("sessions_stale.history")});
+  EXPECT_EQ(Occurrences("read-your-writes: ", ran.out), 1u) << ran.out;
+}
+
+TEST(CheckCommand, ExplainsEachWrongReadOnceAndNamesAllGuarantees) {
+  const Ran ran = RunCheck({Written("two_reads.history", R"(
+{"session": 1, "f": "write", "key": "x", "value": 1, "outcome": "ok", "index": 3, "invoked": 0, "returned": 1}
+{"session": 1, "f": "write", "key": "x", "value": 2, "outcome": "ok", "index": 4, "invoked": 2, "returned": 3}
+{"session": 2, "f": "ryw_read", "key": "x", "value": 2, "outcome": "ok", "index": 4, "invoked": 4, "returned": 5}
+{"session": 2, "f": "ryw_read", "key": "x", "value": 1, "outcome": "ok", "index": 3, "need": 4, "invoked": 6, "returned": 7}
+{"session": 1, "f": "ryw_read", "key": "x", "value": 1, "outcome": "ok", "index": 3, "need": 4, "invoked": 8, "returned": 9})")});
+  EXPECT_EQ(Occurrences(": #3 (", ran.out), 1u) << ran.out;
+  EXPECT_EQ(Occurrences(": #4 (", ran.out), 1u) << ran.out;
+  EXPECT_THAT(ran.out, HasSubstr("\n  monotonic reads: "));
+  EXPECT_THAT(ran.out, HasSubstr(": also broken by #3\n"));
+}
+
+TEST(CheckCommand, AValueThatLooksLikeAnOperationDoesNotMarkIt) {
+  const Ran ran = RunCheck({Written("lookalike.edn", R"(
+      {:type :invoke, :f :write, :value "#0 (session ", :process 0}
+      {:type :ok, :f :write, :value "#0 (session ", :process 0}
+      {:type :invoke, :f :write, :value 2, :process 0}
+      {:type :ok, :f :write, :value 2, :process 0}
+      {:type :invoke, :f :read, :value nil, :process 1}
+      {:type :ok, :f :read, :value "#0 (session ", :process 1})")});
+  EXPECT_THAT(ran.out, HasSubstr("✖ session 1"));
+  EXPECT_EQ(Occurrences("✖", ran.out), 1u) << ran.out;
+}
+
 // The register holds 1, but a later read returns nil.
 TEST(CheckCommand, AReadOfNilIsJudged) {
   const Ran ran = RunCheck({Written("nil.edn", R"(

@@ -1,8 +1,8 @@
 #include "harness/check/describe.h"
 
 #include <algorithm>
-#include <charconv>
 #include <system_error>
+#include <utility>
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
@@ -142,33 +142,37 @@ std::string KeyText(const History& history, TextId key) {
   return key == kMissing ? "the register" : Concat("key ", history.Text(key));
 }
 
-std::string Describe(const History& history, size_t operation) {
+std::string OperationText(const History& history, size_t operation) {
   const Operation& op = history.operations()[operation];
-  std::string text = Concat("#", operation, " (session ", op.session, ": ", WhatText(history, op),
-                            DetailsText(history, op));
+  std::string text = Concat(WhatText(history, op), DetailsText(history, op));
   if (op.node != kMissing) ConcatTo(&text, " at ", OneLine(history.Text(op.node)));
-  ConcatTo(&text, "; ", OutcomeName(op.outcome));
+  return text;
+}
+
+void Description::Append(const Description& other) {
+  text += other.text;
+  for (const size_t operation : other.operations) {
+    if (std::ranges::count(operations, operation) == 0) operations.push_back(operation);
+  }
+}
+
+Description Describe(const History& history, size_t operation) {
+  const Operation& op = history.operations()[operation];
+  std::string text = Concat("#", operation, " (session ", op.session, ": ",
+                            OperationText(history, operation), "; ", OutcomeName(op.outcome));
   if (op.index != 0) ConcatTo(&text, ", index ", op.index);
   if (op.need != 0) ConcatTo(&text, ", need ", op.need);
   ConcatTo(&text, ", time ", op.invoked);
   if (op.returned != kNever) ConcatTo(&text, " to ", op.returned);
   text.push_back(')');
-  return text;
+  return {std::move(text), {operation}};
 }
 
-std::vector<size_t> OperationsIn(std::string_view text) {
-  constexpr std::string_view kAfter = " (session ";
-  std::vector<size_t> numbers;
-  for (size_t at = text.find('#'); at != text.npos; at = text.find('#', at + 1)) {
-    size_t number = 0;
-    const char* const begin = text.data() + at + 1;
-    const auto [end, error] = std::from_chars(begin, text.data() + text.size(), number);
-    if (error != std::errc() || !text.substr(end - text.data()).starts_with(kAfter)) continue;
-    if (std::find(numbers.begin(), numbers.end(), number) == numbers.end()) {
-      numbers.push_back(number);
-    }
-  }
-  return numbers;
+Violation BlameFirst(std::string_view check, Description description) {
+  Violation violation{std::string(check), std::move(description.text),
+                      std::move(description.operations)};
+  if (!violation.operations.empty()) violation.wrong.push_back(violation.operations.front());
+  return violation;
 }
 
 }  // namespace tidemark::check

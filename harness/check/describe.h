@@ -7,7 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/concat.h"
 #include "harness/check/history.h"
+#include "harness/check/violation.h"
 
 namespace tidemark::check {
 
@@ -22,12 +24,31 @@ std::string ValueText(const History& history, TextId value);
 // Returns, for example, "key x"; "the register" for kMissing.
 std::string KeyText(const History& history, TextId key);
 
+// Returns the request and its answer, for example `read "x" -> 1 at n2`.
+std::string OperationText(const History& history, size_t operation);
+
+// A text and the operations that it names, in order and each once.
+struct Description {
+  void Append(const Description& other);
+  void Append(const auto& piece) { AppendPiece(piece, &text); }
+
+  std::string text;
+  std::vector<size_t> operations;
+};
+
+// Like Concat, but a piece may be a Description.
+Description Compose(const auto&... pieces) {
+  Description whole;
+  (whole.Append(pieces), ...);
+  return whole;
+}
+
 // Returns the operation with its number, for example `#4 (session 2: write 5 = 17; ok, index 12,
 // time 100 to 140)`.
-std::string Describe(const History& history, size_t operation);
+Description Describe(const History& history, size_t operation);
 
-// Returns the numbers of the operations that Describe has described in `text`, in order, each once.
-std::vector<size_t> OperationsIn(std::string_view text);
+// Returns a violation of `check` by the first operation that `description` names.
+Violation BlameFirst(std::string_view check, Description description);
 
 }  // namespace tidemark::check
 

@@ -6,7 +6,10 @@ namespace tidemark::check {
 
 std::vector<Violation> Findings::Take() && {
   for (const auto& [check, count] : counts_) {
-    if (count > kTold) told_.push_back({check, Concat("and ", count - kTold, " more like these")});
+    if (count <= kTold) continue;
+    const size_t omitted = count - kTold;
+    told_.push_back(
+        {.check = check, .text = Concat("and ", omitted, " more like these"), .omitted = omitted});
   }
   return std::move(told_);
 }

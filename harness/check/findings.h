@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/check/describe.h"
 #include "harness/check/violation.h"
 
 namespace tidemark::check {
@@ -17,11 +18,11 @@ class Findings {
   // For each guarantee, this many violations are described. One more line counts the others.
   static constexpr size_t kTold = 5;
 
-  // `text` is a function that returns the description. It is only called when needed, since most
-  // findings in a broken history are only counted.
+  // `text` is a function that returns the Description, which names the wrong operation first. It is
+  // only called when needed, since most findings in a broken history are only counted.
   template <typename MakeText>
   void Add(std::string_view check, const MakeText& text) {
-    if (CountOne(check) <= kTold) told_.push_back({std::string(check), text()});
+    if (CountOne(check) <= kTold) told_.push_back(BlameFirst(check, text()));
   }
 
   bool empty() const { return told_.empty(); }

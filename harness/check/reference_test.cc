@@ -103,7 +103,7 @@ History SmallAndSpoilt(uint64_t seed) {
 std::string Dump(uint64_t seed, const History& history) {
   std::string text = "seed " + std::to_string(seed);
   for (size_t i = 0; i < history.operations().size(); ++i) {
-    text += "\n" + Describe(history, i);
+    text += "\n" + Describe(history, i).text;
   }
   return text;
 }

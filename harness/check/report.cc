@@ -92,7 +92,8 @@ class Report {
     const uint64_t steps = stale_ ? std::min(options_.steps, kStepsForBetterWords) : options_.steps;
     std::optional<Violation> violation = SearchOrder(history_, steps);
     if (violation && violation->check == "unknown" && stale_) {
-      violation = {HasTransactions() ? "strict serializability" : "linearizability", *stale_};
+      violation = stale_;
+      violation->check = HasTransactions() ? "strict serializability" : "linearizability";
     }
     Add("search", violation ? std::vector{*violation} : std::vector<Violation>());
   }
@@ -107,7 +108,7 @@ class Report {
       if (sessions_ || !IsSessionGuarantee(violation.check)) {
         violations_.push_back(std::move(violation));
       } else if (!stale_) {
-        stale_ = std::move(violation.text);
+        stale_ = std::move(violation);
       }
     }
   }
@@ -117,8 +118,8 @@ class Report {
   std::vector<std::string_view>* const ran_;
   bool sessions_ = false;  // whether anything was promised to sessions
   // Without such guarantees every read is linearizable. So one that is too old even for its session
-  // shows that there is no order. This describes the first.
-  std::optional<std::string> stale_;
+  // shows that there is no order. This is the first.
+  std::optional<Violation> stale_;
   std::vector<Violation> violations_;
 };
 
@@ -127,6 +128,23 @@ class Report {
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
                                     std::vector<std::string_view>* ran) {
   return Report(history, options, ran).Make();
+}
+
+std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations) {
+  std::vector<Violation> kept;
+  for (const Violation& violation : violations) {
+    const auto same = std::ranges::find_if(kept, [&](const Violation& other) {
+      if (other.check != violation.check || other.wrong != violation.wrong) return false;
+      return !other.wrong.empty() || (other.omitted != 0 && violation.omitted != 0);
+    });
+    if (same == kept.end()) {
+      kept.push_back(violation);
+    } else if (violation.operations.size() > same->operations.size() ||
+               violation.omitted > same->omitted) {
+      *same = violation;
+    }
+  }
+  return kept;
 }
 
 }  // namespace tidemark::check

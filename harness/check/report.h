@@ -33,6 +33,10 @@ struct CheckOptions {
 std::vector<Violation> CheckHistory(const History& history, const CheckOptions& options,
                                     std::vector<std::string_view>* ran = nullptr);
 
+// Several checks may find the same fault. Keeps one violation for each guarantee and wrong
+// operation, namely the one that names the most operations, and the largest count of omitted ones.
+std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations);
+
 }  // namespace tidemark::check
 
 #endif  // TIDEMARK_HARNESS_CHECK_REPORT_H_

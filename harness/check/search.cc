@@ -90,14 +90,17 @@ class Search {
     return Answer::kOrdered;
   }
 
-  std::string Explain() const {
-    std::string text =
-        Concat("of ", group_.operations.size(), " operations on ", KeysText(), ", ", best_done_,
-               " can be put in an order that explains their answers",
-               last_ == kNobody ? "" : Concat(", the last of them ", DescribeLocal(last_)),
-               "; none of the operations that could come next fits there:");
-    for (const uint32_t operation : stuck_) ConcatTo(&text, "\n    ", DescribeLocal(operation));
-    return text;
+  Violation Explain() const {
+    Description fitting =
+        Compose("of ", group_.operations.size(), " operations on ", KeysText(), ", ", best_done_,
+                " can be put in an order that explains their answers");
+    if (last_ != kNobody) fitting.Append(Compose(", the last of them ", DescribeLocal(last_)));
+    Description stuck = Compose("; none of the operations that could come next fits there:");
+    for (const uint32_t operation : stuck_)
+      stuck.Append(Compose("\n    ", DescribeLocal(operation)));
+    const Description whole = Compose(fitting, stuck);
+    return {group_.keys.size() > 1 ? "strict serializability" : "linearizability", whole.text,
+            whole.operations, stuck.operations};
   }
   std::string KeysText() const {
     std::string text;
@@ -120,7 +123,7 @@ class Search {
   const Operation& At(uint32_t operation) const {
     return history_.operations()[group_.operations[operation]];
   }
-  std::string DescribeLocal(uint32_t operation) const {
+  Description DescribeLocal(uint32_t operation) const {
     return Describe(history_, group_.operations[operation]);
   }
 
@@ -225,8 +228,7 @@ std::optional<Violation> SearchOrder(const History& history, uint64_t max_steps)
       case Answer::kOrdered:
         continue;
       case Answer::kImpossible:
-        return Violation{group.keys.size() > 1 ? "strict serializability" : "linearizability",
-                         search.Explain()};
+        return search.Explain();
       case Answer::kSpent:
         return Violation{
             "unknown", Concat("the search has neither found nor ruled out an order of the ",

@@ -2,7 +2,6 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
@@ -64,21 +63,21 @@ class IndexChecker {
 
   void Report(std::string_view check, size_t i, const Highest& before, std::string_view what) {
     findings_.Add(check, [&] {
-      return Concat(Describe(history_, i), " has index ", history_.operations()[i].index,
-                    ", but an earlier ", what, " of the session has index ", before.index, ": ",
-                    Describe(history_, before.operation));
+      return Compose(Describe(history_, i), " has index ", history_.operations()[i].index,
+                     ", but an earlier ", what, " of the session has index ", before.index, ": ",
+                     Describe(history_, before.operation));
     });
   }
   void ReportNeed(size_t i, const Operation& op) {
     findings_.Add("read-your-writes", [&] {
-      return Concat(Describe(history_, i), " asked for index ", op.need,
-                    " or later and was answered from index ", op.index);
+      return Compose(Describe(history_, i), " asked for index ", op.need,
+                     " or later and was answered from index ", op.index);
     });
   }
   void ReportEarly(size_t i, const Operation& op) {
     findings_.Add("writes-follow-reads", [&] {
-      return Concat(Describe(history_, i), " carried index ", op.need,
-                    ", but was written at index ", op.index);
+      return Compose(Describe(history_, i), " carried index ", op.need,
+                     ", but was written at index ", op.index);
     });
   }
 

@@ -7,7 +7,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/list_text.h"
@@ -172,22 +171,22 @@ class ListChecker {
   void Report(std::string_view check, TextId key, const Key& lists, const ListElement& element,
               std::string_view what) {
     findings_.Add(check, [&] {
-      return Concat(Describe(history_, lists.longest_read), ": the list at ",
-                    KeyText(history_, key), " contains ", element.text, ", ", what);
+      return Compose(Describe(history_, lists.longest_read), ": the list at ",
+                     KeyText(history_, key), " contains ", element.text, ", ", what);
     });
   }
   void Diverged(uint32_t i, TextId key, const Key& lists) {
     findings_.Add("strict serializability", [&] {
-      return Concat(Describe(history_, i), " and ", Describe(history_, lists.longest_read),
-                    " read lists at ", KeyText(history_, key),
-                    ", but neither list begins with the other");
+      return Compose(Describe(history_, i), " and ", Describe(history_, lists.longest_read),
+                     " read lists at ", KeyText(history_, key),
+                     ", but neither list begins with the other");
     });
   }
   void Short(std::string_view check, uint32_t i, TextId key, std::string_view what,
              uint32_t before) {
     findings_.Add(check, [&] {
-      return Concat(Describe(history_, i), ": the list at ", KeyText(history_, key), " lacks ",
-                    what, " ", Describe(history_, before));
+      return Compose(Describe(history_, i), ": the list at ", KeyText(history_, key), " lacks ",
+                     what, " ", Describe(history_, before));
     });
   }
 

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
@@ -180,38 +179,38 @@ class ValueChecker {
 
   void Invented(uint32_t i, TextId key, TextId value) {
     findings_.Add("invented value", [&] {
-      return Concat(Describe(history_, i), " read ", ValueText(history_, value), " of ",
-                    KeyText(history_, key), ", which nobody had written yet",
-                    history_.Text(value) == "null"
-                        ? ". A read that found nothing is written without a value"
-                        : "");
+      return Compose(Describe(history_, i), " read ", ValueText(history_, value), " of ",
+                     KeyText(history_, key), ", which nobody had written yet",
+                     history_.Text(value) == "null"
+                         ? ". A read that found nothing is written without a value"
+                         : "");
     });
   }
   void NotFailed(uint32_t i, TextId key, const Written::Write& write) {
     findings_.Add("definite errors", [&] {
-      return Concat(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
-                    Describe(history_, write.operation), " wrote, although that was refused");
+      return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
+                     Describe(history_, write.operation), " wrote, although that was refused");
     });
   }
   void Stale(std::string_view check, uint32_t i, TextId key, const Written::Write& write,
              uint32_t newer, const Heard* heard) {
     findings_.Add(check, [&] {
-      return Concat(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
-                    Describe(history_, write.operation), " wrote, but the session ",
-                    HowKnown(newer, heard), ", which began after that write had ended");
+      return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
+                     Describe(history_, write.operation), " wrote, but the session ",
+                     HowKnown(newer, heard), ", which began after that write had ended");
     });
   }
   void Lost(std::string_view check, uint32_t i, TextId key, uint32_t known, const Heard* heard) {
     findings_.Add(check, [&] {
-      return Concat(Describe(history_, i), " found nothing at ", KeyText(history_, key),
-                    ", but the session ", HowKnown(known, heard),
-                    ", and no delete can have come after it");
+      return Compose(Describe(history_, i), " found nothing at ", KeyText(history_, key),
+                     ", but the session ", HowKnown(known, heard),
+                     ", and no delete can have come after it");
     });
   }
-  std::string HowKnown(uint32_t known, const Heard* heard) const {
-    if (heard == nullptr) return Concat("knew of ", Describe(history_, known));
-    return Concat("had read what ", Describe(history_, heard->operation),
-                  " wrote, whose session knew of ", Describe(history_, known));
+  Description HowKnown(uint32_t known, const Heard* heard) const {
+    if (heard == nullptr) return Compose("knew of ", Describe(history_, known));
+    return Compose("had read what ", Describe(history_, heard->operation),
+                   " wrote, whose session knew of ", Describe(history_, known));
   }
 
   Knowledge& KnowledgeOf(uint64_t session, TextId key) { return known_[{session, key}]; }

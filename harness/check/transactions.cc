@@ -59,7 +59,7 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
     }
     if (step.kind == TxnStep::Kind::kAppend) return;  // to what is no list
     return findings->Add("strict serializability", [&] {
-      return Concat(Describe(history, i), Contradiction(history, *known->second.step, step));
+      return Compose(Describe(history, i), Contradiction(history, *known->second.step, step));
     });
   }
 }

@@ -2,7 +2,9 @@
 #ifndef TIDEMARK_HARNESS_CHECK_VIOLATION_H_
 #define TIDEMARK_HARNESS_CHECK_VIOLATION_H_
 
+#include <cstddef>
 #include <string>
+#include <vector>
 
 namespace tidemark::check {
 
@@ -12,6 +14,10 @@ struct Violation {
   // "unknown" if the checker could not finish.
   std::string check;
   std::string text;  // for the user: what was seen, and why it is wrong
+  // The operations of the history that `text` names, in its order and each once.
+  std::vector<size_t> operations = {};
+  std::vector<size_t> wrong = {};  // those of `operations` whose results are wrong
+  size_t omitted = 0;              // if not 0, `text` only counts so many further violations
 };
 
 }  // namespace tidemark::check

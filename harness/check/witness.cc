@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/log_order.h"
@@ -109,20 +108,20 @@ class WitnessChecker {
     const Operation& op = history_.operations()[inconsistency.operation];
     if (inconsistency.why == LogOrder::Inconsistency::Why::kSameIndex) {
       findings_.Add("linearizability", [&] {
-        return Concat(Describe(history_, inconsistency.operation), " and ",
-                      Describe(history_, inconsistency.other), " have the same place in the log");
+        return Compose(Describe(history_, inconsistency.operation), " and ",
+                       Describe(history_, inconsistency.other), " have the same place in the log");
       });
     } else {
       ReportState(inconsistency.operation, op, [&] {
-        return Concat(Describe(history_, inconsistency.operation),
-                      " cannot have had this result at its place in the log",
-                      Found(inconsistency.other));
+        return Compose(Describe(history_, inconsistency.operation),
+                       " cannot have had this result at its place in the log",
+                       Found(inconsistency.other));
       });
     }
   }
   void ReportOrder(uint32_t i, const Operation& op) {
     Report(op, doubt_, [&] {
-      return Concat(
+      return Compose(
           Describe(history_, i),
           " comes in the log before an operation that had already ended when this one began: ",
           FloorText());
@@ -130,10 +129,10 @@ class WitnessChecker {
   }
   void ReportNoPlace(uint32_t i, const Operation& op, const Version& held) {
     ReportState(i, op, [&] {
-      return Concat(Describe(history_, i), " found a value that ", KeyText(history_, op.key),
-                    " did not have at any time during the operation", Found(held.operation),
-                    floor_.operation == kNone ? "" : "; it had begun after the end of ",
-                    FloorText());
+      return Compose(Describe(history_, i), " found a value that ", KeyText(history_, op.key),
+                     " did not have at any time during the operation", Found(held.operation),
+                     floor_.operation == kNone ? "" : "; it had begun after the end of ",
+                     FloorText());
     });
   }
 
@@ -147,17 +146,18 @@ class WitnessChecker {
   void Report(const Operation& op, std::optional<uint32_t> cause, const MakeText& text) {
     if (!cause) return findings_.Add(GuaranteeOf(history_, op), text);
     unknown_.Add("unknown", [&] {
-      return Concat(text(), ". The reason may be ", Describe(history_, *cause),
-                    ", whose place in the log, if it has one, is not known");
+      return Compose(text(), ". The reason may be ", Describe(history_, *cause),
+                     ", whose place in the log, if it has one, is not known");
     });
   }
 
-  std::string Found(uint32_t writer) const {
-    return writer == kNone ? "" : Concat(", where it finds ", Describe(history_, writer));
+  Description Found(uint32_t writer) const {
+    return writer == kNone ? Description()
+                           : Compose(", where it finds ", Describe(history_, writer));
   }
-  std::string FloorText() const {
-    if (floor_.operation == kNone) return "";
-    return Concat(Describe(history_, floor_.operation), " at index ", floor_.index);
+  Description FloorText() const {
+    if (floor_.operation == kNone) return {};
+    return Compose(Describe(history_, floor_.operation), " at index ", floor_.index);
   }
 
   const History& history_;
@@ -191,9 +191,10 @@ std::optional<uint32_t> WithoutIndex(const History& history) {
 
 std::vector<Violation> CheckWitness(const History& history) {
   if (const std::optional<uint32_t> blind = WithoutIndex(history)) {
-    return {{"unknown",
-             Concat(Describe(history, *blind),
-                    " was acknowledged without an index, so its place in the log is not known")}};
+    return {BlameFirst(
+        "unknown",
+        Compose(Describe(history, *blind),
+                " was acknowledged without an index, so its place in the log is not known"))};
   }
   return WitnessChecker(history).Run();
 }

@@ -17,7 +17,8 @@ absl::StatusOr<Run> ReadHistoryFile(const std::string& path, std::string_view te
   bool has_times = false;
   const absl::StatusOr<check::History> history = check::ParseHistory(path, text, &has_times);
   if (!history.ok()) return history.status();
-  return FromHistory(*history, CheckHistory(*history, check::CheckOptions()), has_times);
+  return FromHistory(*history, check::WithoutRepeats(CheckHistory(*history, check::CheckOptions())),
+                     has_times);
 }
 
 absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view text) {

@@ -38,13 +38,6 @@ class Clock {
   int64_t last_ = 0;
 };
 
-// Returns the operation in words, without its number, its session and its times.
-std::string WhatText(const History& history, size_t number) {
-  const std::string all = check::Describe(history, number);
-  const size_t begin = all.find(": ") + 2;
-  return Shortened(all.substr(begin, all.rfind("; ") - begin), 100);
-}
-
 std::vector<std::string> KeysIn(const History& history, const check::Operation& operation) {
   if (operation.function == Function::kScan || operation.function == Function::kChanges) {
     std::vector<std::string> listed;
@@ -82,7 +75,7 @@ Operation Convert(const History& history, size_t number, const Clock& clock) {
   if (from.returned != check::kNever) operation.returned_us = clock.Us(from.returned);
   operation.outcome = OutcomeOf(from.outcome);
   // The answer is part of these words.
-  operation.asked = WhatText(history, number);
+  operation.asked = Shortened(check::OperationText(history, number), 100);
   operation.keys = KeysIn(history, from);
   operation.writes = from.function == Function::kWrite || from.function == Function::kCas ||
                      from.function == Function::kDelete || from.function == Function::kTxn;
@@ -94,15 +87,11 @@ Operation Convert(const History& history, size_t number, const Clock& clock) {
 
 Problem Convert(const check::Violation& violation, Run* run) {
   Problem problem = {violation.check, violation.text, kNone, {}};
-  // Most texts begin with the operation that is wrong. The search begins with the last one that
-  // fits, and then names those that do not.
-  const bool searched = violation.text.starts_with("of ");
-  for (size_t number : check::OperationsIn(violation.text)) {
+  for (const size_t number : violation.operations) {
     if (number >= run->operations.size()) continue;
     problem.operations.push_back(number);
     Operation& operation = run->operations[number];
-    const bool is_first = problem.operations.size() == 1;
-    operation.wrong |= is_first != searched;
+    operation.wrong |= std::ranges::count(violation.wrong, number) > 0;
     problem.at_us = std::max({problem.at_us, operation.invoked_us, operation.returned_us});
   }
   return problem;

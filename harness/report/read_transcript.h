@@ -12,6 +12,10 @@
 //   {"note": {"violation": "Durable Commit", "text": "…"}}
 //   {"note": "test 2 of 3 begins"}
 //                            new nodes take over the lanes
+//   {"note": "at 167 ms: …"} a fault, which lasts if the note ends like "for 200 ms"
+//   {"note": "n2 logs: …"}   a line of a node's log
+//
+// Users keep such files, so the wording of the last three is part of the format.
 #ifndef TIDEMARK_HARNESS_REPORT_READ_TRANSCRIPT_H_
 #define TIDEMARK_HARNESS_REPORT_READ_TRANSCRIPT_H_
 

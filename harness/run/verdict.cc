@@ -131,14 +131,11 @@ Verdict WrongRead(const Trial& trial, const check::Violation& violation,
   return verdict;
 }
 
-// The search names the last operation that fits, if there is one, and then the one that does not.
 Verdict NoOrder(const Trial& trial, const check::Violation& violation) {
   const std::deque<Call>& calls = trial.clients().calls();
-  const std::string_view text = violation.text;
   Verdict verdict = {.status = Status::kBroken, .guarantee = violation.check};
   verdict.headline = "No order of the requests explains their answers: they are not linearizable.";
-  const std::vector<size_t> stuck =
-      check::OperationsIn(text.substr(std::min(text.find('\n'), text.size())));
+  const std::vector<size_t>& stuck = violation.wrong;
   if (!stuck.empty()) {
     const Call& wrong = calls[stuck[0]];
     verdict.calls = {stuck[0]};
@@ -154,7 +151,7 @@ Verdict NoOrder(const Trial& trial, const check::Violation& violation) {
         Exchange(Concat("the ", check::FunctionName(wrong.function), " that fits nowhere"), wrong),
         Meanwhile(trial.bed().trace(), calls[verdict.calls.back()].invoked, wrong.ended));
   }
-  verdict.cause = ManyLines(text);
+  verdict.cause = ManyLines(violation.text);
   verdict.details += Indented(verdict.cause);
   return verdict;
 }
@@ -163,11 +160,11 @@ Verdict Broken(const Trial& trial) {
   const std::vector<check::Violation>& violations = trial.violations();
   // One that names a write beside the read says more than one about indexes.
   auto best = std::find_if(violations.begin(), violations.end(), [&](const auto& violation) {
-    const std::vector<size_t> named = check::OperationsIn(violation.text);
+    const std::vector<size_t>& named = violation.operations;
     return named.size() > 1 && !IsRead(trial.clients().calls()[named.back()]);
   });
   if (best == violations.end()) best = violations.begin();
-  const std::vector<size_t> named = check::OperationsIn(best->text);
+  const std::vector<size_t>& named = best->operations;
   const bool of_a_read = best->check != "linearizability" && !named.empty() &&
                          IsRead(trial.clients().calls()[named.front()]);
   return of_a_read ? WrongRead(trial, *best, named) : NoOrder(trial, *best);

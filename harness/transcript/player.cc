@@ -62,7 +62,8 @@ class Player {
             comparer_.TakeKnown(),
             stopped_at,
             options_.trace ? conversation_.exchanges().TakeAll() : std::vector<Exchange>(),
-            follows};
+            follows,
+            std::move(run_error_)};
   }
 
  private:
@@ -466,7 +467,8 @@ class Player {
   void Stop(const absl::Status& status) {
     stop_ = true;
     const int number = line_ < script_.lines.size() ? script_.lines[line_].number : 0;
-    run_ = absl::Status(status.code(), Concat(number, ": ", MessageOf(status)));
+    run_error_ = MessageOf(status);
+    run_ = absl::Status(status.code(), Concat(number, ": ", run_error_));
   }
 
   const Script& script_;
@@ -485,6 +487,7 @@ class Player {
   std::vector<size_t> group_;      // expected lines that are compared together with the next one
   std::vector<size_t> never_;      // the `never`s so far
   absl::Status run_;
+  std::string run_error_;
   std::optional<Mismatch> mismatch_;
   std::vector<Block> blocks_;
 };

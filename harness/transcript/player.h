@@ -80,6 +80,7 @@ struct Played {
   size_t stopped_at = 0;             // the line at which it ended; the number of lines at the end
   std::vector<Exchange> trace = {};  // see PlayOptions::trace
   bool follows_clock = false;        // in virtual time: some node has answered an `advance`
+  std::string run_error = {};        // the message of `run` without its line number
 };
 
 // Plays the script. Reads and prints nothing. The nodes that it has started have ended when it

@@ -48,7 +48,8 @@ TEST(Jsonl, WhatIsRead) {
   EXPECT_EQ(history->operations()[3].returned, kNever);
   EXPECT_EQ(history->txn(0)[1].value, kMissing);
   EXPECT_EQ(history->operations()[5].key, kMissing);
-  EXPECT_EQ(Describe(*history, 5), R"(#5 (session 4: read -> nothing at "n2"; ok, time 50 to 60))");
+  EXPECT_EQ(Describe(*history, 5).text,
+            R"(#5 (session 4: read -> nothing at "n2"; ok, time 50 to 60))");
 }
 
 TEST(Jsonl, AnyOrderOfLinesAndBlankOnes) {

@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/operation.h"
 #include "harness/check/state.h"
@@ -242,16 +241,16 @@ std::vector<const KeyUpdates*> KeyLog::In(const KeyRange& range) const {
   return keys;
 }
 
-std::string KeyLog::UpdateText(const KeyUpdate& update) const {
-  if (update.index == 0) return "nobody had written it";
-  const std::string write = Describe(history_, update.operation);
-  if (update.kind != Item::Kind::kExpire) return Concat("its last change was ", write);
-  return Concat("what ", write, " wrote had expired at index ", update.index);
+Description KeyLog::UpdateText(const KeyUpdate& update) const {
+  if (update.index == 0) return Compose("nobody had written it");
+  const Description write = Describe(history_, update.operation);
+  if (update.kind != Item::Kind::kExpire) return Compose("its last change was ", write);
+  return Compose("what ", write, " wrote had expired at index ", update.index);
 }
 
-std::string KeyLog::EarlyText(const KeyUpdate& update) const {
-  return Concat(", although ", Describe(history_, update.operation), " may not expire before time ",
-                update.lives_until);
+Description KeyLog::EarlyText(const KeyUpdate& update) const {
+  return Compose(", although ", Describe(history_, update.operation),
+                 " may not expire before time ", update.lives_until);
 }
 
 }  // namespace tidemark::check

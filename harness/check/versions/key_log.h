@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "harness/check/describe.h"
 #include "harness/check/history.h"
 #include "harness/check/key_range.h"
 
@@ -72,9 +73,9 @@ class KeyLog {
   std::vector<const KeyUpdates*> In(const KeyRange& range) const;
 
   // Returns the update as Describe does, or says that the key was never written.
-  std::string UpdateText(const KeyUpdate& update) const;
+  Description UpdateText(const KeyUpdate& update) const;
   // Returns the end of a sentence about an answer that shows the expiry of `update` too early.
-  std::string EarlyText(const KeyUpdate& update) const;
+  Description EarlyText(const KeyUpdate& update) const;
 
  private:
   void AddUpdates(uint32_t operation, const Operation& op);

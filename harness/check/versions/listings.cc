@@ -52,9 +52,9 @@ void CheckCount(const History& history, uint32_t operation, const KeyLog& log, F
   const uint64_t count = *history.details(op).count;
   if (count >= min && count <= max) return;
   findings->Add("scans", [&] {
-    return Concat(Describe(history, operation), " counted ", count,
-                  ", but at its index there were ", count < min ? "at least " : "at most ",
-                  count < min ? min : max);
+    return Compose(Describe(history, operation), " counted ", count,
+                   ", but at its index there were ", count < min ? "at least " : "at most ",
+                   count < min ? min : max);
   });
 }
 
@@ -80,10 +80,10 @@ void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
     const Fit fit = log->Learn(one.second, change);
     if (fit.fits()) continue;
     findings->Add(change.kind == Item::Kind::kExpire ? "expiry" : "changes", [&] {
-      return Concat(Describe(history, one.second), " was told of ", ChangeText(history, change),
-                    fit.kind == Fit::Kind::kExpiredEarly
-                        ? log->EarlyText(*fit.update)
-                        : ", which cannot have happened: " + log->UpdateText(*fit.update));
+      return Compose(Describe(history, one.second), " was told of ", ChangeText(history, change),
+                     fit.kind == Fit::Kind::kExpiredEarly
+                         ? log->EarlyText(*fit.update)
+                         : Compose(", which cannot have happened: ", log->UpdateText(*fit.update)));
     });
   }
 }
@@ -93,7 +93,7 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
   const Details& page = history.details(op);
   if (page.count) return CheckCount(history, operation, *log, findings);
   const auto report = [&](std::string_view check, const auto&... words) {
-    findings->Add(check, [&] { return Concat(Describe(history, operation), words...); });
+    findings->Add(check, [&] { return Compose(Describe(history, operation), words...); });
   };
   const KeyRange range = RangeOf(history, op);
   std::set<TextId> listed;
@@ -119,8 +119,9 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
     const Fit fit = log->See(operation, updates->key, {}, op.index);
     if (fit.fits()) continue;
     const bool early = fit.kind == Fit::Kind::kExpiredEarly;
-    return report(early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
-                  early ? log->EarlyText(*fit.update) : ": " + log->UpdateText(*fit.update));
+    return report(
+        early ? "expiry" : "scans", " leaves out ", KeyText(history, updates->key),
+        early ? log->EarlyText(*fit.update) : Compose(": ", log->UpdateText(*fit.update)));
   }
 }
 
@@ -129,7 +130,7 @@ void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
   const Operation& op = history.operations()[operation];
   const Details& answer = history.details(op);
   const auto report = [&](const auto&... words) {
-    findings->Add("changes", [&] { return Concat(Describe(history, operation), words...); });
+    findings->Add("changes", [&] { return Compose(Describe(history, operation), words...); });
   };
   // Without a position in the request, the node chose where to begin.
   const uint64_t since =

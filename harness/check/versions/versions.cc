@@ -9,7 +9,6 @@
 #include <string_view>
 #include <utility>
 
-#include "common/base/concat.h"
 #include "harness/check/describe.h"
 #include "harness/check/findings.h"
 #include "harness/check/operation.h"
@@ -190,7 +189,7 @@ class VersionChecker {
   }
   template <typename... Words>
   void Report(std::string_view check, uint32_t i, const Words&... words) {
-    findings_.Add(check, [&] { return Concat(Describe(history_, i), words...); });
+    findings_.Add(check, [&] { return Compose(Describe(history_, i), words...); });
   }
 
   const History& history_;

@@ -59,10 +59,7 @@ std::string WhatIsWrong(const Script& script, const Mismatch& mismatch) {
 }  // namespace
 
 std::string FailureOf(const Script& script, const Played& played) {
-  if (!played.run.ok()) {
-    const std::string error = MessageOf(played.run);  // "LINE: what went wrong"
-    return Concat("run: ", error.substr(std::min(error.find(": "), error.size())));
-  }
+  if (!played.run.ok()) return Concat("run: ", played.run_error);
   if (!played.mismatch) return "";
   return Concat(static_cast<int>(played.mismatch->kind), ": ",
                 WhatIsWrong(script, *played.mismatch));

@@ -8,7 +8,7 @@
 namespace tidemark::transcript {
 namespace {
 
-constexpr size_t kMaxLine = 300;
+constexpr size_t kMaxDiffLine = 300;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ std::string DiffLines(std::string_view before, std::string_view after, bool colo
   std::string text;
   const auto write = [&](std::string_view sign, size_t number, std::string_view line) {
     const std::string_view begin = !colour ? "" : sign == "-" ? "\033[31m" : "\033[32m";
-    ConcatTo(&text, "  ", begin, sign, number, "  ", Shortened(line, kMaxLine),
+    ConcatTo(&text, "  ", begin, sign, number, "  ", Shortened(line, kMaxDiffLine),
              colour ? "\033[0m\n" : "\n");
   };
   size_t i = 0, j = 0;
