@@ -175,7 +175,8 @@ class Run(unittest.TestCase):
         self.convicted(str(EXAMPLES / "ignores_index.py"))
 
     def test_a_node_that_waits_and_answers_anyway_is_convicted(self) -> None:
-        said = self.convicted(str(EXAMPLES / "answers_anyway.py"))
+        self.convicted(str(EXAMPLES / "answers_anyway.py"))
+        said = self.convicted(self.variant("    wait = 1.0\n    stop_waiting = Node.serve"))
         self.assertRegex(self.expect_cause_on_page(said, "ryw"), r"after \d{4,} ms")
 
     def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
