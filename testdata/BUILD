@@ -24,6 +24,12 @@ TOPICS = [
     "watching",
 ]
 
+# The quick test: it builds only the node and the harness.
+test_suite(
+    name = "transcripts",
+    tests = ["//testdata/%s:transcripts" % topic for topic in TOPICS],
+)
+
 cc_test(
     name = "covered_test",
     size = "small",
@@ -33,8 +39,7 @@ cc_test(
         "//common/base",
         "//common/json",
         "//common/text:files",
-        "//harness/transcript:files",
-        "//harness/transcript:script",
+        "//harness/transcript",
         "//node/wire/testing:vocabulary",
         "//third_party:gtest_main",
     ],

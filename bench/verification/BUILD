@@ -32,7 +32,6 @@ cc_test(
     deps = [
         "//common/process",
         "//verification/explore:explorer",
-        "//verification/explore:world",
     ],
 )
 

@@ -21,44 +21,16 @@ bundled_library(
     ],
 )
 
-# What the checkers have in common.
-bundled_library(
-    name = "common",
-    srcs = [
-        "findings.cc",
-        "key_range.cc",
-        "list_text.cc",
-        "state.cc",
-        "written.cc",
-    ],
-    hdrs = [
-        "findings.h",
-        "key_range.h",
-        "list_text.h",
-        "operation.h",
-        "state.h",
-        "written.h",
-    ],
-    visibility = [
-        "//harness/check:__subpackages__",
-        "//verification/safety:__pkg__",
-        "//verification/simulation:__pkg__",
-    ],
-    deps = [
-        ":history",
-        "//common/base",
-        "//common/json",
-        "//third_party:absl",
-    ],
-)
-
 # The checkers, and the report of all of them on one history.
 bundled_library(
     name = "checkers",
     srcs = [
         "digest.h",
+        "findings.cc",
         "groups.cc",
         "groups.h",
+        "key_range.cc",
+        "list_text.cc",
         "log_order.cc",
         "log_order.h",
         "report.cc",
@@ -66,6 +38,7 @@ bundled_library(
         "session_indexes.cc",
         "session_lists.cc",
         "session_values.cc",
+        "state.cc",
         "timeline.cc",
         "timeline.h",
         "transactions.cc",
@@ -77,19 +50,26 @@ bundled_library(
         "versions/listings.h",
         "versions/versions.cc",
         "witness.cc",
+        "written.cc",
     ],
     hdrs = [
+        "findings.h",
+        "key_range.h",
+        "list_text.h",
+        "operation.h",
         "report.h",
         "search.h",
         "sessions.h",
+        "state.h",
         "transactions.h",
         "versions/versions.h",
         "witness.h",
+        "written.h",
     ],
     deps = [
-        ":common",
         ":history",
         "//common/base",
+        "//common/json",
         "//third_party:absl",
     ],
 )
@@ -121,7 +101,6 @@ bundled_tests(
     size = "small",
     deps = [
         ":checkers",
-        ":common",
         ":history",
         ":testing",
         "//common/base",

@@ -52,18 +52,26 @@ genrule(
     """ % " ".join(["$(location %s)" % script for script in SCRIPTS]),
 )
 
-# Runs that were read from a transcript, and their page.
 bundled_library(
-    name = "page",
+    name = "report",
     srcs = [
         "groups.cc",
         "links.cc",
         "mismatch.cc",
         "page.cc",
+        "read_file.cc",
+        "read_history.cc",
+        "read_replay.cc",
         "read_transcript.cc",
         "run.cc",
         "states.cc",
+        "svg.cc",
+        "svg_labels.cc",
+        "svg_labels.h",
+        "text.cc",
         "texts.cc",
+        "timeline.cc",
+        "timeline.h",
         "words.cc",
     ],
     hdrs = [
@@ -71,65 +79,29 @@ bundled_library(
         "links.h",
         "mismatch.h",
         "page.h",
+        "read_file.h",
+        "read_history.h",
+        "read_replay.h",
         "read_transcript.h",
         "run.h",
         "states.h",
+        "svg.h",
+        "text.h",
         "texts.h",
         "words.h",
     ],
     deps = [
         ":page_files",
-        "//common/base",
-        "//common/base:status_text",
-        "//common/json",
-        "//common/text",
-        "//common/text:files",
-        "//harness/transcript:script",
-        "//third_party:absl",
-    ],
-)
-
-cc_library(
-    name = "replay",
-    srcs = ["read_replay.cc"],
-    hdrs = ["read_replay.h"],
-    deps = [
-        ":page",
         "//cluster:temp_dir",
-        "//common/json",
-        "//harness/transcript:player",
-        "//harness/transcript:script",
-        "//third_party:absl",
-    ],
-)
-
-bundled_library(
-    name = "report",
-    srcs = [
-        "read_file.cc",
-        "read_history.cc",
-        "svg.cc",
-        "svg_labels.cc",
-        "svg_labels.h",
-        "text.cc",
-        "timeline.cc",
-        "timeline.h",
-    ],
-    hdrs = [
-        "read_file.h",
-        "read_history.h",
-        "svg.h",
-        "text.h",
-    ],
-    deps = [
-        ":page",
         "//common/base",
         "//common/base:status_text",
+        "//common/json",
         "//common/text",
         "//common/text:files",
         "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check/formats:files",
+        "//harness/check/formats",
+        "//harness/transcript",
         "//third_party:absl",
     ],
 )

@@ -34,10 +34,9 @@ bundled_library(
         "//common/text:files",
         "//harness/check:checkers",
         "//harness/check:history",
-        "//harness/check/formats:jsonl",
-        "//harness/report:page",
+        "//harness/check/formats",
+        "//harness/report",
         "//harness/transcript",
-        "//harness/transcript:files",
         "//third_party:absl",
     ],
 )
@@ -51,4 +50,5 @@ sh_test(
         "//harness",
         "//node",
     ],
+    tags = ["extended"],
 )

@@ -98,28 +98,18 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "reference_model",
     testonly = True,
     srcs = [
+        "testing/command_generator.cc",
         "testing/reference_model.cc",
         "testing/reference_model_keys.cc",
     ],
-    hdrs = ["testing/reference_model.h"],
-    visibility = ["//visibility:private"],
-    deps = [
-        ":command",
-        ":kv",
-        "//common/base",
-        "//protocol",
+    hdrs = [
+        "testing/command_generator.h",
+        "testing/reference_model.h",
     ],
-)
-
-cc_library(
-    name = "command_generator",
-    testonly = True,
-    srcs = ["testing/command_generator.cc"],
-    hdrs = ["testing/command_generator.h"],
     visibility = ["//visibility:private"],
     deps = [
         ":command",
@@ -161,7 +151,6 @@ bundled_tests(
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":command",
-        ":command_generator",
         ":kv",
         ":reference_model",
         ":store",

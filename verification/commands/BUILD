@@ -26,7 +26,6 @@ bundled_library(
         "//third_party:absl",
         "//third_party:cli11",
         "//verification/explore:explorer",
-        "//verification/explore:world",
         "//verification/simulation:campaign",
     ],
 )

@@ -8,19 +8,22 @@ package(default_visibility = [
 ])
 
 bundled_library(
-    name = "world",
+    name = "explorer",
     srcs = [
         "commands.cc",
         "digest.cc",
         "durable_state.cc",
         "election.cc",
         "event.cc",
+        "explorer.cc",
         "fingerprint.cc",
+        "layer.cc",
         "model.cc",
         "node.cc",
         "node_rules.cc",
         "past.cc",
         "quorum_rule.cc",
+        "report.cc",
         "searches.cc",
         "starts.cc",
         "successors.cc",
@@ -32,20 +35,26 @@ bundled_library(
         "digest.h",
         "durable_state.h",
         "event.h",
+        "explorer.h",
         "fingerprint.h",
         "intern.h",
+        "layer.h",
         "model.h",
         "node.h",
         "node_rules.h",
         "options.h",
         "past.h",
         "quorum_rule.h",
+        "report.h",
         "searches.h",
         "starts.h",
+        "visited.h",
         "world.h",
     ],
+    linkopts = ["-pthread"],
     deps = [
         "//common/base",
+        "//common/base:abort_report",
         "//harness/check:history",
         "//node/kv",
         "//node/kv:command",
@@ -59,36 +68,12 @@ bundled_library(
     ],
 )
 
-bundled_library(
-    name = "explorer",
-    srcs = [
-        "explorer.cc",
-        "layer.cc",
-        "report.cc",
-    ],
-    hdrs = [
-        "explorer.h",
-        "layer.h",
-        "report.h",
-        "visited.h",
-    ],
-    linkopts = ["-pthread"],
-    deps = [
-        ":world",
-        "//common/base",
-        "//common/base:abort_report",
-        "//harness/check:history",
-        "//third_party:absl",
-    ],
-)
-
 cc_test(
     name = "explore_test",
     size = "medium",
     srcs = ["explore_test.cc"],
     deps = [
         ":explorer",
-        ":world",
         "//common/base",
         "//common/base:abort_report",
         "//third_party:gtest_main",
@@ -101,7 +86,7 @@ cc_library(
     srcs = ["carried_out_test.cc"],
     visibility = ["//visibility:private"],
     deps = [
-        ":world",
+        ":explorer",
         "//common/base",
         "//node/host",
         "//node/kv:command",
@@ -131,7 +116,7 @@ cc_test(
     size = "small",
     srcs = ["fingerprint_test.cc"],
     deps = [
-        ":world",
+        ":explorer",
         "//common/base",
         "//node/raft",
         "//node/raft:types",
@@ -147,7 +132,6 @@ cc_library(
     visibility = ["//visibility:private"],
     deps = [
         ":explorer",
-        ":world",
         "//third_party:gtest_main",
     ],
     alwayslink = True,

@@ -28,7 +28,7 @@ cc_library(
         ":http",
         "//common/base",
         "//common/json",
-        "//harness/recording:input_text",
+        "//harness/recording",
         "//node/net:access",
         "//node/net:hello",
         "//node/recorder",
@@ -44,6 +44,7 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
+    tags = ["extended"],
     deps = [
         ":parsers",
         "//common/base",

@@ -60,4 +60,5 @@ sh_test(
     srcs = ["run.sh"],
     args = ["$(location :fuzz_peers)"],
     data = [":fuzz_peers"],
+    tags = ["extended"],
 )

@@ -278,7 +278,6 @@ bundled_library(
         "//third_party:cli11",
         "//third_party:gtest_main",
         "//verification/explore:explorer",
-        "//verification/explore:world",
         "//verification/simulation",
         "//verification/simulation:campaign",
     ],

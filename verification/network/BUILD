@@ -26,6 +26,7 @@ sh_test(
         "//common/testing:certificates.sh",
         "//node",
     ],
+    tags = ["extended"],
 )
 
 bundled_library(

@@ -52,6 +52,7 @@ sh_test(
         "//node",
         "//testdata/released:3293cd5b/cluster.tar.xz",
     ],
+    tags = ["extended"],
 )
 
 sh_test(
@@ -79,6 +80,7 @@ sh_test(
         "//node",
         "//testdata/histories",
     ],
+    tags = ["extended"],
 )
 
 sh_test(

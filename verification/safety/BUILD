@@ -21,7 +21,7 @@ bundled_library(
     ],
     deps = [
         "//common/base",
-        "//harness/check:common",
+        "//harness/check:checkers",
         "//harness/check:history",
         "//node/kv",
         "//node/kv:command",
