@@ -1,6 +1,8 @@
 #include "client/environment.h"
 
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <string_view>
@@ -35,6 +37,17 @@ bool NamesLocalHttpPort(const std::string& urls) {
   return false;
 }
 
+// Container runtimes mount secrets with mode 0644 or 0444, which the user cannot change. They
+// belong to root or are read-only, and Kubernetes links to them through "..data".
+bool IsMountedSecret(const std::string& path, const struct stat& status) {
+  if (status.st_uid == 0 && geteuid() != 0) return true;
+  struct statvfs mount = {};
+  if (statvfs(path.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0) return true;
+  constexpr std::string_view kLink = "..data/";
+  std::string target(kLink.size(), '\0');
+  return readlink(path.c_str(), target.data(), target.size()) > 0 && target == kLink;
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> LocalEndpoint() {
@@ -48,7 +61,8 @@ absl::StatusOr<std::string> LocalEndpoint() {
 absl::StatusOr<std::string> ReadAccessToken(const std::string& path) {
   if (path.empty()) return "";
   struct stat status = {};
-  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH)) {
+  if (stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & S_IROTH) &&
+      !IsMountedSecret(path, status)) {
     return absl::InvalidArgumentError(Concat("every user of this machine can read the token in ",
                                              path, ": chmod o-r ", ShellPath(path)));
   }

@@ -69,12 +69,22 @@ const char* Advice(int code) {
 // Runs before the constructors of static objects, some of which allocate memory.
 [[gnu::constructor(101)]] void InstallNewHandler() { std::set_new_handler(NoMemory); }
 
+// Process 1, as in a container, does not get the signals for which it has no handler.
+void EndOnSignalsAsInit() {
+  if (getpid() != 1) return;
+  for (const int number : {SIGTERM, SIGINT}) {
+    const auto before = std::signal(number, [](int received) { _exit(128 + received); });
+    if (before == SIG_IGN) std::signal(number, SIG_IGN);
+  }
+}
+
 }  // namespace
 
 void BeginProgram(const char* program) {
   program_name = program;
   OccupyStandardDescriptors();
   std::signal(SIGXFSZ, SIG_IGN);
+  EndOnSignalsAsInit();
   std::set_terminate(EndUncaught);
 }
 
