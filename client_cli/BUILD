@@ -186,6 +186,7 @@ bundled_library(
     name = "shell",
     srcs = [
         "backup/check.cc",
+        "backup/rotation.cc",
         "backup/shell_backup.cc",
         "cluster_control.cc",
         "commands/shell.cc",
@@ -220,6 +221,7 @@ bundled_library(
     ],
     hdrs = [
         "backup/check.h",
+        "backup/rotation.h",
         "cluster_control.h",
         "commands/shell.h",
         "conversation.h",

@@ -7,11 +7,12 @@ namespace tidemark::cli {
 // After several commands, the highest status counts.
 enum ExitStatus : int {
   kOk = 0,
-  kFailed = 1,       // a command failed
-  kUsage = 2,        // wrong flags, or a single command that is malformed
-  kUnreachable = 3,  // the cluster does not start, or no node can be reached
-  kUnknown = 4,      // a command may have taken effect or may still do so, or its result is lost
-  kSignalled = 128,  // plus the signal's number
+  kFailed = 1,          // a command failed
+  kUsage = 2,           // wrong flags, or a single command that is malformed
+  kUnreachable = 3,     // the cluster does not start, or no node can be reached
+  kUnknown = 4,         // a command may have taken effect or may still do so, or its result is lost
+  kForeignBackups = 5,  // only with `backup --fail-on-foreign`
+  kSignalled = 128,     // plus the signal's number
 };
 
 }  // namespace tidemark::cli

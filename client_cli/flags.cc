@@ -37,7 +37,7 @@ constexpr char kFooter[] =
     "be reached, 4 it is unknown whether a write, a transfer or a fate took effect or what a txn\n"
     "has read, the members still change, or the session token of a change could not be\n"
     "kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
-    "is the highest of their statuses. `help lock` explains the status of that command.";
+    "is the highest of their statuses. `help lock` and `help backup` explain further ones.";
 
 void DescribeConnection(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";

@@ -38,10 +38,13 @@ std::vector<std::string> ArgumentsOf(const CheckBackup& command, const std::stri
 }
 
 // Returns the one line that the node prints.
-absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node) {
+absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string& node,
+                                   const std::string& compared_directory = "") {
   const absl::StatusOr<std::string> program = FindNodeProgram(node);
   if (!program.ok()) return program.status();
-  const auto started = cluster::Process::Spawn({ArgumentsOf(command, *program), ""});
+  std::vector<std::string> arguments = ArgumentsOf(command, *program);
+  if (!compared_directory.empty()) arguments.push_back("--compare=" + compared_directory);
+  const auto started = cluster::Process::Spawn({std::move(arguments), ""});
   if (!started.ok()) return started.status();
   cluster::Process& process = **started;
   constexpr Duration kTimeout = Duration::Millis(60'000);
@@ -54,6 +57,27 @@ absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string
 }
 
 }  // namespace
+
+absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory) {
+  const absl::StatusOr<json::Json> result = AskNode({file}, "", directory);
+  if (!result.ok()) return result.status();
+  OtherBackups others;
+  for (const auto& [field, names] :
+       {std::pair("covered", &others.covered), std::pair("foreign", &others.foreign),
+        std::pair("damaged", &others.damaged)}) {
+    const json::Json* const list = result->Find(field);
+    if (list == nullptr || !list->is_array()) {
+      const json::Json* const text = result->Find("text");
+      return absl::DataLossError(text != nullptr && text->is_string()
+                                     ? std::string(text->string_value())
+                                     : result->Spaced());
+    }
+    for (const json::Json& name : list->items()) {
+      if (name.is_string()) names->emplace_back(name.string_value());
+    }
+  }
+  return others;
+}
 
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out) {
   const SeekableInput input(command.file);  // the node's program does not inherit our streams

@@ -3,12 +3,24 @@
 #define TIDEMARK_CLIENT_CLI_BACKUP_CHECK_H_
 
 #include <string>
+#include <vector>
 
+#include "absl/status/statusor.h"
 #include "client_cli/commands/commands.h"
 #include "client_cli/flags.h"
 #include "client_cli/output/printer.h"
 
 namespace tidemark::cli {
+
+// The names of the backups in a directory, by how they relate to a new backup.
+struct OtherBackups {
+  std::vector<std::string> covered;  // its history contains theirs; the oldest comes first
+  std::vector<std::string> foreign;
+  std::vector<std::string> damaged;  // or unreadable
+};
+
+// Verifies the backup in `file` and those in `directory`. Fails if `file` is unusable.
+absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory);
 
 // `node` is the value of --node.
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out);

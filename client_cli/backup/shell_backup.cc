@@ -1,15 +1,19 @@
 // The shell: takes a backup, and checks one.
 #include <unistd.h>
 
+#include <filesystem>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "client_cli/backup/check.h"
+#include "client_cli/backup/rotation.h"
 #include "client_cli/commands/shell.h"
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
 #include "common/text/atomic_file.h"
+#include "common/text/one_line.h"
 #include "common/text/streams.h"
 #include "protocol/backup_pieces.h"
 #include "protocol/request_codec.h"
@@ -23,10 +27,62 @@ constexpr Duration kSnapshotTimeout = Duration::Millis(600'000);
 
 constexpr char kNoBackup[] = "no backup was made";
 
+std::string BackupSummary(const std::string& path, const protocol::BackupOk& backup) {
+  std::string text = Concat("backed up to ", path == "-" ? "stdout" : path, ": ", backup.bytes,
+                            " bytes, with all writes of cluster ");
+  AppendHex(backup.covers.cluster, 8, &text);
+  return Concat(text, " up to index ", backup.covers.index);
+}
+
+Printer::Members BackupMembers(const protocol::BackupOk& backup) {
+  std::string covers;
+  protocol::AppendSessionText(backup.covers, &covers);
+  return {TypeMember("backup_ok"),
+          TextMember("covers", covers),
+          {"bytes", json::Json::Number(backup.bytes)}};
+}
+
+void WarnOfKeptBackups(const OtherBackups& others, const Printer& out) {
+  for (const std::string& name : others.foreign) {
+    out.Hint(Concat("warning: the foreign backup ", name,
+                    " is kept: it is of another cluster, or has writes that this one lacks"));
+  }
+  for (const std::string& name : others.damaged) {
+    out.Hint(Concat("warning: ", name,
+                    " is damaged or unreadable, and is kept: `backup check` says why"));
+  }
+}
+
+void FinishRotation(const RotateBackups& command, const protocol::BackupOk& backup,
+                    BackupRotation* rotation, Printer* out) {
+  const absl::StatusOr<std::string> path = rotation->Publish(backup.covers);
+  if (!path.ok()) return out->Fail("bad_backup", path.status());
+  const absl::StatusOr<uint64_t> pruned = rotation->Prune(command.keep);
+  if (!pruned.ok()) return out->Fail("cannot_write", pruned.status());
+  const OtherBackups& others = rotation->others();
+  const std::string text = Concat(BackupSummary(*path, backup), "; pruned ", *pruned);
+  Printer::Members members = BackupMembers(backup);
+  members.push_back(TextMember("file", OneLine(*path)));
+  members.emplace_back("pruned", json::Json::Number(*pruned));
+  members.emplace_back("foreign", json::Json::Number(uint64_t{others.foreign.size()}));
+  members.emplace_back("damaged", json::Json::Number(uint64_t{others.damaged.size()}));
+  const bool is_bare = out->format() == OutputFormat::kBare;
+  if (is_bare) out->PrintNote(text);
+  out->Print(is_bare ? *path : text, std::move(members));
+  WarnOfKeptBackups(others, *out);
+  if (!command.metrics_file.empty()) {
+    const absl::Status written =
+        WriteFileAtomically(command.metrics_file, rotation->Metrics(backup.bytes));
+    if (!written.ok()) return out->Fail("cannot_write", written);
+  }
+  if (command.fails_on_foreign && others.foreign.size() + others.damaged.size() > 0) {
+    out->RaiseExitStatus(kForeignBackups);
+  }
+}
+
 }  // namespace
 
-void Shell::Do(const TakeBackup& command) {
-  if (!ClaimOutput(command.file, /*is_backup=*/true)) return;
+std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path) {
   // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
   // cluster, or of one that has lost data, would replace a good one.
   std::optional<uint32_t> cluster;
@@ -36,13 +92,15 @@ void Shell::Do(const TakeBackup& command) {
   };
   if (session_->index() > 0 &&
       !ForEachPage({.limit = 1, .keys_only = true}, /*counts=*/false, note_cluster)) {
-    return out_.PrintNote(kNoBackup);
+    out_.PrintNote(kNoBackup);
+    return std::nullopt;
   }
-  AtomicFile file(command.file, 0600);  // values may be secrets
+  AtomicFile file(path, 0600);  // values may be secrets
   if (file.status().ok() && isatty(file.fd()) != 0) {
-    return out_.Fail(
+    out_.Fail(
         "cannot_write",
         "a backup is binary, so it is not written to a terminal: name a file, or redirect stdout");
+    return std::nullopt;
   }
   protocol::BackupPieces pieces;
   std::optional<size_t> source;
@@ -62,20 +120,26 @@ void Shell::Do(const TakeBackup& command) {
     const auto* const piece = ReplyAs<protocol::BackupOk>(attempts);
     if (piece == nullptr) {
       bar.reset();
-      if (!attempts.reply) return ReportNoReply(attempts, kNoBackup);
+      if (!attempts.reply) {
+        ReportNoReply(attempts, kNoBackup);
+        return std::nullopt;
+      }
       Report(attempts, 0);
-      return out_.PrintNote(kNoBackup);
+      out_.PrintNote(kNoBackup);
+      return std::nullopt;
     }
     if (cluster && piece->covers.cluster != *cluster) {
       bar.reset();
-      return out_.Fail("token_other_cluster",
-                       Concat(nodes()[attempts.reply->endpoint],
-                              " belongs to another cluster than the session; ", kNoBackup));
+      out_.Fail("token_other_cluster",
+                Concat(nodes()[attempts.reply->endpoint],
+                       " belongs to another cluster than the session; ", kNoBackup));
+      return std::nullopt;
     }
     const absl::StatusOr<std::string> bytes = pieces.Take(*piece);
     if (!bytes.ok()) {
       bar.reset();
-      return out_.Fail("bad_backup", bytes.status());
+      out_.Fail("bad_backup", bytes.status());
+      return std::nullopt;
     }
     file.Write(*bytes);
     if (!source) bar.emplace(options_.watched, piece->bytes);
@@ -86,18 +150,41 @@ void Shell::Do(const TakeBackup& command) {
   }
   bar.reset();
   file.Complete();
-  if (!file.status().ok()) return out_.Fail("cannot_write", file.status());
-  if (SharesStderr(command.file)) return;
-  std::string covers;
-  protocol::AppendSessionText(last.covers, &covers);
-  std::string text = Concat("backed up to ", command.file == "-" ? "stdout" : command.file, ": ",
-                            last.bytes, " bytes, with all writes of cluster ");
-  AppendHex(last.covers.cluster, 8, &text);
-  ConcatTo(&text, " up to index ", last.covers.index);
+  if (!file.status().ok()) {
+    out_.Fail("cannot_write", file.status());
+    return std::nullopt;
+  }
+  return last;
+}
+
+void Shell::Do(const TakeBackup& command) {
+  if (!ClaimOutput(command.file, /*is_backup=*/true)) return;
+  if (std::error_code error;
+      command.file != "-" && std::filesystem::is_directory(command.file, error)) {
+    return out_.Fail("cannot_write", Concat("cannot write ", command.file,
+                                            ": Is a directory. Name a file, or add --keep N"));
+  }
+  const std::optional<protocol::BackupOk> backup = DownloadBackup(command.file);
+  if (!backup || SharesStderr(command.file)) return;
+  const std::string text = BackupSummary(command.file, *backup);
   if (out_.format() == OutputFormat::kBare) return out_.PrintNote(text);
-  out_.Print(text, {TypeMember("backup_ok"),
-                    TextMember("covers", covers),
-                    {"bytes", json::Json::Number(last.bytes)}});
+  out_.Print(text, BackupMembers(*backup));
+}
+
+void Shell::Do(const RotateBackups& command) {
+  BackupRotation rotation(command.directory);
+  if (const absl::Status opened = rotation.Open(); !opened.ok())
+    return out_.Fail("cannot_write", opened);
+  const Time deadline = caller_->Now() + options_.change_timeout.value_or(kSnapshotTimeout);
+  for (bool first = true; !rotation.TryLock(); first = false) {
+    if (first) out_.PrintNote(Concat("waiting for another backup to ", command.directory));
+    if (caller_->Now() >= deadline || !caller_->PauseUntil(caller_->Now() + Duration::Millis(50))) {
+      return out_.Fail("cannot_write",
+                       Concat("another backup still uses ", command.directory, "; ", kNoBackup));
+    }
+  }
+  const std::optional<protocol::BackupOk> backup = DownloadBackup(rotation.draft());
+  if (backup) FinishRotation(command, *backup, &rotation, &out_);
 }
 
 void Shell::Do(const CheckBackup& command) {

@@ -132,6 +132,7 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   const bool wait = arguments.TakeFlag("--wait");
   if (arguments.empty()) return arguments.Finish(ShowMembers{wait});
   client::ChangeMember change;
+  const bool if_missing = arguments.TakeFlag("--if-missing");
   change.force = arguments.TakeFlag("--force");
   if (arguments.TakeFlag("--learner")) change.role = client::Role::kLearner;
   arguments.RefuseOtherOptions();
@@ -152,6 +153,10 @@ absl::StatusOr<Command> ParseMembers(Arguments& arguments) {
   if (change.role == client::Role::kLearner && change.kind != Kind::kAdd) {
     arguments.ReportError(Concat("--learner is for new members; to make ", change.node,
                                  " a learner, use members demote"));
+  }
+  if (if_missing) {
+    if (change.kind != Kind::kAdd) arguments.ReportError("--if-missing is only for members add");
+    return arguments.Finish(AddIfMissing{std::move(change), wait});
   }
   if (wait) return arguments.Finish(CompleteChange{std::move(change)});
   return arguments.Finish(client::WriteRequest(std::move(change)));
@@ -263,11 +268,27 @@ absl::StatusOr<Command> ParseDiagram(Arguments& arguments) {
   return arguments.Finish(Diagram{arguments.empty() ? "session.html" : arguments.Text("the file")});
 }
 
-absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
-  if (arguments.empty() || arguments.Peek()->text != "check") {
-    arguments.RefuseOtherOptions();
+absl::StatusOr<Command> ParseNewBackup(Arguments& arguments) {
+  constexpr uint64_t kMaxKept = 10'000;
+  const auto keep = arguments.TakeNumberOption("--keep", "a number of backups", kMaxKept);
+  const auto metrics_file = arguments.TakeTextOption("--metrics-file", "a file");
+  const bool fails_on_foreign = arguments.TakeFlag("--fail-on-foreign");
+  arguments.RefuseOtherOptions();
+  if (!keep) {
+    if (metrics_file || fails_on_foreign)
+      arguments.ReportError("--metrics-file and --fail-on-foreign need --keep");
     return arguments.Finish(TakeBackup{arguments.Text("the file")});
   }
+  if (*keep == 0) arguments.ReportError("--keep must be at least 1");
+  if (metrics_file == "") arguments.ReportError("the name of the file must not be empty");
+  const std::string directory = arguments.Text("the directory");
+  if (directory == "-") arguments.ReportError("--keep needs a directory, not stdout");
+  return arguments.Finish(
+      RotateBackups{directory, *keep, metrics_file.value_or(""), fails_on_foreign});
+}
+
+absl::StatusOr<Command> ParseBackup(Arguments& arguments) {
+  if (arguments.empty() || arguments.Peek()->text != "check") return ParseNewBackup(arguments);
   arguments.Text("check");
   CheckBackup check;
   if (const std::optional<std::string> text = arguments.TakeTextOption("--session", "a token")) {

@@ -110,6 +110,14 @@ struct TakeBackup {
   std::string file;
   bool operator==(const TakeBackup&) const = default;
 };
+// Adds a backup to a directory, and prunes the old ones.
+struct RotateBackups {
+  std::string directory;
+  uint64_t keep = 1;
+  std::string metrics_file;  // may be empty
+  bool fails_on_foreign = false;
+  bool operator==(const RotateBackups&) const = default;
+};
 struct CheckBackup {
   std::string file;
   std::optional<client::Seen> session = {};
@@ -130,6 +138,11 @@ struct ShowMembers {
 struct CompleteChange {
   client::ChangeMember change;
   bool operator==(const CompleteChange&) const = default;
+};
+struct AddIfMissing {
+  client::ChangeMember change;
+  bool wait = false;
+  bool operator==(const AddIfMissing&) const = default;
 };
 struct Transfer {
   std::string to;  // empty: any other voter
@@ -203,7 +216,7 @@ using Command =
                  Restart, Partition, Lag, Hold, Heal, Record, Diagram, Help, Exit, ListKeys,
                  CountKeys, WatchKeys, Export, Import, ShowHealth, ShowReplicas, TakeBackup,
                  CheckBackup, WriteFromFile, Pasted, Ping, Clear, DataLimit, client::BatchRead,
-                 Exchange, DeleteKeys, LockAndRun>;
+                 Exchange, DeleteKeys, LockAndRun, RotateBackups, AddIfMissing>;
 
 // Parses one line of the prompt. Errors: InvalidArgument, whose one-line message says what is wrong
 // and how the command is used.

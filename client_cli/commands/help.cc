@@ -218,7 +218,12 @@ const std::vector<CommandHelp>& AllCommands() {
        "  The backup has all writes that were acknowledged before it began, and needs the access\n"
        "  admin. FILE is replaced when it is complete. The node's `restore` makes a new cluster\n"
        "  of it. `backup check` needs no cluster. FILE may be - for stdout or stdin.\n"
-       "    --session TOKEN  with check: say whether that cluster will honour this session\n"},
+       "    --session TOKEN      with check: say whether that cluster will honour this session\n"
+       "    --keep N             FILE is a directory: add a backup, and keep the newest N. "
+       "Damaged\n"
+       "                         backups and those of another history (foreign ones) always stay\n"
+       "    --metrics-file FILE  with --keep: write metrics for Prometheus' textfile collector\n"
+       "    --fail-on-foreign    with --keep: exit with status 5 if any are foreign or damaged\n"},
       {"export",
        {},
        "export [FILE] [--prefix PREFIX]",
@@ -276,6 +281,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  shows what is still to be done. A node that was removed can join again only without\n"
        "  its data: here, with `restart NODE --wipe`.\n"
        "    --wait       wait until the change is made, or alone: until all changes are\n"
+       "    --if-missing with add: change nothing, and succeed, if the node is a member already\n"
        "    --learner    the node gets all data, but has no vote\n"
        "    --force      also if most of the voters that are left do not answer\n"},
       {"transfer",

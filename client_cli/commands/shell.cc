@@ -30,7 +30,7 @@ bool NeedsSession(const Command& command) {
   return std::visit(
       []<typename T>(const T&) {
         return kIsAmong<T, client::ReadRequest, client::BatchRead, ListKeys, CountKeys, WatchKeys,
-                        Export, TakeBackup, Pasted, ShowSession>;
+                        Export, TakeBackup, RotateBackups, Pasted, ShowSession>;
       },
       command);
 }

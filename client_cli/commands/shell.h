@@ -122,11 +122,13 @@ class Shell final : public Host, private Reporter {
   void Do(const ShowHealth& health);
   void Do(const ShowReplicas& replicas);
   void Do(const TakeBackup& command);
+  void Do(const RotateBackups& command);
   void Do(const CheckBackup& command);
   void Do(const Use& use);
   void Do(const ShowStatus& status);
   void Do(const ShowMembers& members);
   void Do(const CompleteChange& command);
+  void Do(const AddIfMissing& command);
   void Do(const Transfer& transfer);
   void Do(const DataLimit& limit);
   void Do(const ShowSession& session);
@@ -150,6 +152,9 @@ class Shell final : public Host, private Reporter {
   void HintAtSemicolon() const;
   // Returns whether the write has taken effect.
   bool Deliver(const client::WriteRequest& request);
+  // These two report a failure, and return nullopt then.
+  std::optional<protocol::BackupOk> DownloadBackup(const std::string& path);
+  std::optional<protocol::MembersOk> CurrentMembers();
   void AwaitMembers(AwaitedMembers awaited);
   void ReportUnfinished(std::string_view reason, const MembersWait::Result& result);
   // Starts the node that `request` adds, if it is the client's to start. Returns false if that is

@@ -161,6 +161,44 @@ void Shell::Do(const CompleteChange& command) {
   expects_silence_ = false;
 }
 
+// After a linearizable read, a node knows every change that was accepted before.
+std::optional<protocol::MembersOk> Shell::CurrentMembers() {
+  client::Call read = CallFor(kReadOfNoKey, Endpoints(), options_.timeout);
+  read.plan.repeat = true;
+  client::AttemptsResult attempts = caller_->Run(std::move(read)).attempts;
+  if (attempts.reply && client::HasSeenTheState(attempts.reply->typed)) {
+    client::Call list = CallFor(client::TextOf(client::ListMembers{}), {attempts.reply->endpoint},
+                                options_.timeout);
+    list.plan.then_all = false;
+    attempts = caller_->Run(std::move(list)).attempts;
+  }
+  if (const auto* const members = ReplyAs<protocol::MembersOk>(attempts)) return *members;
+  Report(attempts, 0);
+  return std::nullopt;
+}
+
+void Shell::Do(const AddIfMissing& command) {
+  const std::optional<protocol::MembersOk> current = CurrentMembers();
+  if (!current) return;
+  client::ChangeMember change = command.change;
+  const auto member =
+      std::ranges::find(current->members, change.node, &protocol::MemberState::node);
+  if (member == current->members.end() || !member->wanted) {
+    return command.wait ? Do(CompleteChange{change}) : Do(client::WriteRequest(change));
+  }
+  const bool votes = member->wanted == MemberRole::kVoter;
+  const std::string text = Concat(
+      change.node, " was already added as a ", votes ? "voter" : "learner",
+      member->peer_address.empty() ? "" : " at ", member->peer_address, "; nothing was changed");
+  if (out_.format() == OutputFormat::kBare) {
+    out_.PrintNote(text);
+  } else {
+    out_.Print(text, {TypeMember("already_member"), TextMember("node", change.node)});
+  }
+  change.role = votes ? client::Role::kVoter : client::Role::kLearner;
+  if (command.wait) AwaitMembers({.change = change, .accepted_at = current->changed_at.value()});
+}
+
 void Shell::AwaitMembers(AwaitedMembers awaited) {
   awaited.longest_read = std::max(awaited.longest_read, options_.timeout);
   if (options_.change_timeout) awaited.deadline = caller_->Now() + *options_.change_timeout;

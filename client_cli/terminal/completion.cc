@@ -30,8 +30,8 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
   if (command == "help") return CommandNames(mode);
   if (command == "session") return {"reset"};
   if (command == "members") {
-    std::vector<std::string> words = {"add",    "remove",    "replace", "promote",
-                                      "demote", "--learner", "--force", "--wait"};
+    std::vector<std::string> words = {"add",       "remove",  "replace", "promote",     "demote",
+                                      "--learner", "--force", "--wait",  "--if-missing"};
     words.insert(words.end(), nodes.begin(), nodes.end());
     return words;
   }
@@ -46,7 +46,8 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
   if (command == "read") return {"--meta"};
   if (command == "write") return {"--ttl", "--if-index", "--file", "--json-file"};
   if (command == "delete") return {"--if-index"};
-  if (command == "backup") return {"check", "--session"};
+  if (command == "backup")
+    return {"check", "--session", "--keep", "--metrics-file", "--fail-on-foreign"};
   if (command == "export") return {"--prefix"};
   if (command == "keys" || command == "scan" || command == "count") {
     std::vector<std::string> words = {"--start",  "--end",           "--after",

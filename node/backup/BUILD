@@ -17,10 +17,12 @@ exports_files(
 bundled_library(
     name = "backup",
     srcs = [
+        "backup_directory.cc",
         "backup_file.cc",
         "restore.cc",
     ],
     hdrs = [
+        "backup_directory.h",
         "backup_file.h",
         "restore.h",
     ],
@@ -56,6 +58,7 @@ cc_library(
         "//common/process",
         "//common/text",
         "//common/text:files",
+        "//node/flags",
         "//node/inspect:commands",
         "//node/net:hello",
         "//node/storage/files",

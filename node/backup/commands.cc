@@ -8,11 +8,15 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
+#include <filesystem>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/process/names.h"
@@ -20,8 +24,10 @@
 #include "common/text/packed_format.h"
 #include "common/text/seekable_input.h"
 #include "common/text/text_file.h"
+#include "node/backup/backup_directory.h"
 #include "node/backup/backup_file.h"
 #include "node/backup/restore.h"
+#include "node/flags/timestamp.h"
 #include "node/inspect/commands.h"
 #include "node/net/peers/hello.h"
 #include "protocol/command_fields.h"
@@ -108,6 +114,42 @@ std::string_view Meaning(protocol::Verdict verdict) {
   return "will be refused after a restore: it has seen what the backup lacks";
 }
 
+// Returns `path`, or the newest backup in it if it is a directory.
+absl::StatusOr<std::string> ChooseBackup(storage::FileSystem* files, const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::is_directory(path, error)) {
+    std::vector<std::string> warnings;
+    absl::StatusOr<std::string> newest = NewestBackup(files, path, &warnings);
+    for (const std::string& warning : warnings) {
+      std::fprintf(stderr, "%s warning: %s\n", NodePrefix().c_str(), OneLine(warning).c_str());
+    }
+    return newest;
+  }
+  if (error != std::errc::no_such_file_or_directory) return path;
+  // An image without a shell has no other way to list them.
+  const auto names = BackupNames(*files, std::filesystem::path(path).parent_path() / ".");
+  if (!names.ok() || names->empty()) return path;
+  return absl::NotFoundError(Concat(path, ": ", error.message(), ". The backups beside it are ",
+                                    absl::StrJoin(names->rbegin(), names->rend(), ", ")));
+}
+
+// Adds the names of `others` in three lists, each in the order of `others`.
+void AddComparison(const Backup& backup, const std::vector<ListedBackup>& others,
+                   std::vector<json::Json::Member>* members) {
+  std::vector<json::Json> covered;
+  std::vector<json::Json> foreign;
+  std::vector<json::Json> damaged;
+  for (const ListedBackup& other : others) {
+    std::vector<json::Json>* list = &damaged;
+    if (other.covers.ok())
+      list = backup.Judge(*other.covers) == protocol::Verdict::kHolds ? &covered : &foreign;
+    list->push_back(json::Json::String(OneLine(other.name)));
+  }
+  members->emplace_back("covered", json::Json::Array(std::move(covered)));
+  members->emplace_back("foreign", json::Json::Array(std::move(foreign)));
+  members->emplace_back("damaged", json::Json::Array(std::move(damaged)));
+}
+
 }  // namespace
 
 Commands::Commands(CLI::App* app)
@@ -121,7 +163,11 @@ Commands::Commands(CLI::App* app)
                                  "verify a backup; exit status 3 if it is damaged, 10 if a cluster "
                                  "that is restored from it would refuse --session")) {
   for (CLI::App* command : {restore_, check_}) {
-    command->add_option("FILE", file_, "the backup; - is stdin")
+    command
+        ->add_option("FILE", file_,
+                     command == restore_
+                         ? "the backup, or a directory for the newest backup in it; - is stdin"
+                         : "the backup; - is stdin")
         ->required()
         ->check(ProblemWithPath);
   }
@@ -136,11 +182,24 @@ Commands::Commands(CLI::App* app)
         const std::string problem = net::ProblemWithName(name);
         return problem.empty() ? problem : Concat("the name ", problem);
       });
+  restore_->add_flag("--if-empty", if_empty_,
+                     "do nothing, with exit status 0, if --data-dir has the data of a cluster");
+  restore_
+      ->add_option("--bootstrap-until", bootstrap_until_,
+                   "do nothing, with exit status 0, after this time. Give `serve` the same one")
+      ->type_name("TIME")
+      ->check(flags::ProblemWithTimestamp);
   check_->add_option("--session", tokens_, "a session token; may be given several times")
       ->type_name("TOKEN")
       ->allow_extra_args(false)
       ->check(ProblemWithToken);
   check_->add_flag("--json", json_, "print one line of JSON");
+  check_
+      ->add_option(
+          "--compare", compared_dir_,
+          "also list the backups in DIR: those that FILE covers, foreign ones and damaged ones")
+      ->type_name("DIR")
+      ->needs("--json");
 }
 
 std::optional<int> Commands::Run(storage::FileSystem* files) const {
@@ -149,11 +208,33 @@ std::optional<int> Commands::Run(storage::FileSystem* files) const {
   return std::nullopt;
 }
 
+absl::StatusOr<std::string> Commands::ReasonToSkip(storage::FileSystem* files) const {
+  if (const auto until = flags::ParseTimestamp(bootstrap_until_); until && *until <= absl::Now()) {
+    const absl::Status removed = RemoveUnfinishedRestore(files, dir_, id_);
+    if (!removed.ok()) return removed;
+    return "the time in --bootstrap-until has passed";
+  }
+  if (!if_empty_) return "";
+  const absl::StatusOr<bool> has_data = HasClusterData(files, dir_, id_);
+  if (!has_data.ok()) return has_data.status();
+  return *has_data ? Concat(dir_, " has the data of a cluster") : "";
+}
+
 int Commands::RunRestore(storage::FileSystem* files) const {
   const SeekableInput input(file_);
   if (!input.status().ok()) return Fail(input.status(), input);
-  const absl::StatusOr<Restored> restored = Restore(files, input.path(), dir_, id_);
-  if (!restored.ok()) return Fail(Explained(restored.status(), input.path()), input);
+  const absl::StatusOr<std::string> skip = ReasonToSkip(files);
+  if (!skip.ok()) return Fail(skip.status(), input);
+  if (!skip->empty()) {
+    std::puts(OneLine(Concat("nothing is restored for ", id_, ", because ", *skip)).c_str());
+    return inspect::kExitWell;
+  }
+  const absl::StatusOr<std::string> path = ChooseBackup(files, input.path());
+  if (!path.ok()) return Fail(path.status(), input);
+  if (*path != input.path()) std::puts(OneLine(Concat("the newest backup is ", *path)).c_str());
+  const absl::StatusOr<Restored> restored =
+      Restore(files, *path, dir_, id_, if_empty_ ? IfWaiting::kReplaceOlder : IfWaiting::kRefuse);
+  if (!restored.ok()) return Fail(Explained(restored.status(), *path), input);
   std::puts(OneLine(Concat(id_, " has ", restored->description,
                            ". Restore it for every node of the new cluster, and start them with "
                            "--bootstrap"))
@@ -166,6 +247,9 @@ int Commands::RunCheck(storage::FileSystem* files) const {
   absl::StatusOr<Backup> backup =
       input.status().ok() ? ReadBackup(files, input.path()) : input.status();
   if (!backup.ok() && input.status().ok()) backup = Explained(backup.status(), input.path());
+  absl::StatusOr<std::vector<ListedBackup>> others = std::vector<ListedBackup>();
+  if (backup.ok() && !compared_dir_.empty()) others = ListBackups(files, compared_dir_);
+  if (!others.ok()) backup = others.status();
   if (!backup.ok() && !json_) return Fail(backup.status(), input);
   if (!backup.ok()) {
     const json::Json text =
@@ -191,6 +275,7 @@ int Commands::RunCheck(storage::FileSystem* files) const {
       members.emplace_back("reason",
                            json::Json::String(std::string(protocol::LabelOf(verdict).name)));
     }
+    if (!compared_dir_.empty()) AddComparison(*backup, *others, &members);
     text = json::Json::Object(std::move(members)).Spaced();
   }
   std::puts(text.c_str());

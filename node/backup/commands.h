@@ -21,6 +21,8 @@ class Commands {
   std::optional<int> Run(storage::FileSystem* files) const;
 
  private:
+  // Returns why the flags ask for no restore now, or an empty string.
+  absl::StatusOr<std::string> ReasonToSkip(storage::FileSystem* files) const;
   int RunRestore(storage::FileSystem* files) const;
   int RunCheck(storage::FileSystem* files) const;
 
@@ -30,6 +32,9 @@ class Commands {
   std::string dir_;
   std::string id_;
   std::vector<std::string> tokens_;
+  std::string bootstrap_until_;
+  std::string compared_dir_;
+  bool if_empty_ = false;
   bool json_ = false;
 };
 

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "node/backup/backup_directory.h"
 #include "node/backup/backup_file.h"
 #include "node/kv/history.h"
 #include "node/server/apply.h"
@@ -104,6 +105,11 @@ absl::Status CheckNoOtherBackup(FileSystem* files, const std::string& node_dir,
   return NotEmpty(node_dir, "another backup was restored there");
 }
 
+bool CoversWaiting(FileSystem* files, const std::string& node_dir, const Backup& backup) {
+  const absl::StatusOr<protocol::Session> waiting = ReadCovers(files, PathIn(node_dir));
+  return waiting.ok() && backup.Judge(*waiting) == protocol::Verdict::kHolds;
+}
+
 // A node takes such a directory for a sign that it has belonged to a cluster.
 absl::Status CheckNoFormerData(const FileSystem& files, const std::string& dir,
                                const NodeId& node) {
@@ -154,7 +160,7 @@ absl::Status Write(kv::StateMachine* state, const raft::Snapshot& snapshot,
 }  // namespace
 
 absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, const std::string& dir,
-                                 const NodeId& node) {
+                                 const NodeId& node, IfWaiting if_waiting) {
   const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
   absl::Status status = CheckUnused(files, node_dir, node);
   if (status.ok()) status = CheckNoFormerData(*files, dir, node);
@@ -165,13 +171,37 @@ absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, con
   const absl::StatusOr<std::unique_ptr<storage::Lock>> lock = files->TakeLock(node_dir + "/lock");
   if (!lock.ok()) return lock.status();
   status = CheckUnused(files, node_dir, node);  // a node may have run there meanwhile
-  if (status.ok()) status = CheckNoOtherBackup(files, node_dir, backup->snapshot);
+  const bool replaces =
+      if_waiting == IfWaiting::kReplaceOlder && CoversWaiting(files, node_dir, *backup);
+  if (status.ok() && !replaces) status = CheckNoOtherBackup(files, node_dir, backup->snapshot);
   // After a failure the draft stays, so that no node takes the directory for a new one.
   if (status.ok()) status = Copy(files, path, backup->snapshot, DraftIn(node_dir));
   if (status.ok()) status = files->Rename(DraftIn(node_dir), PathIn(node_dir));
   if (status.ok()) status = files->SyncDirectory(node_dir);
   if (!status.ok()) return status;
   return SummaryOf(*backup);
+}
+
+absl::StatusOr<bool> HasClusterData(FileSystem* files, const std::string& dir, const NodeId& node) {
+  const absl::StatusOr<std::vector<NodeId>> owners = storage::NodesWithData(files, dir);
+  if (!owners.ok()) return owners.status();
+  for (const NodeId& owner : *owners) {
+    // A stopped node may be this one under its former id.
+    if (owner == node || !storage::IsRunning(files, dir, owner)) return true;
+  }
+  if (absl::IsAlreadyExists(CheckNoFormerData(*files, dir, node))) return true;
+  // A restored node may have crashed while it received its first snapshot.
+  const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
+  return files->Lookup(PathIn(node_dir)).value_or(false) &&
+         absl::IsAlreadyExists(CheckUnused(files, node_dir, node));
+}
+
+absl::Status RemoveUnfinishedRestore(FileSystem* files, const std::string& dir,
+                                     const NodeId& node) {
+  const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
+  if (!files->Exists(DraftIn(node_dir))) return absl::OkStatus();
+  const absl::StatusOr<std::unique_ptr<storage::Lock>> lock = files->TakeLock(node_dir + "/lock");
+  return lock.ok() ? files->Remove(DraftIn(node_dir)) : lock.status();
 }
 
 absl::Status CheckNoUnfinishedRestore(const FileSystem& files, const std::string& node_dir) {

@@ -23,11 +23,24 @@ struct Restored {
   std::string description;
 };
 
+// What Restore does if another backup waits in the node's directory.
+enum class IfWaiting { kRefuse, kReplaceOlder };
+
 // Verifies the backup at `path`, and only then copies it into the directory of `node` in `dir`,
 // which must never have held a log entry, a snapshot or another backup. Errors: those of
 // ReadBackup, AlreadyExists, and those of the file system.
 absl::StatusOr<Restored> Restore(storage::FileSystem* files, const std::string& path,
-                                 const std::string& dir, const NodeId& node);
+                                 const std::string& dir, const NodeId& node,
+                                 IfWaiting if_waiting = IfWaiting::kRefuse);
+
+// Whether `dir` shows that the cluster of `node` exists already. If so, `serve` bootstraps no empty
+// cluster there.
+absl::StatusOr<bool> HasClusterData(storage::FileSystem* files, const std::string& dir,
+                                    const NodeId& node);
+
+// Lets a node start whose restore was interrupted, and is not wanted any more.
+absl::Status RemoveUnfinishedRestore(storage::FileSystem* files, const std::string& dir,
+                                     const NodeId& node);
 
 // FailedPrecondition if a restore into `node_dir` was interrupted.
 absl::Status CheckNoUnfinishedRestore(const storage::FileSystem& files,

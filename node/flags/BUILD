@@ -26,10 +26,12 @@ bundled_library(
     srcs = [
         "node_flags.cc",
         "settings.cc",
+        "timestamp.cc",
     ],
     hdrs = [
         "node_flags.h",
         "settings.h",
+        "timestamp.h",
     ],
     deps = [
         ":config_file",

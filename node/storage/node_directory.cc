@@ -83,6 +83,21 @@ absl::Status CheckReach(const std::string& node_dir, const Identity& identity,
              ", which only this node can have committed: a later part of the log is lost"));
 }
 
+// The identity names its cluster only some time after the first entry is on disk.
+absl::StatusOr<bool> HasEntries(FileSystem* file_system, const std::string& node_dir,
+                                const Identity& identity) {
+  if (identity.cluster) return true;
+  const absl::StatusOr<std::vector<std::string>> names = file_system->List(node_dir);
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (ParseSnapshotName(name)) return true;
+  }
+  const absl::StatusOr<FoundLog> log =
+      ReadLog(file_system, node_dir, identity.owner.incarnation, std::nullopt);
+  if (!log.ok()) return log.status();
+  return static_cast<bool>(log->last.index);
+}
+
 }  // namespace
 
 bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry) {
@@ -167,6 +182,35 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
     return named || SegmentNumber(name).has_value() || ParseSnapshotName(name).has_value();
   });
   return names;
+}
+
+absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
+                                                  const std::string& data_dir) {
+  const auto may_hide_data = [](const absl::Status& status) {
+    return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
+  };
+  const absl::StatusOr<std::vector<std::string>> names = file_system->List(data_dir);
+  if (may_hide_data(names.status())) return names.status();
+  std::vector<NodeId> nodes;
+  if (!names.ok()) return nodes;
+  for (const std::string& name : *names) {
+    const std::string node_dir = Concat(data_dir, "/", name);
+    const auto identity = ReadIdentity(file_system, node_dir);
+    if (may_hide_data(identity.status())) return identity.status();
+    if (!identity.ok() || !identity->has_value() || DirectoryName((*identity)->owner.id) != name) {
+      continue;
+    }
+    const absl::StatusOr<bool> has_entries = HasEntries(file_system, node_dir, **identity);
+    if (may_hide_data(has_entries.status())) return has_entries.status();
+    // A damaged log may have had some.
+    if (has_entries.value_or(true)) nodes.push_back((*identity)->owner.id);
+  }
+  return nodes;
+}
+
+bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node) {
+  return IsInUse(
+      file_system->ShareLock(Concat(data_dir, "/", DirectoryName(node), "/lock")).status());
 }
 
 }  // namespace tidemark::storage

@@ -45,6 +45,14 @@ absl::Status CheckTogether(const std::string& node_dir, const Identity& identity
 absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_system,
                                                     const std::string& node_dir);
 
+// Returns the nodes that have the data of a cluster in `data_dir`, which may be missing. Passes
+// over what is no node's directory, such as lost+found or a renamed copy.
+absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
+                                                  const std::string& data_dir);
+
+// Whether a process uses the directory of `node` in `data_dir`.
+bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node);
+
 // Whether the entry is in the history of `snapshot`, as far as that says. REQUIRES: there is a
 // snapshot.
 bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry);
