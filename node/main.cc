@@ -192,8 +192,9 @@ int FailUsage(const std::string& wrong) {
 std::string MisplacedFlagOfServe(const CLI::App& app) {
   for (const std::string& argument : app.remaining()) {
     const std::string flag = argument.substr(0, argument.find('='));
-    for (const char* known : {"--dev", "--nodes", "--id", "--cluster", "--bootstrap", "--config",
-                              "--client-listen", "--peer-listen", "--http-listen"}) {
+    for (const char* known :
+         {"--dev", "--nodes", "--id", "--cluster", "--bootstrap", "--bootstrap-until", "--config",
+          "--monitor-listen", "--client-listen", "--peer-listen", "--http-listen"}) {
       if (flag != known) continue;
       return Concat(flag, " is a flag of serve: begin with `", NameOf(Program::kNode), " serve`");
     }
@@ -211,6 +212,9 @@ int Main(int argc, char** argv) {
   if (argc > 1 && std::string_view(argv[1]) == "replica") {
     ReturnMemoryInBackground();
     return net::RunReplica(std::vector<std::string>(argv + 2, argv + argc));
+  }
+  if (argc > 1 && std::string_view(argv[1]) == "probe") {
+    return net::RunProbe(std::vector<std::string>(argv + 2, argv + argc));
   }
   CLI::App app(
       "Tidemark: a node of a replicated key-value store, whose clients read their own writes from "
@@ -232,6 +236,9 @@ int Main(int argc, char** argv) {
   const CLI::App* const replica = app.add_subcommand(
       "replica", Concat("serve reads from a copy that a node or another replica feeds: see `",
                         NameOf(Program::kNode), " replica --help`"));
+  const CLI::App* const probe =
+      app.add_subcommand("probe", Concat("ask a node or a replica whether it is ready: see `",
+                                         NameOf(Program::kNode), " probe --help`"));
   std::vector<std::string> warnings = protocol::UnknownVariables(protocol::VariablesOf::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
@@ -249,6 +256,7 @@ int Main(int argc, char** argv) {
   if (!done) done = backups.Run(storage::PosixFileSystem());
   if (done) return FinishStdout(NodePrefix(), *done);
   if (replica->parsed()) return FailUsage("replica must be the first argument");
+  if (probe->parsed()) return FailUsage("probe must be the first argument");
   const bool data_dir_given = app.count("--data-dir") > 0;
   ApplyMaelstrom(app, &flags);
   const std::string wrong =

@@ -18,5 +18,6 @@ int RunServe(std::vector<std::string> /*arguments*/) {
 }
 
 int RunReplica(std::vector<std::string> arguments) { return RunServe(std::move(arguments)); }
+int RunProbe(std::vector<std::string> arguments) { return RunServe(std::move(arguments)); }
 
 }  // namespace tidemark::net

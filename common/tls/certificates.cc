@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <limits>
 #include <new>
 #include <string_view>
 
@@ -59,6 +58,10 @@ std::string DateOf(std::time_t time) {
 }
 
 std::time_t EndOf(const X509* certificate) { return SecondsOf(X509_get0_notAfter(certificate)); }
+
+Validity ValidityOf(const X509* certificate) {
+  return {EndOf(certificate), SecondsOf(X509_get0_notBefore(certificate))};
+}
 
 // The text changes once a day, and at the end.
 void WarnOfEnd(std::string_view what, std::time_t end, std::time_t now,
@@ -213,10 +216,10 @@ bool Trust::IsInUse(const X509* ca, std::time_t now) const {
   return !renewed && !left_over;
 }
 
-std::time_t Trust::FirstEnd(std::time_t now) const {
-  std::time_t first = std::numeric_limits<std::time_t>::max();
+Validity Trust::FirstToExpire(std::time_t now) const {
+  Validity first;
   for (const X509* const ca : cas_) {
-    if (IsInUse(ca, now)) first = std::min(first, EndOf(ca));
+    if (IsInUse(ca, now)) first = std::min(first, ValidityOf(ca));
   }
   return first;
 }
@@ -294,10 +297,11 @@ void Identity::Warn(std::time_t now, std::vector<std::string>* warnings) const {
   }
 }
 
-std::time_t Identity::FirstEnd() const {
-  std::time_t first = EndOf(certificate());
+Validity Identity::FirstToExpire() const {
+  Validity first = ValidityOf(certificate());
   STACK_OF(X509)* const cas = chain();
-  for (int i = 0; i < sk_X509_num(cas); ++i) first = std::min(first, EndOf(sk_X509_value(cas, i)));
+  for (int i = 0; i < sk_X509_num(cas); ++i)
+    first = std::min(first, ValidityOf(sk_X509_value(cas, i)));
   return first;
 }
 

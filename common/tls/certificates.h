@@ -25,7 +25,7 @@ class Trust {
   bool Accepts(X509* certificate, STACK_OF(X509) * chain, Dates dates) const;
   // Appends what has expired at `now`, or will soon.
   void Warn(std::time_t now, std::vector<std::string>* warnings) const;
-  std::time_t FirstEnd(std::time_t now) const;
+  Validity FirstToExpire(std::time_t now) const;
 
  private:
   // While a CA is replaced, the file has the old one too.
@@ -53,7 +53,7 @@ class Identity {
   // Returns why the other side would refuse it, whichever CA that trusts; empty if it would not.
   std::string Flaw(Side side) const;
   void Warn(std::time_t now, std::vector<std::string>* warnings) const;
-  std::time_t FirstEnd() const;
+  Validity FirstToExpire() const;
 
  private:
   std::string file_;

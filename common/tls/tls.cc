@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <limits>
 #include <new>
 #include <optional>
 #include <utility>
@@ -373,11 +372,10 @@ std::vector<std::string> Tls::Warnings(std::time_t now) const {
   return warnings;
 }
 
-std::time_t Tls::FirstEnd(std::time_t now) const {
+Validity Tls::FirstToExpire(std::time_t now) const {
   const std::shared_ptr<const Credentials> used = shared_->Get();
-  constexpr std::time_t kNever = std::numeric_limits<std::time_t>::max();
-  return std::min(used->own != nullptr ? used->own->FirstEnd() : kNever,
-                  used->trust != nullptr ? used->trust->FirstEnd(now) : kNever);
+  return std::min(used->own != nullptr ? used->own->FirstToExpire() : Validity(),
+                  used->trust != nullptr ? used->trust->FirstToExpire(now) : Validity());
 }
 
 std::unique_ptr<Transport> Tls::Accept(int fd, const std::string* refusal) const {

@@ -2,8 +2,10 @@
 #ifndef TIDEMARK_COMMON_TLS_TLS_H_
 #define TIDEMARK_COMMON_TLS_TLS_H_
 
+#include <compare>
 #include <ctime>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <string>
 #include <vector>
@@ -43,6 +45,13 @@ struct TlsUse {
   std::function<absl::Status(const std::vector<std::string>& uris)> check;
 };
 
+// When a certificate is valid. The one that expires first is the smallest.
+struct Validity {
+  std::time_t end = std::numeric_limits<std::time_t>::max();
+  std::time_t begin = 0;
+  auto operator<=>(const Validity&) const = default;
+};
+
 class Tls {
  public:
   // Reads the files. Returns InvalidArgument if one is unusable, and the errors of `use.check`; the
@@ -61,9 +70,9 @@ class Tls {
   Reloaded Reload(bool always);
   // Returns what the operator should mend at the time `now`, such as what expires within 30 days.
   std::vector<std::string> Warnings(std::time_t now) const;
-  // Returns when the first of the certificates expires about which Warnings would warn. REQUIRES:
+  // Of the certificates about which Warnings would warn, the one that expires first. REQUIRES:
   // there is a certificate or a CA.
-  std::time_t FirstEnd(std::time_t now) const;
+  Validity FirstToExpire(std::time_t now) const;
   // These are like NewPlainTransport. The transports may outlive this object.
   // A `refusal` takes the place of the one in TlsUse, and must outlive the transport.
   std::unique_ptr<Transport> Accept(int fd, const std::string* refusal = nullptr) const;

@@ -60,6 +60,7 @@ bundled_library(
         "//common/base",
         "//common/json",
         "//common/net:connection",
+        "//common/process",
         "//common/text",
         "//common/text:files",
         "//node/host",

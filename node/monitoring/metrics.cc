@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
+#include <map>
 #include <optional>
 #include <string_view>
 
@@ -106,6 +107,22 @@ void ExposeTokenRequests(const net::Tokens* tokens, Exposition* out) {
   for (const auto& [id, token] : *table) out->Add(token.requests->load(), {{"token_id", id}});
 }
 
+void ExposeCertificates(const net::Security& security, Exposition* out) {
+  const std::time_t now = std::time(nullptr);
+  std::map<std::string_view, net::Validity> ports;
+  if (const net::Tls* tls = security.tls_for_clients()) ports["clients"] = tls->FirstToExpire(now);
+  if (const net::Tls* tls = security.tls_for_peers()) ports["peers"] = tls->FirstToExpire(now);
+  out->Metric("tidemark_certificate_remaining_seconds",
+              "The time until the first certificate or CA of a port expires.");
+  for (const auto& [port, valid] : ports) {
+    out->Add(Duration::Millis((valid.end - now) * 1'000), {{"port", port}});
+  }
+  out->Metric("tidemark_certificate_lifetime_seconds", "The whole lifetime of that certificate.");
+  for (const auto& [port, valid] : ports) {
+    out->Add(Duration::Millis((valid.end - valid.begin) * 1'000), {{"port", port}});
+  }
+}
+
 }  // namespace
 
 void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
@@ -201,15 +218,7 @@ void ExposeMachine(const std::string& directory, const net::Security& security, 
     out->Metric("tidemark_disk_size_bytes", "The size of its file system.")
         .Add(uint64_t{disk.f_blocks} * disk.f_frsize);
   }
-  out->Metric("tidemark_certificate_remaining_seconds",
-              "The time until the first certificate or CA of a port expires.");
-  const std::time_t now = std::time(nullptr);
-  const auto add = [out, now](std::string_view port, const net::Tls* tls) {
-    if (tls != nullptr)
-      out->Add(Duration::Millis((tls->FirstEnd(now) - now) * 1'000), {{"port", port}});
-  };
-  add("clients", security.tls_for_clients());
-  add("peers", security.tls_for_peers());
+  ExposeCertificates(security, out);
   ExposeProcess(out);
 }
 

@@ -8,6 +8,7 @@
 
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
@@ -22,31 +23,62 @@ constexpr Duration kBetweenAsks = Duration::Millis(250);
 // A page asks each second. What was heard before such a pause is not shown.
 constexpr Duration kMaxPause = Duration::Millis(5'000);
 
-void FinishProbe(protocol::Reply&& reply, http::Exchange* exchange) {
-  auto* const error = std::get_if<protocol::Error>(&reply.body);
-  if (error == nullptr || error->code == protocol::ErrorCode::kKeyMissing) {
-    return RespondWith("ready", exchange);
+// Returns an empty string if this incarnation has its intended role in the committed configuration.
+// In a joint one it needs the role in both halves, or one of the two quorums would still lack it.
+std::string WhyNotAMember(const server::Server& server) {
+  const raft::Raft& raft = server.raft();
+  const WantedMember* const wanted = server.machine().membership().Find(server.node_id());
+  const raft::Configuration* const committed = raft.log().ConfigurationAt(raft.commit_index());
+  if (wanted == nullptr || committed == nullptr)
+    return Concat(server.node_id(), " is not a member, or is being removed");
+  const auto is_self = [&](const raft::ConfiguredMember& member) {
+    return member.node == raft.self() && member.role == wanted->role;
+  };
+  if (std::ranges::any_of(committed->members, is_self) &&
+      (!committed->former || std::ranges::any_of(committed->former->members, is_self))) {
+    return "";
   }
-  exchange->Fail({503, std::move(*error)});
+  return Concat(server.node_id(), " is not a ",
+                wanted->role == MemberRole::kVoter ? "voter" : "learner", " yet: `",
+                NameOf(Program::kClient), " members` shows what is pending");
+}
+
+void FinishProbe(const Parts* parts, Readiness wanted, protocol::Reply&& reply,
+                 http::Exchange* exchange) {
+  auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error != nullptr && error->code != protocol::ErrorCode::kKeyMissing) {
+    return exchange->Fail({503, std::move(*error)});
+  }
+  if (wanted == Readiness::kServes) return RespondWith("ready", exchange);
+  // After the read, so that the configuration is fresh too.
+  parts->core->Put([parts, resume = exchange->Suspend()] {
+    resume([why = WhyNotAMember(parts->node->server())](http::Exchange* resumed) {
+      if (why.empty()) return RespondWith("ready", resumed);
+      resumed->Fail({503, {.code = protocol::ErrorCode::kUnavailable, .text = why}});
+    });
+  });
 }
 
 // The probe is a read that this node has to serve itself, so no rule of its own can disagree with
 // what clients get.
-void ServeReadiness(http::Exchange* exchange) {
+void ServeReadiness(const Parts* parts, http::Exchange* exchange, Readiness wanted) {
   // With a bound of zero it would wait for a leader for as long as any request may take.
   const Duration bound = std::max(exchange->site().max_staleness, Duration::Millis(1));
   protocol::RywReadRequest read{
       .key = std::string(net::kProbedKey),
       .prefer_follower = true,
       .bounds = {bound, protocol::IfBehind::kWait, exchange->site().stale_if_error}};
-  exchange->Ask({.body = std::move(read)}, [](protocol::Reply&& reply, http::Exchange* answered) {
-    const auto* const error = std::get_if<protocol::Error>(&reply.body);
-    if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {
-      return FinishProbe(std::move(reply), answered);
-    }
-    // Until all members are upgraded, the reads of HTTP are linearizable.
-    answered->Ask({.body = protocol::ReadRequest{std::string(net::kProbedKey)}}, FinishProbe);
-  });
+  if (wanted == Readiness::kMember) read.bounds.stale_if_error.reset();
+  const auto finish = std::bind_front(FinishProbe, parts, wanted);
+  exchange->Ask(
+      {.body = std::move(read)}, [finish](protocol::Reply&& reply, http::Exchange* answered) {
+        const auto* const error = std::get_if<protocol::Error>(&reply.body);
+        if (error == nullptr || error->reason != protocol::Reason::kLevelTooLow) {
+          return finish(std::move(reply), answered);
+        }
+        // Until all members are upgraded, the reads of HTTP are linearizable.
+        answered->Ask({.body = protocol::ReadRequest{std::string(net::kProbedKey)}}, finish);
+      });
 }
 
 }  // namespace
@@ -63,9 +95,9 @@ void Monitor::AddRoutes(std::vector<http::Route>* routes) {
   const auto metrics = [this] { return MetricsOfCore(Exposition::Form::kFull); };
   const auto page = [this](http::Exchange* exchange) { ServeCluster(exchange); };
   const auto reports = [this](OnReports done) { replicas_.Collect(std::move(done)); };
+  const auto readiness = std::bind_front(ServeReadiness, &parts_);
   AddProbeRoutes(
-      {parts_.core, parts_.security, parts_.directory, ServeReadiness, metrics, page, reports},
-      routes);
+      {parts_.core, parts_.security, parts_.directory, readiness, metrics, page, reports}, routes);
 }
 
 // It answers with what it has, so a distant or silent member delays nothing.

@@ -284,7 +284,7 @@ class Metrics(unittest.TestCase):
         def listed(section):
             return set(re.findall(r"`(\w+)`", "".join(re.findall(r"^\| (`.*?) \|", section, re.MULTILINE))))
 
-        _, for_nodes, for_replicas = re.split(r"(?m)^#+ Metrics.*", MANUAL)
+        _, for_nodes, for_replicas, _ = re.split(r"(?m)^#+ Metrics.*", MANUAL)
         self.assertEqual({*exposed(of_node), "disk_free_bytes", "disk_size_bytes"}, listed(for_nodes))
         self.assertEqual(exposed(of_replica) - exposed(of_node), listed(for_replicas))
         if not shutil.which("promtool"):

@@ -41,6 +41,17 @@ void ServeReplicas(const Probes& probes, http::Exchange* exchange) {
   });
 }
 
+void StartReadinessProbe(const Probes& probes, http::Exchange* exchange) {
+  const std::string* const member = exchange->Find("member");
+  if (member == nullptr || *member == "false" || *member == "0") {
+    return probes.serve_readiness(exchange, Readiness::kServes);
+  }
+  if (*member == "true" || *member == "1" || !exchange->parameters().front().has_value) {
+    return probes.serve_readiness(exchange, Readiness::kMember);
+  }
+  exchange->Fail(http::Malformed("the parameter member must be true or false"));
+}
+
 }  // namespace
 
 std::string JsonString(std::string_view text) {
@@ -73,17 +84,20 @@ void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes) {
     });
   };
   const auto replicas = [probes](http::Exchange* exchange) { ServeReplicas(probes, exchange); };
+  const auto readiness = [probes](http::Exchange* exchange) {
+    StartReadinessProbe(probes, exchange);
+  };
   constexpr http::RouteTraits kLiveness{.any_host = true, .for_monitoring = true};
   // A node that accepts no further client is not ready for one.
   constexpr http::RouteTraits kReadiness{.any_host = true};
   routes->insert(routes->end(),
                  {{"GET", "/livez", Access::kNone, {}, liveness, kLiveness},
-                  {"GET", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
+                  {"GET", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
                   // haproxy probes with OPTIONS unless it is given a method, and at / unless it is
                   // given a path.
                   {"OPTIONS", "/livez", Access::kNone, {}, liveness, kLiveness},
-                  {"OPTIONS", "/readyz", Access::kNone, {}, probes.serve_readiness, kReadiness},
-                  {"OPTIONS", "/", Access::kNone, {}, probes.serve_readiness, kReadiness},
+                  {"OPTIONS", "/readyz", Access::kNone, {"member"}, readiness, kReadiness},
+                  {"OPTIONS", "/", Access::kNone, {}, readiness, kReadiness},
                   {"GET", "/metrics", Access::kRead, {}, metrics, {.for_monitoring = true}},
                   {"GET", "/v1/replicas", Access::kRead, {}, replicas},
                   {"GET", "/live.json", Access::kRead, {}, probes.serve_page_data},

@@ -15,11 +15,16 @@
 
 namespace tidemark::monitoring {
 
+enum class Readiness {
+  kServes,  // /readyz
+  kMember,  // /readyz?member=true
+};
+
 struct Probes {
   net::Mailbox* core = nullptr;  // for tasks
   const net::Security* security = nullptr;
   std::string directory;  // empty: there is none
-  std::function<void(http::Exchange*)> serve_readiness;
+  std::function<void(http::Exchange*, Readiness)> serve_readiness;
   std::function<std::string()> metrics_of_core;  // is called between two steps
   std::function<void(http::Exchange*)> serve_page_data;
   std::function<void(OnReports)> collect_reports;  // is called between two steps

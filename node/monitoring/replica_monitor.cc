@@ -67,8 +67,9 @@ protocol::ReadBounds DefaultBounds(const http::Site& site) {
 }
 
 // The probe is never forwarded. Otherwise a replica that only passes requests on would be ready.
-void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange) {
-  const protocol::ReadBounds bounds = DefaultBounds(exchange->site());
+void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange, Readiness wanted) {
+  protocol::ReadBounds bounds = DefaultBounds(exchange->site());
+  if (wanted == Readiness::kMember) bounds.stale_if_error.reset();
   parts.core->Put([replica = parts.replica, bounds, resume = exchange->Suspend()] {
     resume([why = replica->WhyNotReady(bounds, net::Now())](http::Exchange* resumed) {
       if (!why) return RespondWith("ready", resumed);
@@ -108,8 +109,8 @@ void ServeLazyReport(const ReplicaParts& parts, bool clears, http::Exchange* exc
 }  // namespace
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes) {
-  const auto readiness = [parts](http::Exchange* exchange) {
-    ServeReplicaReadiness(parts, exchange);
+  const auto readiness = [parts](http::Exchange* exchange, Readiness wanted) {
+    ServeReplicaReadiness(parts, exchange, wanted);
   };
   const Time started_at = net::Now();
   const auto metrics = [parts, started_at] {

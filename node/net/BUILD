@@ -160,9 +160,12 @@ cc_library(
 bundled_library(
     name = "serve",
     srcs = [
+        "bootstrap_deadline.cc",
+        "command/bootstrap_checks.cc",
         "command/client_flags.cc",
         "command/dev_cluster.cc",
         "command/open_files.cc",
+        "command/probe_command.cc",
         "command/serve_flags.cc",
         "command/usage.cc",
         "driver.cc",
@@ -177,6 +180,8 @@ bundled_library(
         "step_scheduler.cc",
     ],
     hdrs = [
+        "bootstrap_deadline.h",
+        "command/bootstrap_checks.h",
         "command/client_flags.h",
         "command/dev_cluster.h",
         "command/open_files.h",
@@ -224,6 +229,7 @@ bundled_library(
         "//node/replica",
         "//node/server",
         "//node/server:interface",
+        "//node/storage",
         "//node/storage/files",
         "//node/storage/wal",
         "//node/wire/peer",

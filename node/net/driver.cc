@@ -25,6 +25,16 @@ constexpr Duration kGiveUpTimeout = Duration::Millis(500);
 constexpr std::chrono::seconds kExitTimeout(5);
 constexpr int kShutdownPollMs = 10;
 
+// The port of --monitor-listen has no TLS, so it must not ask for an access token.
+http::Site MonitorSite(http::Site site) {
+  std::erase_if(site.routes, [](const http::Route& route) {
+    return route.path != "/livez" && route.path != "/readyz" && route.path != "/metrics";
+  });
+  for (http::Route& route : site.routes) route.access = Access::kNone;
+  site.checks_host = false;
+  return site;
+}
+
 }  // namespace
 
 Driver::Driver(ClientSide side, const Limits& limits, Signals* signals, logging::Log* log)
@@ -119,6 +129,12 @@ void Driver::ServeHttp(const Ports& ports) {
     clients_->ListenOn(socket.fd, security_->client_transport(&needs_https_),
                        http::ProtocolOf(&site_));
     Log(logging::Level::kInfo, Concat(side_.id, " serves HTTP on ", socket.endpoint.ToString()));
+  }
+  monitor_site_ = MonitorSite(site_);
+  for (const ListeningSocket& socket : ports.monitor) {
+    clients_->ListenOn(socket.fd, NewPlainTransport, http::ProtocolOf(&monitor_site_));
+    Log(logging::Level::kInfo,
+        Concat(side_.id, " serves probes and metrics on ", socket.endpoint.ToString()));
   }
 }
 

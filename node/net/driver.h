@@ -35,9 +35,12 @@ namespace tidemark::net {
 
 // How a process serves its clients.
 struct ClientSide {
+  bool serves_http() const { return http_listen || monitor_listen; }
+
   NodeId id;
   Address client_listen;
   std::optional<Address> http_listen;
+  std::optional<Address> monitor_listen;
   http::Site http;
   size_t io_threads = 1;
   // The core takes everything at once, so this limits the memory of what it has taken.
@@ -133,6 +136,7 @@ class Driver {
   Mailbox client_mailbox_;  // is emptied when `requests_` is empty
   RequestQueue requests_;
   std::string needs_https_;  // the response to HTTP without TLS, if there is a certificate
+  http::Site monitor_site_;
   StepTimes step_times_;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();

@@ -9,6 +9,8 @@
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/process/names.h"
+#include "common/text/shell_word.h"
+#include "node/flags/timestamp.h"
 #include "node/kv/commands/command_bytes.h"
 #include "node/log_messages/server_notices.h"
 #include "node/storage/files/file_system.h"
@@ -23,8 +25,22 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
-constexpr char kBootstrapAdvice[] =
-    "If this is to be a new cluster, start each of its nodes once with --bootstrap";
+
+std::string BootstrapAdvice(const NetworkOptions& options) {
+  if (!options.bootstrap_until) {
+    return "If this is to be a new cluster, start each of its nodes once with --bootstrap";
+  }
+  return Concat(
+      "If this is to be a new or restored cluster, start each of its nodes with --bootstrap-until ",
+      flags::TimestampInAnHour());
+}
+
+std::string NotAddedText(const NetworkOptions& options) {
+  const std::string& address = options.server.raft.peer_address;
+  return Concat(options.id, " has found a running cluster, but is not a member yet: add it with `",
+                NameOf(Program::kClient), " members add ", ShellWord(options.id), " ",
+                address.empty() ? "HOST:PORT" : ShellWord(address), "`");
+}
 
 std::vector<NodeId> NamesIn(const std::map<NodeId, Address>& nodes) {
   std::vector<NodeId> names;
@@ -48,7 +64,7 @@ LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& 
 std::string AwaitedLeader(const NetworkOptions& options) {
   if (!options.start.join) {
     return Concat("does not bootstrap a cluster: it waits for the leader of an existing one. ",
-                  kBootstrapAdvice);
+                  BootstrapAdvice(options));
   }
   std::string cluster;
   AppendHex(options.start.join->value(), 8, &cluster);
@@ -80,7 +96,17 @@ absl::Status NetworkDriver::StartCore() {
   Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
   const bool is_empty = storage->recovered.log.empty() && !storage->recovered.snapshot;
   const bool had_data = start->had_data();
-  bootstraps_ = options_.server.raft.may_bootstrap && !had_data;
+  server::Options server = options_.server;
+  bootstrap_deadline_.Update();  // not earlier, because a restored backup takes time to load
+  if (bootstrap_deadline_.passed()) {
+    server.raft.may_bootstrap = false;
+    server.bootstrap_after.reset();
+  }
+  bootstraps_ = server.raft.may_bootstrap && !had_data;
+  if (is_empty && bootstrap_deadline_.passed()) {
+    Log(logging::Level::kWarning,
+        Concat(options_.id, " has no data, and the time in --bootstrap-until has passed"));
+  }
   if (is_empty && !bootstraps_) {
     Log(logging::Level::kInfo, Concat(options_.id, " has no data and ", AwaitedLeader(options_)));
   }
@@ -90,8 +116,8 @@ absl::Status NetworkDriver::StartCore() {
   const auto announce = [this, runs] {
     if (runs == disk_workers::Runs::kInThread) AnnounceDiskEvents();
   };
-  node_ = std::make_unique<host::LocalNode>(options_.server, std::move(start), *std::move(storage),
-                                            runs, Now(), front_end, announce);
+  node_ = std::make_unique<host::LocalNode>(server, std::move(start), *std::move(storage), runs,
+                                            Now(), front_end, announce);
   started_at_ = Now();
   if (is_empty && !options_.start.join && !had_data)
     missing_report_at_ = started_at_ + kMissingReportInterval;
@@ -170,6 +196,7 @@ void NetworkDriver::Step() {
   std::vector<server::Input> inputs = TakeInputs();
   const Time begun_at = Now();
   log_->PassDeadline(begun_at);
+  if (node_->server().raft().log().empty()) UpdateEmptyNode(&inputs);
   if (node_->deadline() <= begun_at) inputs.emplace_back(server::DeadlinePassed{});
   if (phase() == Phase::kHandingOver) inputs.emplace_back(server::TransferLeadership{});
   if (phase() == Phase::kFinishing) {
@@ -248,8 +275,13 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
   // Only this front end has the flag.
   auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
-      node_->server().raft().unbootstrapped() && !options_.start.join && !node_->had_data()) {
-    ConcatTo(&error->text, ". ", kBootstrapAdvice);
+      node_->server().raft().log().empty()) {
+    if (not_added_) {
+      error->text = NotAddedText(options_);
+    } else if (node_->server().raft().unbootstrapped() && !options_.start.join &&
+               !node_->had_data()) {
+      ConcatTo(&error->text, ". ", BootstrapAdvice(options_));
+    }
   }
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
@@ -259,17 +291,36 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
 
 void NetworkDriver::Emit(const server::Event& event) {
   observer_.Emit(event);
+  // The core would blame the network for the missing votes.
+  const bool awaits_votes =
+      std::get_if<raft::AwaitsBootstrap>(std::get_if<raft::Event>(&event)) != nullptr;
+  if (awaits_votes && (not_added_ || bootstrap_deadline_.passed())) return;
   log_->Emit(Now(), log_messages::NoticeFor(options_.id, event), log_messages::KindOf(event));
 }
 
 void NetworkDriver::UpdateLinks() {
   View view = ViewOf(node_->server());
-  view.had_data = node_->had_data();
+  view.had_data = node_->had_data() || bootstrap_deadline_.passed();  // both void --bootstrap
   peers_->Update(view);
 }
 
+void NetworkDriver::UpdateEmptyNode(std::vector<server::Input>* inputs) {
+  const auto warn = [this](std::string text) {
+    log_->Emit(Now(), {logging::Level::kWarning, std::move(text), "leader"});
+  };
+  const bool was_reported = not_added_;
+  not_added_ = node_->server().raft().leader().empty() && peers_->links().IsUnlisted();
+  if (not_added_ && !was_reported) warn(NotAddedText(options_));
+  bootstrap_deadline_.Update();
+  bootstrap_deadline_.RemoveBlocked(inputs);
+  if (bootstrap_deadline_.passed() && std::exchange(bootstraps_, false) && !not_added_) {
+    warn(Concat("the time in --bootstrap-until has passed, so ", options_.id, " ",
+                AwaitedLeader(options_)));
+  }
+}
+
 void NetworkDriver::ReportMissingPeers(Time now) {
-  if (!node_->server().raft().log().empty()) {
+  if (!node_->server().raft().log().empty() || not_added_) {
     missing_report_at_ = Time::Never();
     return;
   }
@@ -277,8 +328,8 @@ void NetworkDriver::ReportMissingPeers(Time now) {
     missing_report_at_ = Time::Never();
     if (node_->server().raft().cluster()) return;
     return Log(logging::Level::kWarning,
-               Concat(options_.id, " has no data, and no leader has called it. ", kBootstrapAdvice,
-                      "; otherwise add it to the members"));
+               Concat(options_.id, " has no data, and no leader has called it. ",
+                      BootstrapAdvice(options_), "; otherwise add it to the members"));
   }
   missing_report_at_ = now + kMissingReportInterval;
   const std::string missing = peers_->links().DescribeMissing(now);

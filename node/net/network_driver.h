@@ -20,6 +20,7 @@
 #include "node/logging/log.h"
 #include "node/monitoring/monitor.h"
 #include "node/monitoring/observer.h"
+#include "node/net/bootstrap_deadline.h"
 #include "node/net/driver.h"
 #include "node/net/memory_guard.h"
 #include "node/net/peers/peer_context.h"
@@ -37,6 +38,7 @@ struct NetworkOptions : ClientSide {
   PeerOptions peers;
   server::Options server;
   host::StartOptions start;
+  std::optional<absl::Time> bootstrap_until;
   std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
 };
 
@@ -70,11 +72,16 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.
   void ReportMissingPeers(Time now);
+  // Before each step of a node without data: finds out whether it may still bootstrap, and whether
+  // it has to be added.
+  void UpdateEmptyNode(std::vector<server::Input>* inputs);
 
   // FrontEnd
   void Emit(const server::Event& event) override;
   void Log(logging::Level level, std::string text) override { Driver::Log(level, std::move(text)); }
-  void Send(server::PeerMessage message) override { peers_->Send(std::move(message)); }
+  void Send(server::PeerMessage message) override {
+    if (!bootstrap_deadline_.Blocks(message)) peers_->Send(std::move(message));
+  }
   void SendReply(protocol::Reply&& reply) override;
   void AdoptLimits(const Limits& limits) override { limits_.Set(limits); }
 
@@ -89,6 +96,8 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   Time started_at_;
   Time missing_report_at_ = Time::Never();  // Never if this node does not wait for a bootstrap
   bool bootstraps_ = false;
+  BootstrapDeadline bootstrap_deadline_{options_.bootstrap_until};
+  bool not_added_ = false;  // as long as it has no data: its peers have a cluster without it
   std::optional<MemoryGuard> memory_guard_;
   Time guard_again_at_;  // of a leader: it has asked for a limit
   Time warn_again_at_;   // of a follower

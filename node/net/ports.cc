@@ -132,6 +132,12 @@ absl::StatusOr<Ports> OpenPorts(const ClientSide& options, const NetworkOptions*
     CloseExposed(check, warn, &ports.http);
     WarnOfLoopbackName("--http-listen", *at, ports.http, warn);
   }
+  if (const std::optional<Address>& at = options.monitor_listen) {
+    const auto monitor = AwaitAndListen(*at, StartLookUp(loop, *at), signals);
+    if (!monitor.ok()) return monitor.status();
+    ports.monitor = *monitor;
+    WarnOfLoopbackName("--monitor-listen", *at, ports.monitor, warn);
+  }
   WarnOfOpenPorts(options, ports, warn);
   WarnOfLoopbackName("--client-listen", options.client_listen, ports.clients, warn);
   if (node == nullptr) return ports;

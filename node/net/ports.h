@@ -22,6 +22,7 @@ struct Ports {
   std::vector<ListeningSocket> clients;
   std::vector<ListeningSocket> peers;
   std::vector<ListeningSocket> http;
+  std::vector<ListeningSocket> monitor;
 };
 
 // Returns Cancelled if the node is told to stop while a name is looked up. Other errors have an

@@ -11,36 +11,17 @@
 #include "common/net/clock.h"
 #include "common/process/names.h"
 #include "node/flags/settings.h"
-#include "node/host/node_start.h"
 #include "node/logging/log.h"
+#include "node/net/command/bootstrap_checks.h"
 #include "node/net/command/dev_cluster.h"
 #include "node/net/command/open_files.h"
 #include "node/net/command/serve_flags.h"
 #include "node/net/command/usage.h"
 #include "node/net/network_driver.h"
 #include "node/net/signals.h"
-#include "node/storage/files/file_system.h"
 
 namespace tidemark::net {
 namespace {
-
-// Otherwise a new and empty cluster would take the clients' writes.
-absl::Status ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
-  if (!options->server.raft.may_bootstrap) return absl::OkStatus();
-  storage::Owner owner{options->id, {}, /*may_differ=*/true};
-  for (const auto& [name, address] : options->cluster) owner.node_ids.push_back(name);
-  const absl::StatusOr<std::string> sign =
-      host::SignOfACluster(storage::PosixFileSystem(), options->start.directory, owner);
-  if (!sign.ok() || sign->empty()) return sign.status();
-  options->server.raft.may_bootstrap = false;
-  options->server.bootstrap_after.reset();
-  log->Emit(Now(), {logging::Level::kWarning,
-                    Concat(options->id, " does not bootstrap a cluster, because ", *sign, ", and ",
-                           options->id,
-                           " has none. Is its volume mounted, and is it the right one? If its data "
-                           "is lost, it gets all of it from the leader")});
-  return absl::OkStatus();
-}
 
 int RunNode(const ServeFlags& flags) {
   NetworkOptions options;
@@ -53,10 +34,10 @@ int RunNode(const ServeFlags& flags) {
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
   }
   // The nodes of --dev share their directory and start together, so no volume can be missing.
-  const absl::Status checked = flags.dev ? absl::OkStatus() : ForbidSecondBootstrap(&options, &log);
+  const absl::Status checked = flags.dev ? absl::OkStatus() : CheckBootstrap(&options, &log);
   if (!checked.ok()) return FailToStart(std::string(checked.message()), host::kExitStorage);
-  options.peers.max_incoming = FitConnectionsToOpenFiles(
-      options.io_threads, options.http_listen.has_value(), &options.clients, &log);
+  options.peers.max_incoming =
+      FitConnectionsToOpenFiles(options.io_threads, options.serves_http(), &options.clients, &log);
   return NetworkDriver(std::move(options), &signals, &log).Run();
 }
 

@@ -11,6 +11,8 @@ namespace tidemark::net {
 int RunServe(std::vector<std::string> arguments);
 // The same for `node replica` (replica/replica_command.cc).
 int RunReplica(std::vector<std::string> arguments);
+// The same for `node probe` (command/probe_command.cc).
+int RunProbe(std::vector<std::string> arguments);
 
 }  // namespace tidemark::net
 

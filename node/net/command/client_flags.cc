@@ -54,7 +54,6 @@ Problem ParseHttp(const ClientFlags& flags, ClientSide* side) {
       ParseListen("--http-listen", flags.http_listen, kHttpPort, &side->http_listen.emplace());
   if (!problem.empty()) return problem;
   http::Site& site = side->http;
-  site.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
   site.checks_host = flags.security.clients.certificate.empty();
   site.hosts.push_back(side->http_listen->host);
   site.hosts.push_back(side->client_listen.host);
@@ -85,6 +84,11 @@ void DescribeClientPorts(CLI::App* app, ClientFlags* flags) {
                   Concat("where to listen for HTTP, with the TLS and access of clients; the port "
                          "is ",
                          kHttpPort, " unless named. Without this the node speaks no HTTP"))
+      ->type_name("HOST:PORT");
+  app->add_option("--monitor-listen", flags->monitor_listen,
+                  Concat("where to serve only /livez, /readyz and /metrics, without TLS or access "
+                         "tokens; the port is ",
+                         kMonitorPort, " unless named"))
       ->type_name("HOST:PORT");
 }
 
@@ -141,6 +145,7 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   side->id = name;
   side->http.node = name;
   side->http.hosts = own_hosts;
+  side->http.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
   side->io_threads = flags.io_threads;
   side->clients.node = name;
   side->clients.max_connections = flags.max_connections;
@@ -154,6 +159,10 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
     problem = ParseStaleIfError(flags.stale_if_error_ms, &side->http.stale_if_error);
   }
   if (problem.empty()) problem = ParseHttp(flags, side);
+  if (problem.empty() && !flags.monitor_listen.empty()) {
+    problem = ParseListen("--monitor-listen", flags.monitor_listen, kMonitorPort,
+                          &side->monitor_listen.emplace());
+  }
   side->clients.ports.clients = side->client_listen.port;
   if (side->http_listen) side->clients.ports.http = side->http_listen->port;
   return problem;

@@ -20,10 +20,12 @@
 namespace tidemark::net {
 
 inline constexpr uint16_t kHttpPort = 7410;
+inline constexpr uint16_t kMonitorPort = 7413;
 
 struct ClientFlags {
   std::string client_listen = "127.0.0.1";
   std::string http_listen;
+  std::string monitor_listen;
   std::vector<std::string> http_hosts;
   int64_t http_max_staleness_ms = 1'000;
   std::string stale_if_error_ms;  // a number, "any", or empty

@@ -31,6 +31,7 @@ namespace {
 constexpr const char* kFlagsOfRealNodes[] = {"--id",
                                              "--cluster",
                                              "--join",
+                                             "--bootstrap-until",
                                              "--force-new-cluster",
                                              "--peer-cert",
                                              "--peer-key",
@@ -61,16 +62,25 @@ Problem ParseLoopback(const char* flag, const std::string& text, uint16_t port, 
                 " is no loopback address, and --dev serves only this machine: ", "use 127.0.0.1");
 }
 
+// A container's published ports do not arrive on its loopback interface.
+Problem ParseForClients(const ClientFlags& flags, const char* flag, const std::string& text,
+                        uint16_t port, Address* address) {
+  Problem problem = ParseListen(flag, text, port, address);
+  if (!problem.empty() || flags.security.insecure_network) return problem;
+  problem = ParseLoopback(flag, text, port, address);
+  return problem.empty() ? "" : Concat(problem, ", or add --insecure-network in a container");
+}
+
 Problem ParseFirstAddresses(const ServeFlags& flags, DevAddresses* first) {
   const ClientFlags& clients = flags.clients;
-  Problem problem =
-      ParseLoopback("--client-listen", clients.client_listen, kClientPort, &first->clients);
+  Problem problem = ParseForClients(clients, "--client-listen", clients.client_listen, kClientPort,
+                                    &first->clients);
   if (problem.empty()) {
     problem = ParseLoopback("--peer-listen", flags.peer_listen, kPeerPort, &first->peers);
   }
   if (!problem.empty()) return problem;
   const std::string http = clients.http_listen.empty() ? "127.0.0.1" : clients.http_listen;
-  return ParseLoopback("--http-listen", http, kHttpPort, &first->http);
+  return ParseForClients(clients, "--http-listen", http, kHttpPort, &first->http);
 }
 
 // Each size has its own default, so that a user can go from one node to three without another flag.
@@ -96,8 +106,17 @@ std::vector<ServeFlags> FlagsOfNodes(ServeFlags flags, const std::vector<DevAddr
     nodes[i].clients.client_listen = ToString(addresses[i].clients);
     nodes[i].peer_listen = ToString(addresses[i].peers);
     nodes[i].clients.http_listen = ToString(addresses[i].http);
+    if (i > 0) nodes[i].clients.monitor_listen.clear();
   }
   return nodes;
+}
+
+// Returns where this machine reaches a listener, which may have a wildcard.
+std::string LocalAddress(const Address& listen) {
+  return ToString(ReachableAddress(listen, "127.0.0.1"));
+}
+std::string LocalAddress(const std::string& listen) {
+  return LocalAddress(*ParseAddress(listen, 0));
 }
 
 std::string ReplicaName(size_t place) { return Concat("r", place + 1); }
@@ -111,41 +130,48 @@ int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevA
   }
   std::string from;
   for (const ServeFlags& node : nodes)
-    ConcatTo(&from, from.empty() ? "" : ",", node.clients.client_listen);
+    ConcatTo(&from, from.empty() ? "" : ",", LocalAddress(node.clients.client_listen));
   std::vector<std::string> arguments = {"--id=" + ReplicaName(place), "--from=" + from,
                                         "--client-listen=" + ToString(own.clients),
                                         "--http-listen=" + ToString(own.http)};
   if (place >= nodes.front().replicas) arguments.emplace_back("--lazy");
+  const ClientFlags& clients = nodes.front().clients;
+  if (clients.security.insecure_network) arguments.emplace_back("--insecure-network");
+  for (const std::string& host : clients.http_hosts) arguments.push_back("--http-hosts=" + host);
   return RunReplica(std::move(arguments));
 }
 
 std::string HowToConnect(const std::vector<ServeFlags>& nodes,
-                         const std::vector<DevAddresses>& replicas,
-                         const std::vector<pid_t>& pids) {
+                         const std::vector<DevAddresses>& replicas, const std::vector<pid_t>& pids,
+                         bool is_exposed) {
   const ServeFlags& first = nodes.front();
   const SecurityOptions& security = first.clients.security;
   const std::string scheme = security.clients.certificate.empty() ? "http://" : "https://";
   std::string text =
-      Concat("\nTidemark is ready for development, on this machine only. Ctrl-C stops it.\n",
+      Concat("\nTidemark is ready for development, ",
+             is_exposed ? "and other machines may reach it" : "on this machine only",
+             ". Ctrl-C stops it.\n",
              first.in_memory ? "The data is in memory, and is lost then."
                              : Concat("The data stays in ", OneLine(first.node.data_dir)),
              "\n\n");
   constexpr char kRow[] = "  %-5s %-22s %-29s %s\n";
   text += absl::StrFormat(kRow, "node", "command line, C++", "HTTP, Python, JavaScript", "process");
   for (size_t i = 0; i < nodes.size(); ++i) {
-    text += absl::StrFormat(kRow, nodes[i].id, nodes[i].clients.client_listen,
-                            scheme + nodes[i].clients.http_listen, Concat(pids[i]));
+    text += absl::StrFormat(kRow, nodes[i].id, LocalAddress(nodes[i].clients.client_listen),
+                            scheme + LocalAddress(nodes[i].clients.http_listen), Concat(pids[i]));
   }
   for (size_t i = 0; i < replicas.size(); ++i) {
-    text += absl::StrFormat(kRow, ReplicaName(i), ToString(replicas[i].clients),
-                            scheme + ToString(replicas[i].http),
+    text += absl::StrFormat(kRow, ReplicaName(i), LocalAddress(replicas[i].clients),
+                            scheme + LocalAddress(replicas[i].http),
                             Concat(pids[nodes.size() + i], i >= first.replicas ? " (lazy)" : ""));
   }
   const bool is_guarded = !security.clients.certificate.empty() || !security.tokens.empty();
-  const std::string url = Concat(scheme, nodes.back().clients.http_listen, "/v1/keys/greeting");
+  const std::string url =
+      Concat(scheme, LocalAddress(nodes.back().clients.http_listen), "/v1/keys/greeting");
   return Concat(text, "\nTry it in another terminal",
                 is_guarded ? ", with the options for your CA and credentials" : "", ":\n  ",
-                NameOf(Program::kClient), " --connect ", ShellWord(first.clients.client_listen),
+                NameOf(Program::kClient), " --connect ",
+                ShellWord(LocalAddress(first.clients.client_listen)),
                 " write greeting hello\n  curl ", ShellWord(url), "\n\n");
 }
 
@@ -161,6 +187,11 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
   Problem problem = ProblemWithDevFlags(flags, settings);
   if (problem.empty()) problem = ParseFirstAddresses(flags, &first);
   if (!problem.empty()) return FailToStart(problem);
+  const bool is_exposed = !IsLoopbackOnly(first.clients) || !IsLoopbackOnly(first.http);
+  if (is_exposed && flags.lazy_replicas > 0) {
+    return FailToStart(
+        "--lazy-replicas serve old data on purpose, and are for tests only: listen on 127.0.0.1");
+  }
   std::optional<DevDirectory> directory;
   if (!flags.in_memory) {
     ReturnToTypingFolder();
@@ -195,7 +226,7 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
     processes.push_back({ReplicaName(i), [&, i] { return RunDevReplica(nodes, i, replicas[i]); }});
   }
   return RunNodeProcesses(processes, flags.node.log, [&](const std::vector<pid_t>& pids) {
-    std::fputs(HowToConnect(nodes, replicas, pids).c_str(), stdout);
+    std::fputs(HowToConnect(nodes, replicas, pids, is_exposed).c_str(), stdout);
     std::fflush(stdout);
   });
 }

@@ -13,6 +13,7 @@
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "node/flags/timestamp.h"
 #include "node/host/node_start.h"
 #include "node/net/dev/dev_directory.h"
 #include "node/net/peers/hello.h"
@@ -69,6 +70,12 @@ void DescribeEssentials(CLI::App* app, ServeFlags* flags) {
       "this flag. Without it, a node that has no data waits for the leader of an existing "
       "cluster. Use it for the first start only: if the nodes lose their data, or do not find it, "
       "they would create a new cluster that is empty. A node that has data or --join ignores it");
+  app->add_option(
+         "--bootstrap-until", flags->bootstrap_until,
+         "the same as --bootstrap until TIME, and nothing afterwards, so it can stay on the "
+         "command line. TIME has the form 2030-01-31T12:00:00Z, and must be at most a day ahead")
+      ->type_name("TIME")
+      ->check(flags::ProblemWithTimestamp);
   DescribeClientPorts(app, &flags->clients);
   app->add_option(
          "--peer-listen", flags->peer_listen,
@@ -133,6 +140,7 @@ Problem ParseCluster(const ServeFlags& flags, std::map<NodeId, Address>* cluster
 // Only a new cluster has these learners.
 Problem ProblemWithLearners(const NetworkOptions& options) {
   if (!options.server.raft.may_bootstrap) return "";
+  if (options.bootstrap_until && *options.bootstrap_until <= absl::Now()) return "";
   std::vector<NodeId> nodes;
   for (const auto& [name, address] : options.cluster) nodes.push_back(name);
   return host::ProblemWithLearners(options.server.raft.learners, nodes);
@@ -171,6 +179,9 @@ Problem Contradiction(const ServeFlags& flags) {
   if (flags.cluster.empty()) {
     return Concat("--cluster is missing: name all nodes, as in --cluster ", flags.id,
                   "=127.0.0.1:", kPeerPort);
+  }
+  if (flags.bootstrap && !flags.bootstrap_until.empty()) {
+    return "--bootstrap and --bootstrap-until contradict each other: leave --bootstrap out";
   }
   if (flags.in_memory && !flags.node.data_dir.empty()) {
     return "--in-memory and --data-dir contradict each other: leave one of them out";
@@ -290,8 +301,10 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
     options->server.keep_fresh = std::min(kAlwaysKeptFresh, options->http.max_staleness);
   }
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;
+  options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
   // A new cluster would have another id than the one that the node is to join.
-  options->server.raft.may_bootstrap = flags.bootstrap && flags.node.join.empty();
+  options->server.raft.may_bootstrap =
+      (flags.bootstrap || options->bootstrap_until) && flags.node.join.empty();
   if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();
   options->start = flags::StartOptionsOf(flags.node);
   options->start.compares_backups = true;

@@ -31,6 +31,7 @@ struct ServeFlags {
   std::vector<std::string> cluster;
   bool in_memory = false;
   bool bootstrap = false;
+  std::string bootstrap_until;
   std::string memory_guard = "auto";
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
 };

@@ -162,9 +162,21 @@ class Dev(unittest.TestCase):
     def test_it_refuses_addresses_that_other_machines_can_reach(self):
         for flag in "--client-listen", "--peer-listen", "--http-listen":
             for address in "0.0.0.0", "0:7000", "[::]", "192.0.2.1", "db.example":
-                self.refused(2, f"{flag} {address} is no loopback address", flag, address, "--insecure-network")
+                self.refused(2, f"{flag} {address} is no loopback address", flag, address)
+        self.refused(2, "is no loopback address", "--peer-listen=0.0.0.0", "--insecure-network")
         self.refused(2, "is no loopback address", TIDEMARK_HTTP_LISTEN="0.0.0.0")
         self.assertEqual(os.listdir(self.dir), [])
+
+    def test_with_insecure_network_it_listens_where_a_container_publishes_its_ports(self):
+        if subprocess.run([*ISOLATED, "true"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("this user may not create namespaces")
+        process = self.start("--insecure-network", "--client-listen=0.0.0.0", "--http-listen=0.0.0.0", "--replicas=1",
+                             command=[*ISOLATED, NODE], variables={})
+        self.assertIn("other machines may reach it", self.said)
+        self.assertEqual(self.urls, ["http://127.0.0.1:7410"])
+        sockets = pathlib.Path(f"/proc/{process.pid}/net/tcp").read_text()
+        self.assertCountEqual([int(port, 16) for port in re.findall(r": 0{8}:(\w+)", sockets)], [7410, 7411, 7420, 7421])
+        self.stop(process)
 
     def test_wrong_flags_leave_nothing_behind(self):
         config = self.stack.dir / "config"

@@ -219,8 +219,7 @@ int RunReplica(std::vector<std::string> arguments) {
   logging::Log log(STDERR_FILENO, flags.log);
   if (std::string warning = WarningAboutPrefix(flags.prefix); !warning.empty())
     log.Emit(Now(), {logging::Level::kWarning, std::move(warning)});
-  FitConnectionsToOpenFiles(options.io_threads, options.http_listen.has_value(), &options.clients,
-                            &log);
+  FitConnectionsToOpenFiles(options.io_threads, options.serves_http(), &options.clients, &log);
   return ReplicaDriver(options, &signals, &log).Run();
 }
 

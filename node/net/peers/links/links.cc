@@ -55,6 +55,15 @@ LinkOutput* Links::output() { return &context_->output; }
 
 std::string Links::DescribeMissing(Time now) const { return context_->missing.Describe(now); }
 
+bool Links::IsUnlisted() const {
+  bool found_cluster = false;
+  for (const auto& [name, peer] : peers_) {
+    if (peer->named().contains(context_->hello.node.id)) return false;
+    found_cluster |= peer->has_cluster();
+  }
+  return found_cluster;
+}
+
 void Links::Update(Time now, const View& view) {
   if (view_ && IsSameView(*view_, view)) return;
   if (!view_) context_->missing = MissingPeers(now, OthersIn(context_->options, view.node.id));

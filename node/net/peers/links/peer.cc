@@ -136,6 +136,7 @@ void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
   heard_.Add(theirs, {});
   if (likely_ && likely_->address == attempt.target.address) likely_.reset();
   if (!theirs.members.empty() && theirs.members.size() <= kMaxMembers) named_ = theirs.members;
+  has_cluster_ = static_cast<bool>(theirs.level);
   if (HasLinkTo(ProcessOf(theirs))) {
     context_->End(attempt.id);
   } else {

@@ -28,6 +28,8 @@ class Peer {
   bool calls() const { return heard_.callers() > 0; }
   // The other members, as its last answer has named them.
   const std::map<NodeId, std::string>& named() const { return named_; }
+  // Whether that answer came from a member of a cluster.
+  bool has_cluster() const { return has_cluster_; }
   // All that are known, the most trusted first.
   std::vector<Address> Addresses() const;
 
@@ -80,6 +82,7 @@ class Peer {
   const uint64_t met_;
   Heard heard_;
   std::map<NodeId, std::string> named_;
+  bool has_cluster_ = false;
   std::vector<Link> links_;  // the best one first
   ConnectionId reported_;    // the link of which the core knows; zero if there is none
 

@@ -1,0 +1,34 @@
+// Enforces --bootstrap-until. The core has no wall clock. But a bootstrap needs the vote of every
+// node, so after the deadline a node without data neither sends nor receives its messages. To the
+// core and to a recording, they are simply lost.
+#ifndef TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
+#define TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_
+
+#include <optional>
+#include <vector>
+
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "node/server/io.h"
+
+namespace tidemark::net {
+
+class BootstrapDeadline {
+ public:
+  explicit BootstrapDeadline(std::optional<absl::Time> until) : until_(until) {}
+
+  // Reads the clock. A deadline that has passed stays so, even if the clock is set back.
+  void Update() { passed_ = passed_ || (until_ && absl::Now() >= *until_); }
+  bool passed() const { return passed_; }
+
+  bool Blocks(const server::PeerMessage& message) const;
+  void RemoveBlocked(std::vector<server::Input>* inputs) const;
+
+ private:
+  const std::optional<absl::Time> until_;
+  bool passed_ = false;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_BOOTSTRAP_DEADLINE_H_

@@ -1,0 +1,17 @@
+// What `node serve` checks at its start, so that no mistake creates a second, empty cluster.
+#ifndef TIDEMARK_NODE_NET_COMMAND_BOOTSTRAP_CHECKS_H_
+#define TIDEMARK_NODE_NET_COMMAND_BOOTSTRAP_CHECKS_H_
+
+#include "absl/status/status.h"
+#include "node/logging/log.h"
+#include "node/net/network_driver.h"
+
+namespace tidemark::net {
+
+// Turns the bootstrap off in `options` if necessary, and logs why. Fails if the data directory
+// cannot be read.
+absl::Status CheckBootstrap(NetworkOptions* options, logging::Log* log);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_COMMAND_BOOTSTRAP_CHECKS_H_

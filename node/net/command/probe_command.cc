@@ -1,0 +1,207 @@
+// `node probe`: a health check for an image that has neither a shell nor curl.
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <future>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "absl/cleanup/cleanup.h"
+#include "common/base/concat.h"
+#include "common/net/endpoint.h"
+#include "common/net/transport.h"
+#include "common/process/command_line.h"
+#include "common/process/names.h"
+#include "common/process/program.h"
+#include "common/process/standard_streams.h"
+#include "common/text/one_line.h"
+#include "common/tls/tls.h"
+#include "node/net/command/client_flags.h"
+#include "node/net/command/usage.h"
+#include "node/net/serve_command.h"
+
+namespace tidemark::net {
+namespace {
+
+constexpr int kExitUnhealthy = 1;
+constexpr size_t kMaxProbeResponse = size_t{1} << 20;
+
+struct ProbeTarget {
+  Address address;
+  std::string path;
+  std::string ca;
+  bool uses_tls = false;
+  bool may_upgrade = false;  // to TLS, if the port asks for it
+};
+
+// A health check in a container has the same variables as the node.
+Problem FindOwnPort(ProbeTarget* target) {
+  target->address = {"127.0.0.1", kHttpPort};
+  for (const auto& [variable, port] : {std::pair("TIDEMARK_MONITOR_LISTEN", kMonitorPort),
+                                       std::pair("TIDEMARK_HTTP_LISTEN", kHttpPort)}) {
+    const char* const value = std::getenv(variable);
+    if (value == nullptr || *value == 0) continue;
+    Problem problem = ParseListen(variable, value, port, &target->address);
+    target->address = ReachableAddress(target->address, "127.0.0.1");
+    return problem;
+  }
+  return "";
+}
+
+Problem ParseProbeUrl(std::string url, ProbeTarget* target) {
+  const bool is_plain = url.starts_with("http://");
+  const bool has_scheme = is_plain || url.starts_with("https://");
+  if (std::ranges::any_of(url, [](char c) { return c <= ' ' || c > '~'; }) ||
+      (!has_scheme && url.find("://") != std::string::npos)) {
+    return Concat("\"", OneLine(url, 100), "\" is not a URL such as http://127.0.0.1:7410/readyz");
+  }
+  if (is_plain && !target->ca.empty()) return "--ca needs a URL with https";
+  target->uses_tls = has_scheme ? !is_plain : !target->ca.empty();
+  target->may_upgrade = !has_scheme && !target->uses_tls;
+  if (has_scheme) url.erase(0, url.find("//") + 2);
+  const size_t path = url.find('/');
+  target->path = path == std::string::npos ? "/" : url.substr(path);
+  if (target->path == "/") target->path = "/readyz";  // the live page would always pass
+  if (path == 0 && !has_scheme) return FindOwnPort(target);
+  return ParseListen("URL", url.substr(0, path), kHttpPort, &target->address);
+}
+
+// Repeats `call` until it has moved some bytes, or the input has ended.
+absl::StatusOr<size_t> AwaitIo(int fd, const Transport& transport, const auto& call) {
+  while (true) {
+    const IoResult result = call();
+    pollfd event = {fd, POLLIN, 0};
+    switch (result.state) {
+      case IoResult::State::kDone:
+      case IoResult::State::kEndOfInput:
+        return result.bytes;
+      case IoResult::State::kFailed:
+        return absl::UnavailableError(transport.problem());
+      case IoResult::State::kAwaitsWritable:
+        event.events = POLLOUT;
+        break;
+      case IoResult::State::kAwaitsReadable:
+        break;
+    }
+    poll(&event, 1, -1);
+  }
+}
+
+absl::StatusOr<std::string> FetchFrom(const Endpoint& endpoint, const ProbeTarget& target,
+                                      const Tls* tls) {
+  const absl::StatusOr<int> fd = StartConnecting(endpoint);
+  if (!fd.ok()) return fd.status();
+  const absl::Cleanup closes = [&fd] { close(*fd); };
+  const std::unique_ptr<Transport> transport = NewConnectingTransport(
+      *fd, tls != nullptr ? tls->Connect(*fd, target.address.host) : NewPlainTransport(*fd));
+  absl::StatusOr<size_t> moved = AwaitIo(*fd, *transport, [&] { return transport->Handshake(); });
+  // With HTTP/1.0, the body has no chunks and ends with the connection.
+  std::string request =
+      Concat("GET ", target.path, " HTTP/1.0\r\nHost: ", ToString(target.address), "\r\n\r\n");
+  while (moved.ok() && !request.empty()) {
+    moved = AwaitIo(*fd, *transport, [&] { return transport->Write(request); });
+    if (moved.value_or(0) == 0) break;
+    request.erase(0, *moved);
+  }
+  std::string response;
+  while (moved.ok() && response.size() < kMaxProbeResponse) {
+    char bytes[4'096];
+    moved = AwaitIo(*fd, *transport, [&] { return transport->Read(absl::MakeSpan(bytes)); });
+    if (moved.value_or(0) == 0) break;
+    response.append(bytes, *moved);
+  }
+  if (response.empty() && !moved.ok()) return moved.status();
+  return response;
+}
+
+absl::StatusOr<std::string> Fetch(const ProbeTarget& target) {
+  absl::StatusOr<std::unique_ptr<Tls>> tls = std::unique_ptr<Tls>();
+  if (target.uses_tls) {
+    tls = Tls::Load({.ca = target.ca},
+                    {.asks = target.ca.empty() ? Certificates::kNone : Certificates::kRequired});
+  }
+  if (!tls.ok()) return tls.status();
+  const absl::StatusOr<std::vector<Endpoint>> endpoints = LookUp(target.address);
+  if (!endpoints.ok()) return endpoints.status();
+  absl::StatusOr<std::string> response;
+  for (const Endpoint& endpoint : *endpoints) {
+    response = FetchFrom(endpoint, target, tls->get());
+    if (response.ok()) break;
+  }
+  return response;
+}
+
+absl::StatusOr<std::string> FetchWithUpgrade(ProbeTarget target) {
+  absl::StatusOr<std::string> response = Fetch(target);
+  if (!target.may_upgrade || !response.ok() || response->find("use https") == std::string::npos) {
+    return response;
+  }
+  target.uses_tls = true;
+  return Fetch(target);
+}
+
+int FailProbe(const ProbeTarget& target, const std::string& why) {
+  FailToStart(Concat(ToString(target.address), target.path, ": ", why));
+  return kExitUnhealthy;
+}
+
+int ReportProbe(const ProbeTarget& target, const std::string& response) {
+  constexpr size_t kStatusAt = std::string_view("HTTP/1.1 ").size();
+  const size_t end_of_head = response.find("\r\n\r\n", kStatusAt);
+  if (!response.starts_with("HTTP/1.") || end_of_head == std::string::npos) {
+    return FailProbe(target,
+                     "the answer is not HTTP: name the port of --http-listen or --monitor-listen");
+  }
+  std::fputs(ManyLines(response.substr(end_of_head + 4)).c_str(), stdout);
+  const std::string status = response.substr(kStatusAt, 3);
+  return status == "200" ? host::kExitOk : FailProbe(target, Concat("status ", status));
+}
+
+}  // namespace
+
+int RunProbe(std::vector<std::string> arguments) {
+  CLI::App app(
+      "Asks a node or a replica over HTTP. Exits with 0 if the status is 200, and otherwise with "
+      "1.",
+      Concat(NameOf(Program::kNode), " probe"));
+  ProbeTarget target;
+  std::string url = "/readyz";
+  int64_t timeout_ms = 3'000;
+  app.add_option("URL", url,
+                 "what to ask. A path alone goes to TIDEMARK_MONITOR_LISTEN, TIDEMARK_HTTP_LISTEN "
+                 "or 127.0.0.1:7410, with TLS if that port needs it")
+      ->capture_default_str();
+  app.add_option("--ca", target.ca,
+                 "use TLS, and verify the certificate with this CA. Without it, any certificate is "
+                 "accepted, because a probe sends no secret")
+      ->type_name("FILE");
+  app.add_option("--timeout-ms", timeout_ms, "how long to wait for the answer")
+      ->check(CLI::Range(int64_t{1}, int64_t{86'400'000}))
+      ->capture_default_str();
+  GuardValues(&app, WarnOnStderr);
+  std::ranges::reverse(arguments);  // the order that CLI11 expects
+  try {
+    app.parse(std::move(arguments));
+  } catch (const CLI::ParseError& error) {
+    return FinishStdout(NodePrefix(), app.exit(error) == 0 ? host::kExitOk : host::kExitUsage);
+  }
+  if (const Problem problem = ParseProbeUrl(url, &target); !problem.empty())
+    return FailToStart(problem);
+  // In a thread, because the look-up of a name has no timeout and cannot be cancelled.
+  auto pending = std::async(std::launch::async, FetchWithUpgrade, target);
+  if (pending.wait_for(std::chrono::milliseconds(timeout_ms)) != std::future_status::ready) {
+    _exit(FailProbe(target, Concat("no answer within ", timeout_ms, " ms")));
+  }
+  const absl::StatusOr<std::string> response = pending.get();
+  if (!response.ok()) return FailProbe(target, std::string(response.status().message()));
+  return FinishStdout(NodePrefix(), ReportProbe(target, *response));
+}
+
+}  // namespace tidemark::net
