@@ -1,0 +1,106 @@
+"""One command line serves every start, and never creates a second cluster."""
+import unittest
+
+from unattended import HOUR, NODE, Case, await_log, await_members, get, until
+
+IMPATIENT = "--request-timeout-ms=700"
+
+
+class BootstrapUntil(Case):
+    def test_after_the_time_data_is_served_but_lost_volumes_found_nothing(self):
+        for seconds, warning in (-1, "has passed"), (25 * HOUR, "more than a day ahead"):
+            (node,) = self.cluster(1)
+            self.client(node, "write", "k", 1)
+            node.kill()
+            self.serve(node, [node], until(seconds))
+            self.assertEqual(self.client(node, "read", "k").stdout, "1\n")
+            self.lose_volume(node)
+            self.serve(node, [node], until(seconds), IMPATIENT)
+            self.assert_no_cluster(node)
+            await_log(node, warning)
+            self.assertRegex(get(node.http, "/readyz")[1], r"--bootstrap-until \d{4}-")
+            self.lose_volume(node)
+
+    def test_a_founder_or_a_voter_whose_time_passes_while_it_waits_agrees_no_more(self):
+        for early in 0, 1:
+            nodes = self.nodes(2)
+            late = nodes[1 - early]
+            self.serve(nodes[early], nodes, until(1))
+            await_log(nodes[early], "has passed")
+            self.serve(late, nodes, until(HOUR), IMPATIENT)
+            await_log(nodes[early], f"connected to {late.name}")
+            await_log(late, f"connected to {nodes[early].name}")
+            self.assert_no_cluster(late)
+            await_log(late, "use an odd number")
+            nodes[early].kill()
+            self.serve(nodes[early], nodes, until(HOUR))
+            await_members(*nodes)
+            for node in nodes:
+                self.lose_volume(node)
+
+    def test_the_time_may_come_from_a_file_or_a_variable(self):
+        time = until(HOUR).partition("=")[2]
+        (self.dir / "config").write_text(f"bootstrap-until = {time}\n")
+        for node, variables in zip(self.nodes(2), [{"TIDEMARK_CONFIG": str(self.dir / "config")},
+                                                   {"TIDEMARK_BOOTSTRAP_UNTIL": time}], strict=True):
+            node.start(f"--cluster={node.name}={node.peer}", "--in-memory", env=variables)
+            await_members(node)
+            self.assertNotRegex(node.log(), "is unknown|needs quotes")
+
+    def test_a_malformed_time_is_refused_with_one_that_works(self):
+        serve = NODE, "serve", "--id=n1", "--cluster=n1=127.0.0.1:0", "--in-memory"
+        for time in "", "1h", "2030-01-01", "2030-01-01T10:00:00", "2030-02-30T10:00:00Z", "infinite-future":
+            self.assertIn("An hour from now is 2", self.exits(2, *serve, "--bootstrap-until", time).stderr)
+        self.assertIn("contradict", self.exits(2, *serve, until(HOUR), TIDEMARK_BOOTSTRAP="true").stderr)
+
+
+class Joining(Case):
+    def test_a_new_node_says_how_to_add_it_and_that_can_be_repeated(self):
+        (first,) = self.cluster(1)
+        for new, flag in zip(self.nodes(3)[1:], [until(HOUR), until(-1)], strict=True):
+            self.serve(new, [first, new], flag)
+            advice = f"members add {new.name} {new.peer}"
+            await_log(new, advice)
+            self.assertIn(advice, get(new.http, "/readyz?member=true")[1])
+            self.client(first, *advice.split(), "--if-missing", "--learner", "--wait")
+            await_members(new)
+            before = first.ask(type="members")["changed_at"]
+            self.assertIn("as a learner", self.client(first, *advice.split(), "--if-missing", "--wait").stderr)
+            self.assertEqual(first.ask(type="members")["changed_at"], before)
+            self.client(first, *advice.split(), status=1)
+        self.client(first, "members", "remove", "n2", "--if-missing", status=2)
+
+    def test_a_node_with_a_changed_id_founds_nothing_beside_its_data(self):
+        old, renamed = self.nodes(2)
+        self.serve(old, [old])
+        await_log(old, "keeps its data")
+        old.kill()
+        identity = self.dir / "n1/n1/identity"
+        without_cluster = identity.read_bytes()
+        self.serve(old, [old], "--bootstrap")
+        self.client(old, "write", "k", 1)
+        old.kill()
+        identity.write_bytes(without_cluster)  # as after a crash just after the bootstrap
+        restore = NODE, "restore", "missing", "--if-empty", "--id=n2", "--data-dir", self.dir / "n1"
+        self.assertIn("nothing is restored", self.exits(0, *restore).stdout)
+        for flag in "--bootstrap", until(HOUR):
+            self.serve(renamed, [renamed], flag, IMPATIENT, volume="n1")
+            self.assert_no_cluster(renamed)
+            await_log(renamed, "start it with --id n1")
+            renamed.kill()
+
+    def test_two_clusters_can_share_a_data_directory(self):
+        (first,) = self.cluster(1)
+        (self.dir / "n1/notes.txt").touch()
+        second = self.nodes(2)[1]
+        self.serve(second, [second], "--bootstrap", volume="n1")
+        self.client(second, "write", "k", 2)
+        first.kill()
+        second.kill()
+        self.serve(second, [second], "--bootstrap", volume="n1")
+        self.assertEqual(self.client(second, "read", "k").stdout, "2\n")
+        self.assertNotIn("--id n1", second.log())
+
+
+if __name__ == "__main__":
+    unittest.main()
