@@ -40,6 +40,16 @@ class Version(unittest.TestCase):
         self.assertEqual(module.count("7.10.2"), 1)
         self.assertIn("dist/tidemark_server-7.10.2-", page)
 
+    def test_a_chart_gets_the_version_for_itself_and_its_image(self):
+        top = self.copy()
+        chart = top / "packaging/helm/tidemark/Chart.yaml"
+        chart.parent.mkdir(parents=True)
+        text = 'version: 0.0.1\nappVersion: "0.0.1"\nkubeVersion: "1.30.0"\n'
+        chart.write_text(text)
+        self.assertIn("Chart.yaml has 0.0.1", self.tool(top, status=1))
+        self.tool(top, "7.10.2")
+        self.assertEqual(chart.read_text(), text.replace("0.0.1", "7.10.2"))
+
     def test_each_file_with_another_version_is_named(self):
         top = self.copy()
         self.tool(top, "7.10.2")
