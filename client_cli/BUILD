@@ -22,6 +22,7 @@ cc_binary(
         ":language",
         ":shell",
         "//common/process",
+        "//packaging/glibc",
     ],
 )
 

@@ -11,6 +11,7 @@ cc_binary(
     deps = [
         ":commands",
         "//common/process",
+        "//packaging/glibc",
         "//verification/commands",
     ],
 )

@@ -10,6 +10,7 @@ cc_binary(
     deps = [
         ":main",
         "//node/net:serve",
+        "//packaging/glibc",
     ],
 )
 
