@@ -45,6 +45,7 @@ package_group(
 exports_files(
     [
         "CONTRIBUTING.md",
+        "Dockerfile",
         "LICENSE",
         "README.md",
     ] + glob(["tools/*"]),

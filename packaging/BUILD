@@ -25,6 +25,7 @@ FILES = glob(
     ["**"],
     exclude = ["**/__pycache__/**"],
 ) + [
+    "//:Dockerfile",
     "//:LICENSE",
     "//:README.md",
     "//:tool_files",

@@ -11,15 +11,15 @@ import io
 import json
 import os
 import pathlib
-import platform
 import re
-import subprocess
 import sys
 import tarfile
 import time
 import tomllib
 import zipfile
 from typing import Any
+
+from programs import glibc_of, libraries_of, machine_of, version_of
 
 TOP = pathlib.Path(__file__).absolute().parents[1]
 SERVER = TOP / "packaging/server"
@@ -105,19 +105,16 @@ def write_clients(place: pathlib.Path) -> None:
 
 def manylinux_tag(programs: list[pathlib.Path]) -> str:
     """The tag promises that a system needs nothing but that version of glibc."""
-    versions = set()
     for program in programs:
-        headers = subprocess.check_output(["objdump", "-p", program], text=True, env=os.environ | {"LC_ALL": "C"})
-        if others := [name for name in re.findall(r"NEEDED +(\S+)", headers) if not GLIBC.fullmatch(name)]:
+        if others := [name for name in libraries_of(program) if not GLIBC.fullmatch(name)]:
             sys.exit(f"tidemark-server is not built: {program.name} needs {', '.join(others)}, which a bare system lacks")
-        versions |= {int(minor) for minor in re.findall(r" GLIBC_2\.(\d+)", headers)}
-    return f"manylinux_2_{max(versions, default=17)}_{platform.machine()}"
+    return f"manylinux_2_{max(map(glibc_of, programs))}_{machine_of(programs[0])}"
 
 
 def write_servers(place: pathlib.Path, tree: pathlib.Path) -> None:
     programs = [tree / "bin" / name for name in PROGRAMS]
     system = manylinux_tag(programs)
-    version = subprocess.check_output([programs[-1], "--version"], text=True).split()[-1]
+    version, machine = version_of(programs[-1]), machine_of(programs[-1])
     shared = {f"bin/{path.name}": path.read_bytes() for path in programs}
     shared["guard.sh"] = (SERVER / "guard.sh").read_bytes()
     readme = (SERVER / "README.md").read_bytes()
@@ -127,7 +124,7 @@ def write_servers(place: pathlib.Path, tree: pathlib.Path) -> None:
     write_wheel(place, read_project(SERVER / "python") | {"version": version}, system,
                 {f"tidemark_server/{name}": data for name, data in module.items()}, readme, licences)
     write_npm_package(place, read_files(SERVER / "js") | shared | licences | {"README.md": readme},
-                      version=version, cpu=[NPM_CPUS.get(platform.machine(), platform.machine())])
+                      version=version, cpu=[NPM_CPUS.get(machine, machine)])
 
 
 if __name__ == "__main__":

@@ -4,12 +4,12 @@
 usage: manuals.py BIN SHARE     BIN has the programs under their installed names
 """
 import dataclasses
-import os
 import pathlib
 import re
 import shlex
-import subprocess
 import sys
+
+from programs import output_of
 
 SUMMARIES = {
     "tidemark": "client of the Tidemark key-value store",
@@ -41,11 +41,6 @@ class Command:
     commands: list["Command"] = dataclasses.field(default_factory=list)
     footer: str = ""
     details: str = ""  # of a command of the client: lines that are laid out already
-
-
-def output_of(*command: str | pathlib.Path) -> str:
-    plain = {name: value for name, value in os.environ.items() if not name.startswith(("TIDEMARK_", "HARNESS_"))}
-    return subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, encoding="utf-8", env=plain, check=True).stdout
 
 
 def entries_in(block: list[str]) -> list[tuple[str, str]]:

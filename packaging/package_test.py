@@ -6,8 +6,10 @@ import re
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 import unittest
+import zipfile
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, "docs/tests")
@@ -118,10 +120,11 @@ class Packages(unittest.TestCase):
 
     def test_systemd_accepts_the_units_and_finds_them_hardened(self):
         self.need("systemd-analyze")
-        for name in "tidemark.service", "tidemark-replica.service":
+        for name in "tidemark.service", "tidemark-replica.service", "tidemark-backup.service":
             unit = self.prefix / "lib/systemd/system" / name
             self.assertNotIn(name, self.call("systemd-analyze", "verify", unit))
             self.call("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+        self.assertNotIn("tidemark", self.call("systemd-analyze", "verify", unit.with_suffix(".timer")))
 
     def test_the_archive_has_what_is_installed(self):
         (archive,) = self.dir.glob("dist/*.tar.gz")
@@ -161,7 +164,71 @@ class Packages(unittest.TestCase):
 
     def test_the_package_names_its_libraries(self):
         self.assertRegex(self.call("dpkg-deb", "--field", self.package(), "Depends", "Recommends"),
-                         r"\ADepends: libc6 \(>= 2\.\d+\), libssl3\w*, passwd\nRecommends: libedit2\n")
+                         r"\ADepends: libc6 \(>= 2\.\d+\), libssl3, passwd\nRecommends: libedit2\n")
+
+    def test_the_programs_need_no_glibc_after_2_34(self):
+        for name in NAMES:
+            symbols = re.findall(r"GLIBC_2\.(\d+)\S* +(\S+)", self.call("objdump", "-T", self.prefix / "bin" / name))
+            self.assertGreater(len(symbols), 50)
+            self.assertEqual([symbol for minor, symbol in symbols if int(minor) > 34], [],
+                             f"{name} needs these: replace them in packaging/glibc")
+
+    def test_the_programs_load_no_function_of_openssl_after_3_0(self):
+        self.package()
+        libraries = self.call("bash", "-c", "objdump -T /usr/lib/$(uname -m)-linux-gnu/lib{ssl,crypto}.so.3")
+        versions = {name: version for version, name in re.findall(r"OPENSSL_(3\S*) +(\w+)", libraries.replace(")", ""))}
+        used = versions.keys() & self.call("strings", self.prefix / "bin/tidemark-node").split()
+        self.assertIn("SSL_new", used)
+        self.assertEqual([name for name in used if versions[name] != "3.0.0"], [])
+
+    def image(self):
+        self.package()
+        (file,) = self.dir.glob("dist/*-image-*.tar")
+        with tarfile.open(file) as archive, tarfile.open(fileobj=archive.extractfile("layer.tar.gz")) as layer:
+            return file, layer.getmembers()
+
+    def test_the_image_is_small_and_has_only_two_programs(self):
+        file, entries = self.image()
+        self.assertLess(file.stat().st_size, 15_000_000)
+        self.assertEqual([entry.name for entry in entries if entry.isfile() and entry.mode & 0o111 and ".so." not in entry.name],
+                         ["usr/bin/tidemark", "usr/bin/tidemark-node"])
+        self.assertEqual([entry.name for entry in entries if entry.uid or entry.mode & 0o022], ["tmp", "var/lib/tidemark"])
+
+    def test_each_package_with_programs_has_the_licences_of_their_libraries(self):
+        image = " ".join(entry.name for entry in self.image()[1])
+        with zipfile.ZipFile(*self.dir.glob("dist/tidemark_server-*.whl")) as wheel:
+            listings = [image, " ".join(wheel.namelist()), self.call("dpkg-deb", "--contents", self.package()),
+                        self.call("tar", "-tf", *self.dir.glob("dist/tidemark-server-*.tgz"))]
+        for listing in listings:
+            for name in ("NOTICE", "libabsl", "libboost", "libcli11", "libjemalloc", "libstdc++", "libtomlplusplus",
+                         "libxxhash", "libzstd", "nlohmann-json", "common-licenses/GPL"):
+                self.assertIn(f"libraries/{name}", listing)
+        for name in "libc6", "libssl3", "common-licenses/LGPL-2.1":
+            self.assertIn(f"libraries/{name}", image)
+
+    def test_processors_are_not_mixed(self):
+        mixed = self.dir / "mixed"
+        shutil.copytree(self.prefix / "bin", mixed)
+        with (mixed / "tidemark-node").open("r+b") as program:
+            program.seek(18)  # the processor in the ELF header
+            program.write(bytes([183 if os.uname().machine == "x86_64" else 62]))
+        self.assertRegex(self.call(TOP / "tools/package", "--programs", mixed, "place", status=1),
+                         r"tidemark-node is for \w+, not for")
+        (mixed / "tidemark-0.1.0-linux-other.tar.gz").touch()
+        self.assertIn("another processor", self.call(TOP / "tools/package", "--programs", TOP, mixed, status=1))
+
+    def test_install_builds_once_and_a_release_twice(self):
+        checkout = self.dir / "checkout"
+        for name in "tools", "packaging":
+            shutil.copytree(TOP / name, checkout / name)
+        for name in "docs", "README.md", "LICENSE":
+            (checkout / name).symlink_to(TOP / name)
+        bazel = f'[ "$1" != info ] || exec echo "{TOP}"; echo "bazel $*"; mkdir -p ~/.cache/tidemark/release-counts'
+        for name, text in {"setup": "", "which_bazel": "echo tools/bazel", "bazel": bazel}.items():
+            (checkout / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
+        for tool, profiles in ("install", [[]]), ("release", [["generate"], ["use"]]):
+            builds = re.findall(r"^bazel .*--config=opt.*", self.call(checkout / "tools" / tool, "built"), re.MULTILINE)
+            self.assertEqual([re.findall(r"profile-(generate|use)=", build) for build in builds], profiles)
 
     def test_lintian_finds_no_error(self):
         self.need("lintian")
@@ -178,6 +245,7 @@ class Packages(unittest.TestCase):
             (["file/below"], 1, "cannot write to"),
             (["~/place"], 1, "has not expanded"),
             (["--programs", "nowhere", "place"], 1, "nowhere has no tidemark"),
+            (["--arch", "vax", "place"], 2, 'cannot build for "vax"'),
             (["one", "two"], 2, "--programs"),
             (["--prefix=place"], 2, "--programs"),
         ]:

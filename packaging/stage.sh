@@ -5,69 +5,83 @@
 # shellcheck source=../tools/toolchain.sh
 . "$root/tools/toolchain.sh"
 use_toolchain
+# shellcheck source=../tools/cross.sh
+. "$root/tools/cross.sh"
+export PYTHONDONTWRITEBYTECODE=1
 
 fail() { echo "$tool: $*" >&2; exit 1; }
 usage() { sed -n 's/^#   \(.*\)/\1/p' "$0" >&2; exit 2; }
 
 # Sets `programs` to the value of --programs and `place` to the other argument. Each is empty if it is not given.
+# Sets `machine` to the processor that the programs are for.
 read_arguments() {
-  programs='' place=''
+  programs='' place='' machine=''
   while [ $# -gt 0 ]; do
     case $1 in
       --programs) [ -n "${2:-}" ] || usage; programs=$2; shift ;;
       --programs=?*) programs=${1#*=} ;;
+      --arch) machine=$(machine_named "${2:-}") || usage; shift ;;
+      --arch=*) machine=$(machine_named "${1#*=}") || usage ;;
       '' | -*) usage ;;
       '~'*) fail "the shell has not expanded the ~ in $1: write the path in full" ;;
       *) [ -z "$place" ] || usage; place=$1 ;;
     esac
     shift
   done
+  [ -z "$programs" ] || find_programs
+  machine=${machine:-$(uname -m)}
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
 }
 
-# copy_program INSTALLED-NAME BAZEL-NAME FOLDER
-copy_program() {
-  local file
-  for file in "$programs/$1" "$programs/$2/$2" "$programs/$2"; do
-    [ -f "$file" ] || continue
-    install -D --strip "$file" "$3/$1"
-    return
+# Sets `files` to the path of each program by its installed name, and `machine` to their processor.
+find_programs() {
+  local names name built file found
+  declare -gA files
+  for names in tidemark:client_cli tidemark-node:node tidemark-harness:harness; do
+    name=${names%:*} built=${names#*:}
+    for file in "$programs/$name" "$programs/$built/$built" "$programs/$built"; do [ ! -f "$file" ] || break; done
+    [ -f "$file" ] || fail "$programs has no $name, $built or $built/$built: name the folder of tools/release, or bazel-bin"
+    found=$(python3 "$root/packaging/programs.py" "$file")
+    [ "$found" = "${machine:=$found}" ] || fail "$file is for $found, not for $machine"
+    files[$name]=$file
   done
-  fail "$programs has no $1, $2 or $2/$2: name the folder of tools/release, or bazel-bin"
 }
 
-# stage TREE: fills TREE with bin, lib and share.
+is_foreign() { [ "$machine" != "$(uname -m)" ]; }
+
+# stage TREE [OPTION-OF-RELEASE...]: fills TREE with bin, lib and share.
 stage() {
-  local tree=$1 library
+  local tree=$1 name
   umask 022
   if [ -z "$programs" ]; then
     programs=$work/release
-    echo "$tool: building the programs, which takes ten minutes or more" >&2
-    "$root/tools/release" "$programs" >/dev/null
+    echo "$tool: building the programs, which takes ten minutes or more on two cores" >&2
+    "$root/tools/release" --arch "$machine" "${@:2}" "$programs" >/dev/null
     use_toolchain # it may be new
+    find_programs
   fi
-  copy_program tidemark client_cli "$tree/bin"
-  copy_program tidemark-node node "$tree/bin"
-  copy_program tidemark-harness harness "$tree/bin"
+  if is_foreign; then
+    [ "$machine" = aarch64 ] || fail "the programs are for $machine: package them on such a machine"
+    [ -d "$arm64_root" ] || "$root/tools/setup" --arm64
+    export QEMU_LD_PREFIX=$arm64_root STRIP=aarch64-linux-gnu-strip
+  fi
+  for name in "${!files[@]}"; do install -D --strip --strip-program="${STRIP:-strip}" "${files[$name]}" "$tree/bin/$name"; done
   python3 "$root/packaging/manuals.py" "$tree/bin" "$tree/share"
-  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,replica.toml,alerts.yml,nginx.conf}
+  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,replica.toml,backup.env,alerts.yml,nginx.conf}
   install -D -m 644 "$root/packaging/tidemark.sysusers" "$tree/lib/sysusers.d/tidemark.conf"
   python3 "$root/packaging/pages.py" "$tree/share"
-  # The programs contain these libraries, whose licences ask that their notices go along.
-  for library in /usr/share/doc/{lib{absl,boost1.*,cli11,jemalloc,tomlplusplus,xxhash,zstd},nlohmann-json3}-dev; do
-    [ ! -f "$library/copyright" ] ||
-      install -D -m 644 "$library/copyright" "$tree/share/doc/tidemark/libraries/$(basename "$library" -dev).txt"
-  done
+  python3 "$root/packaging/notices.py" "$tree/share/doc/tidemark/libraries"
 }
 
 # write_units TREE PREFIX: PREFIX is where the tree will be.
 write_units() {
-  local name unit program=${2//%/%%}/bin/tidemark-node
-  [[ $program != *[[:space:]]* ]] || program=\"$program\"
+  local file unit name bin=${2//%/%%}/bin quote=''
+  [[ $bin != *[[:space:]]* ]] || quote='"'
   mkdir -p "$1/lib/systemd/system"
-  for name in tidemark.service tidemark-replica.service; do
-    unit=$(<"$root/packaging/$name")
-    printf '%s\n' "${unit//\/usr\/bin\/tidemark-node/"$program"}" >"$1/lib/systemd/system/$name"
+  for file in "$root"/packaging/*.{service,timer}; do
+    unit=$(<"$file")
+    for name in tidemark tidemark-node; do unit=${unit//"=/usr/bin/$name "/"=$quote$bin/$name$quote "}; done
+    printf '%s\n' "$unit" >"$1/lib/systemd/system/${file##*/}"
   done
 }

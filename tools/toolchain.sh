@@ -3,10 +3,12 @@
 
 cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/tidemark
 
+conda_platform=linux-${HOSTTYPE/x86_64/64}
+
 # What tools/setup takes from conda-forge where apt cannot provide it.
 conda_toolchain_packages=(
   gxx=14.4.0 binutils=2.46.1 pkg-config=0.29.2
-  sysroot_linux-64=2.28 # the oldest glibc on which the programs run
+  "sysroot_$conda_platform=2.28" # the oldest glibc on which the programs run
   benchmark=1.9.5 gmock=1.17.0 gtest=1.17.0 libedit=3.1 nlohmann_json=3.11.3 tomlplusplus=3.3.0 xxhash=0.8.3 zstd-static=1.5.7
   cli11=2.4.2 # later versions print the help in another layout
   libabseil-static=20220623.0 # later versions have no archives

@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# Building for arm64 on another processor, with Debian's cross compiler. The tools source this file after toolchain.sh.
+: "${cache:?}"
+
+# The libraries for arm64 are unpacked here, so the machine's own dpkg needs no second architecture.
+arm64_root=$cache/arm64
+
+# Prints what `uname -m` prints on the processor with this name, or fails if this machine cannot build for it.
+machine_named() {
+  case ${1/amd64/x86_64} in
+    arm64 | aarch64) echo aarch64 ;;
+    "$(uname -m)") uname -m ;;
+    *) echo "cannot build for \"$1\": only for arm64, and for this machine's own processor" >&2; return 1 ;;
+  esac
+}
+
+# Takes the newest versions each time, because glibc and OpenSSL go into the image. The other libraries have only headers,
+# and the compiler finds those of this machine.
+download_arm64_libraries() (
+  set -e
+  mkdir -p "$cache"
+  new=$(mktemp -d "$arm64_root.XXXXXX")
+  trap 'rm -rf "$new"' EXIT
+  cd "$new"
+  mkdir -p lists/partial root/usr/lib
+  ln -s usr/lib root/lib
+  touch status
+  private=(-o APT::Architecture=arm64 -o APT::Architectures=arm64 -o Acquire::Languages=none
+    -o "Dir::State::Lists=$new/lists" -o "Dir::State::status=$new/status" -o "Dir::Cache=$new")
+  apt-get "${private[@]}" update
+  apt-get "${private[@]}" download lib{absl,jemalloc,ssl,xxhash,zstd}-dev libc6 '?name(^libssl3)?version(.)' libzstd1 zlib1g
+  for package in *.deb; do dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C root; done
+
+  # Bazel takes a compiler without arguments. GCC also searches the folder of -B for libraries, before its own. So that
+  # folder has only the archives, and the programs are linked with the compiler's glibc.
+  mkdir root/archives
+  mv root/usr/lib/aarch64-linux-gnu/*.a root/archives
+  printf '#!/usr/bin/env bash\nexec /usr/bin/aarch64-linux-gnu-gcc -Wno-psabi -isystem %q -isystem %q -B %q "$@"\n' \
+    "$arm64_root"/{usr/include/aarch64-linux-gnu,usr/include,archives/} >root/gcc
+  chmod +x root/gcc
+  rm -rf "$arm64_root"
+  mv root "$arm64_root"
+)
