@@ -1,0 +1,119 @@
+{{- /* Renders nothing. It refuses mistakes, and says what to type. */}}
+{{- $name := include "tidemark.name" . }}
+{{- $namespace := .Release.Namespace }}
+{{- $kubectl := print "kubectl -n " $namespace }}
+{{- $count := int .Values.voters.count }}
+{{- $backup := .Values.backup }}
+{{- $time := .Values.bootstrapUntil | default "" }}
+{{- $until := toDate "2006-01-02T15:04:05Z07:00" $time }}
+{{- $setTime := print "\n  --set bootstrapUntil=" (dateInZone "2006-01-02T15:04:05Z" (dateModify "15m" now) "UTC") }}
+{{- $problems := list }}
+
+{{- /* `lookup` finds nothing under `helm template`. Every namespace has this ConfigMap, but ours may not exist yet. */}}
+{{- $connected := or (lookup "v1" "ConfigMap" $namespace "kube-root-ca.crt") (lookup "v1" "Namespace" "" "default") }}
+{{- $installed := lookup "apps/v1" "StatefulSet" $namespace $name }}
+
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
+  {{- $problems = append $problems (print "Services are named after the release, so its name must begin with a letter "
+        "and have no dot:\n  helm install tidemark-" (replace "." "-" .Release.Name) " ...") }}
+{{- end }}
+
+{{- if eq (mod $count 2) 0 }}
+  {{- $problems = append $problems (print "The number of voters must be odd: " $count " survive no more failures than "
+        (sub $count 1) ". For more reads, raise replicas.count.\n  --set voters.count=" (max 3 (sub $count 1))) }}
+{{- end }}
+
+{{- $owned := "bootstrap|bootstrap-until|cluster|config|data-dir|dev|force-new-cluster|id|in-memory|join|learners" }}
+{{- range .Values.voters.extraArgs }}
+  {{- if regexMatch (print "^--(" $owned ")(=|$)") . }}
+    {{- $problems = append $problems (print "Remove " . " from voters.extraArgs. Every voter would get it at every "
+          "start, which could cost the cluster its data or its quorum.") }}
+  {{- end }}
+{{- end }}
+
+{{- with .Values.replicas }}
+  {{- if and .autoscaling.enabled (or (not .count) (gt (int .count) (int .autoscaling.max))) }}
+    {{- $problems = append $problems (print "With autoscaling, replicas.count must be between 1 and the maximum:"
+          "\n  --set replicas.count=" (max 1 .count) ",replicas.autoscaling.max=" (max .count .autoscaling.max)) }}
+  {{- end }}
+{{- end }}
+
+{{- if $installed }}
+  {{- $fixed := (first $installed.spec.volumeClaimTemplates).metadata.annotations }}
+  {{- range $key, $value := include "tidemark.fixedValues" . | fromYaml }}
+    {{- if ne $value (get $fixed $key) }}
+      {{- $problems = append $problems (print "An upgrade cannot change " (base $key) ". See \"Values that an upgrade "
+            "cannot change\" in docs/containers.md, or keep it:\n  --set " (base $key) "=" (get $fixed $key)) }}
+    {{- end }}
+  {{- end }}
+  {{- $restoring := and $installed.spec.template.spec.initContainers (not $installed.status.readyReplicas) }}
+  {{- if and $restoring (not $backup.restore) ($until.After now) }}
+    {{- $problems = append $problems (print "Keep backup.restore until the voters are ready, or they could bootstrap "
+          "an empty cluster. To see why they are not:\n  " $kubectl " logs " $name "-0 --all-containers") }}
+  {{- end }}
+{{- else if $until.IsZero }}
+  {{- $problems = append $problems (print "bootstrapUntil must be the time (RFC 3339) until which empty voters may "
+        "bootstrap a cluster. An existing cluster keeps its old time. For a new cluster:" $setTime) }}
+{{- else if $until.After (dateModify "24h" now) }}
+  {{- $problems = append $problems (print "bootstrapUntil is more than a day ahead:" $setTime) }}
+{{- else if $connected }}
+  {{- /* The bootstrap times of the volumes that an earlier StatefulSet has left. */}}
+  {{- $times := list }}
+  {{- range $i := until 9 }}
+    {{- with lookup "v1" "PersistentVolumeClaim" $namespace (print "data-" $name "-" $i) }}
+      {{- $times = append $times (dig "annotations" "tidemark/bootstrapUntil" "" .metadata) }}
+      {{- if ge $i $count }}
+        {{- $problems = append $problems (print "The volume " .metadata.name " belongs to a cluster with more voters. "
+              "See \"Change the number of voters\" in docs/containers.md, or keep them:\n  --set voters.count="
+              (dig "annotations" "tidemark/voters.count" (add1 $i) .metadata)) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if and .Release.IsUpgrade (not $backup.restore) (or (not $times) (and ($until.After now) (not (has $time $times)))) }}
+    {{- $problems = append $problems (print "An upgrade never bootstraps an empty cluster. If the voters have their "
+          "volumes, keep the old bootstrapUntil. To restore a backup:" $setTime ",backup.restore=latest"
+          "\nTo begin without data, install again after:\n  helm -n " $namespace " uninstall " .Release.Name) }}
+  {{- else if and (not $times) ($until.Before now) }}
+    {{- $problems = append $problems (print "bootstrapUntil has passed, and the voters have no volumes:" $setTime) }}
+  {{- end }}
+{{- end }}
+
+{{- if and $backup.restore (not $backup.claim) }}
+  {{- $problems = append $problems "backup.restore needs the volume with the backups:\n  --set backup.claim=NAME" }}
+{{- else if and $backup.restore $connected }}
+  {{- $modes := lookup "v1" "PersistentVolumeClaim" $namespace $backup.claim | dig "spec" "accessModes" list }}
+  {{- if not $modes }}
+    {{- $problems = append $problems (print "backup.claim " $backup.claim " does not exist. To list the claims:\n  "
+          $kubectl " get pvc") }}
+  {{- else if and (gt $count 1) (eq .Values.voters.antiAffinity "required") (not (join "," $modes | contains "Many")) }}
+    {{- $problems = append $problems (print "Only one machine at a time can mount " $backup.claim ". Restore one "
+          "voter, and add the others after you have cleared backup.restore:\n  --set voters.count=1") }}
+  {{- end }}
+{{- end }}
+
+{{- if .Values.insecure }}
+{{- else if not .Values.secretPrefix }}
+  {{- $problems = append $problems (print "TLS and access tokens need four Secrets. Create them unless they exist:"
+        (include "tidemark.createSecrets" .) "\nThen name them:\n  --set secretPrefix=" $name) }}
+{{- else if and $connected .Values.checkSecrets }}
+  {{- $missing := list }}
+  {{- range include "tidemark.secretKeys" . | fromYaml }}
+    {{- range $suffix, $keys := . }}
+      {{- $secret := print $.Values.secretPrefix "-" $suffix }}
+      {{- $data := (lookup "v1" "Secret" $namespace $secret).data | default dict }}
+      {{- range $keys }}
+        {{- if not (get $data .) }}
+          {{- $missing = append $missing (empty $data | ternary $secret (print . " in " $secret)) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if $missing }}
+    {{- $problems = append $problems (print "Secrets are missing: " (uniq $missing | join ", ")
+          ". For a new cluster, these lines create all four:" (include "tidemark.createSecrets" .)) }}
+  {{- end }}
+{{- end }}
+
+{{- if $problems }}
+  {{- fail (print "\n\n" (join "\n\n" $problems)) }}
+{{- end }}

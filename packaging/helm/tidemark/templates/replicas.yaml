@@ -1,0 +1,61 @@
+{{- $labels := include "tidemark.labels" (list . "replica") }}
+{{- $replicas := .Values.replicas -}}
+apiVersion: apps/v1
+kind: Deployment
+{{ include "tidemark.metadata" (list . "replica" "-replicas") }}
+spec:
+  {{- if not $replicas.autoscaling.enabled }}
+  replicas: {{ $replicas.count }}
+  {{- end }}
+  minReadySeconds: 5
+  strategy: {rollingUpdate: {maxUnavailable: 0}}
+  selector: {matchLabels: {{ $labels }}}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      annotations: {{ toJson $replicas.podAnnotations }}
+    spec:
+      {{- include "tidemark.pod" (list . $replicas) | nindent 6 }}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {{ $labels }}}}
+      containers:
+        - name: tidemark
+          {{- include "tidemark.container" (list . $replicas) | nindent 10 }}
+          command: [tidemark-node, replica]
+          args:
+            - --id=$(POD_NAME)
+            - --from={{ include "tidemark.peers" . }}
+            {{- include "tidemark.listenArgs" . | nindent 12 }}
+            {{- if not .Values.insecure }}
+            - --ca=/etc/tidemark/ca/client-ca.pem
+            - --token-file=/etc/tidemark/tokens/replica.token
+            {{- end }}
+            {{- range $replicas.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          ports:
+            - {name: http, containerPort: 7410}
+            - {name: client, containerPort: 7411}
+          {{- include "tidemark.probes" (list . "/readyz") | nindent 10 }}
+          volumeMounts:
+            - {name: secrets, mountPath: /etc/tidemark, readOnly: true}
+      volumes:
+        {{- include "tidemark.secretsVolume" (list . "replica") | nindent 8 }}
+{{- if $replicas.autoscaling.enabled }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+{{ include "tidemark.metadata" (list . "replica" "-replicas") }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ include "tidemark.name" . }}-replicas}
+  minReplicas: {{ $replicas.count }}
+  maxReplicas: {{ $replicas.autoscaling.max }}
+  metrics:
+    - type: Resource
+      resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ $replicas.autoscaling.cpuPercent }}}}
+{{- end }}
