@@ -119,7 +119,7 @@ def voters(sizes: Sequence[str], series: Series) -> str:
     load, rates = next(iter(series.items()))
     gain = rounded(rates[-1]) / rounded(rates[0])
     return bars(f"{sizes[-1]} serve {gain:.1f}× as many {load} as {sizes[0]} (computed)",
-                "Reads each second with one core for each replica, computed from the CPU time of the busiest node.",
+                "Reads each second with one core for each voter, computed from the CPU time of the busiest node.",
                 {name: [Bar(size, rate, colour_of(name)) for size, rate in zip(sizes, values)]
                  for name, values in series.items()})
 

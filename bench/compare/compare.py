@@ -4,7 +4,8 @@
     bazel run --config=opt //bench/compare -- [SCENARIO]...
 
 Tables go to stdout as Markdown, and the progress to stderr. The data is in $TMPDIR, whose disk is what is measured.
-The exit status is 1 if a reply was wrong or a scenario could not be measured. docs/performance.md has the methods.
+The exit status is 1 if a reply was wrong or a scenario could not be measured.
+docs/internals/benchmarks.md has the methods.
 """
 import argparse
 import json

@@ -54,7 +54,7 @@ class CompareTest(unittest.TestCase):
         self.assertNotIn("\nold\n", page.read_text())
         charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("images/*.svg")}
         self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg", "voters.svg"])
-        self.assertIn("7 replicas", charts["voters.svg"].getroot().itertext())
+        self.assertIn("7 voters", charts["voters.svg"].getroot().itertext())
         self.assertLessEqual({"3 replicas", "2 learners"}, set(charts["replicas.svg"].getroot().itertext()))
 
         (results / "table.json").write_text('{"format": 1, "results": [')

@@ -88,7 +88,7 @@ def measure_replicas(settings: Settings) -> list[Json]:
         results = []
         for title, flags in works.items():
             say(title)
-            contenders = {f"{store.size} replica{'s' * (store.size > 1)}": functools.partial(capacity, store, flags)
+            contenders = {f"{store.size} voter{'s' * (store.size > 1)}": functools.partial(capacity, store, flags)
                           for store in stores}
             results.append({"title": title, "rounds": in_turn(settings, contenders, "capacity")})
     return results

@@ -1,4 +1,5 @@
-// What one request costs a node: allocations, instructions, time. Figures: docs/performance.md.
+// What one request costs a node: allocations, instructions, time.
+// Figures: docs/internals/benchmarks.md.
 //
 //   bazel run --config=opt //bench/node:server_benchmark
 //
