@@ -180,7 +180,7 @@ class Pages(unittest.TestCase):
             self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
 
     def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "n1 @0> "])
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "n1 @0> "] + ["import "] * 3)
 
     def test_tutorial(self):
         # //node/net/dev:dev_test runs that block.
