@@ -52,6 +52,10 @@ def blocks(section):
     return re.findall(r"^```\w+\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
 
 
+def readme_blocks(language):
+    return re.findall(rf"^```{language}\n(.*?)^```", (TOP / "README.md").read_text(), re.MULTILINE | re.DOTALL)
+
+
 def built(pattern):
     (file,) = DIR.glob(f"dist/{pattern}")
     return file
@@ -228,6 +232,18 @@ def test_write(tidemark_cluster): tidemark.Client(tidemark_cluster.endpoints).pu
 def test_read(tidemark_cluster): assert tidemark.Client(tidemark_cluster.endpoints).get("x") == 1""")
         self.assertIn("2 passed", self.call("python3", "-m", "pytest", "test_shared.py"))
 
+    def test_the_examples_of_readme(self):
+        application, test = readme_blocks("python")
+        script = f"""import os, tidemark_server
+with tidemark_server.Cluster(nodes=1, lazy_replicas=1) as cluster:
+    os.environ["TIDEMARK_URL"] = cluster.endpoints[0]
+    exec({application!r})"""
+        self.assertEqual(self.call(*self.RUN, script), "dark\n")
+        (self.app / "test_readme.py").write_text(test)
+        self.assertIn("1 passed", self.call("python3", "-m", "pytest", "test_readme.py"))
+        (self.app / "test_readme.py").write_text(test.replace(", session=user", "", 1))
+        self.assertRegex(self.call("python3", "-m", "pytest", "test_readme.py", status=1), MISSED)
+
     def test_pytest_shows_the_logs_and_the_nodes_message(self):
         (self.app / "test_fails.py").write_text("""
 import pytest
@@ -294,6 +310,15 @@ class JavaScript(Language, unittest.TestCase):
         (self.app / "theme.test.mjs").write_text(tests.replace(", { session: user }", ""))
         self.assertRegex(self.call("bash", "-c", command, status=1), MISSED)
         self.assertEqual(self.leftovers(), [])
+
+    def test_the_example_of_readme(self):
+        (application,) = readme_blocks("js")
+        script = f"""import {{ startCluster }} from "tidemark-server";
+const cluster = await startCluster({{ nodes: 1, lazyReplicas: 1 }});
+process.env.TIDEMARK_URL = cluster.endpoints[0];
+{application}
+await cluster.close();"""
+        self.assertEqual(self.call(*self.RUN, script), "1\n")
 
     def test_wrong_options_are_named(self):
         script = "".join(f"await startCluster({options}){self.PRINT};"
