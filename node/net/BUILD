@@ -112,6 +112,7 @@ bundled_library(
     hdrs = [
         "peers/incoming_connection.h",
         "peers/incoming_connections.h",
+        "peers/notice_delay.h",
         "peers/outgoing_connection.h",
         "peers/peer_context.h",
         "peers/peer_port.h",

@@ -16,6 +16,7 @@ bundled_library(
     ],
     hdrs = [
         "events.h",
+        "log_cursor.h",
         "messages.h",
         "snapshot.h",
         "types.h",
@@ -41,6 +42,7 @@ bundled_library(
         "leader.cc",
         "levels.cc",
         "log.cc",
+        "log_reads.cc",
         "membership.cc",
         "pings.cc",
         "progress.cc",
