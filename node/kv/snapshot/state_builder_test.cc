@@ -73,7 +73,7 @@ std::string ErrorOf(const Parts& parts) {
 
 StateHead& Head(Parts* parts) { return std::get<StateHead>((*parts)[0]); }
 WriterPart& Writer(Parts* parts, size_t at) { return std::get<WriterPart>((*parts)[at]); }
-OutcomePart& Outcomes(Parts* parts, size_t at) { return std::get<OutcomePart>((*parts)[at]); }
+OutcomePart& OutcomeAt(Parts* parts, size_t at) { return std::get<OutcomePart>((*parts)[at]); }
 
 TEST(StateBuilderTest, AcceptsAValidCopy) {
   const Parts parts = SampleParts();
@@ -115,36 +115,36 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"outcome 4 of writer 0: it has no writer",
        [](Parts* p) { p->erase(p->begin() + 1, p->begin() + 3); }},
       {"outcome 4 of writer 2: seqs must rise, from the last dropped one on",
-       [](Parts* p) { Outcomes(p, 4).seq = 4; }},
+       [](Parts* p) { OutcomeAt(p, 4).seq = 4; }},
       {"outcome 3 of writer 2: seqs must rise, from the last dropped one on",
-       [](Parts* p) { Outcomes(p, 3).seq = 3; }},
+       [](Parts* p) { OutcomeAt(p, 3).seq = 3; }},
       {"outcome 4 of writer 2: it is older than its writer",
-       [](Parts* p) { Outcomes(p, 3).outcome.index = 2; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.index = 2; }},
       {"outcome 0 of writer 6: it lies behind the end of the state",
-       [](Parts* p) { Outcomes(p, 6).outcome.index = 8; }},
+       [](Parts* p) { OutcomeAt(p, 6).outcome.index = 8; }},
       {"outcome 4 of writer 2: no writer keeps such a result",
-       [](Parts* p) { Outcomes(p, 3).outcome.result = WriterClosed{}; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.result = WriterClosed{}; }},
       {"outcome 4 of writer 2: no writer keeps such a result",
-       [](Parts* p) { Outcomes(p, 3).outcome.result = SessionRefused{Verdict::kHolds}; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.result = SessionRefused{Verdict::kHolds}; }},
       {"outcome 4 of writer 2: what was cancelled is no operation's, and everything else is one's",
-       [](Parts* p) { Outcomes(p, 3).operation_hash.reset(); }},
+       [](Parts* p) { OutcomeAt(p, 3).operation_hash.reset(); }},
       {"outcome 4 of writer 2: what was cancelled is no operation's, and everything else is one's",
-       [](Parts* p) { Outcomes(p, 3).outcome.result = Cancelled{}; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.result = Cancelled{}; }},
       {"outcome 5 of writer 2: another transaction was executed at its index",
        [](Parts* p) {
          const TxnDone done{{{TxnOp::Kind::kRead, "a", "1"}}};
-         Outcomes(p, 3).outcome = Outcomes(p, 4).outcome = {5, done};
+         OutcomeAt(p, 3).outcome = OutcomeAt(p, 4).outcome = {5, done};
        }},
       {"outcome 7 of writer 2: its writer has more than this node keeps",
        [](Parts* p) {
          for (uint64_t seq = 7; seq > 5; --seq) {
-           OutcomePart more = Outcomes(p, 4);
+           OutcomePart more = OutcomeAt(p, 4);
            more.seq = seq;
            p->insert(p->begin() + 5, more);
          }
        }},
       {"the outcomes up to 4 of writer 2 take more than the 1000 bytes that are allowed",
-       [](Parts* p) { Outcomes(p, 3).outcome.result = CasMismatch{std::string(1000, '1')}; }},
+       [](Parts* p) { OutcomeAt(p, 3).outcome.result = CasMismatch{std::string(1000, '1')}; }},
       {"outcome 0 of writer 6: it comes behind keys",
        [](Parts* p) { std::swap((*p)[6], (*p)[7]); }},
       {"a key comes twice, of 1 bytes", [](Parts* p) { p->push_back(p->back()); }},
@@ -162,7 +162,7 @@ TEST(StateBuilderTest, RejectsInconsistentParts) {
       {"the state is not the one that its head promises: its hash is another one",
        [](Parts* p) { Writer(p, 1).last_dropped = 0; }},
       {"the state is not the one that its head promises: its hash is another one",
-       [](Parts* p) { Outcomes(p, 3).operation_hash = 5; }},
+       [](Parts* p) { OutcomeAt(p, 3).operation_hash = 5; }},
       {"the state is not the one that its head promises: its hash is another one",
        [](Parts* p) { std::get<KeyPart>(p->back()).value = "1"; }},
   };
