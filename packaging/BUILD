@@ -41,6 +41,7 @@ sh_test(
     size = "medium",
     srcs = ["package_test.py"],
     data = FILES + ["//docs/tests:links_test.py"],
+    tags = ["extended"],
 )
 
 sh_test(
@@ -48,6 +49,7 @@ sh_test(
     size = "medium",
     srcs = ["manual_test.py"],
     data = FILES + ["//node/monitoring:testing"],
+    tags = ["extended"],
 )
 
 # It is never cached, because it may have been skipped.
@@ -56,7 +58,22 @@ sh_test(
     size = "medium",
     srcs = ["server_test.py"],
     data = FILES + ["//cluster:loopback.py"],
-    tags = ["external"],
+    tags = [
+        "extended",
+        "external",
+    ],
+)
+
+# It is never cached, because it may have been skipped. Bazel's sandbox has only one user.
+sh_test(
+    name = "image_test",
+    size = "medium",
+    srcs = ["image_test.py"],
+    data = FILES + ["//cluster:loopback.py"],
+    tags = [
+        "external",
+        "no-sandbox",
+    ],
 )
 
 # It reads the source tree, which Bazel does not know as its input. So it is never cached.

@@ -12,6 +12,7 @@ import re
 import shlex
 import shutil
 import socket
+import string
 import subprocess
 import sys
 import tempfile
@@ -42,7 +43,10 @@ install() {
   done
   command install "${words[@]}"
 }
-systemctl() { [[ $* =~ ^(enable\ --now|restart)\ (tidemark(-replica)?)$ ]] && echo "<start>${BASH_REMATCH[3]}" && read -r; }
+systemctl() {
+  [[ $* != 'enable --now '*.timer ]] || { [ -f "$ROOT/usr/lib/systemd/system/$3" ]; return; }
+  [[ $* =~ ^(enable\ --now|start|restart)\ (tidemark(-replica|-backup)?)$ ]] && echo "<start>${BASH_REMATCH[3]}" && read -r
+}
 tidemark() { [ "$*" != health ] || set -- --timeout-ms 30000 health; command tidemark "$@"; } # for a busy machine
 tools/package() { "$TOP/tools/package" --programs "$TOP" "$@"; }
 """
@@ -83,8 +87,13 @@ class Manual(unittest.TestCase):
         root = self.dir / machine
         unit = dict(re.findall(r"^(\w+)=(.*)", self.at(machine, (root / f"usr/lib/systemd/system/tidemark{suffix}.service").read_text()), re.MULTILINE))
         file = pathlib.Path(unit.get("EnvironmentFile", os.devnull).lstrip("-"))
-        variables = dict(line.split("=") for line in file.read_text().split()) if file.exists() else {}
+        lines = unit.get("Environment", "").split() + (file.read_text().splitlines() if file.exists() else [])
+        variables = dict(line.split("=") for line in lines if line and not line.startswith("#"))
         (root / "var/lib" / unit.get("StateDirectory", "")).mkdir(parents=True, exist_ok=True)
+        if unit["Type"] == "oneshot":
+            command = [string.Template(word).substitute(variables) for word in shlex.split(unit["ExecStart"])]
+            self.assertEqual(self.start(*command, **variables).wait(), 0)
+            return
         self.assertEqual(unit["Type"], "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
             systemd.bind("")
@@ -180,8 +189,19 @@ class Manual(unittest.TestCase):
         self.assertEqual(self.type("own", "tidemark get x"), '"new"\n')
         (self.dir / "dist/tidemark_0.0.1_all.deb").unlink()
 
+    def schedule_backups(self, schedule):
+        example = self.dir / "own/usr/share/tidemark/backup.env"
+        example.write_text(self.at("own", example.read_text()).replace("#BACKUP_KEEP=7", "BACKUP_KEEP=1"))
+        folder = self.dir / "own/var/lib/tidemark-backup"
+        self.type("own", schedule)
+        (first,) = folder.glob("*.backup")
+        self.type("own", "tidemark write y 1 && sudo systemctl start tidemark-backup")
+        (second,) = folder.glob("*.backup")
+        self.assertNotEqual(first, second)
+        self.assertIn("tidemark_backup_last_success_timestamp_seconds", (folder / "backup.prom").read_text())
+
     def test_install_monitor_grow_upgrade_and_restore(self):
-        build, install, credentials, configure, use = (text for _, text in blocks("install.md"))
+        build, install, credentials, configure, use, schedule, _for_image_test = (text for _, text in blocks("install.md"))
         self.type("own", build)
         for machine in "own", "n1", "n2", "n3":
             self.assertIn("ok at index", self.type(machine, install))
@@ -220,6 +240,7 @@ class Manual(unittest.TestCase):
         self.add_replicas(install)
         self.add_a_fourth_node(install)
         self.upgrade()
+        self.schedule_backups(schedule)
 
         self.type("own", "tidemark backup tidemark.backup")
         for process in self.processes:
