@@ -59,15 +59,17 @@
 {{- else if $connected }}
   {{- /* The bootstrap times of the volumes that an earlier StatefulSet has left. */}}
   {{- $times := list }}
+  {{- $last := 0 }}
   {{- range $i := until 9 }}
     {{- with lookup "v1" "PersistentVolumeClaim" $namespace (print "data-" $name "-" $i) }}
       {{- $times = append $times (dig "annotations" "tidemark/bootstrapUntil" "" .metadata) }}
-      {{- if ge $i $count }}
-        {{- $problems = append $problems (print "The volume " .metadata.name " belongs to a cluster with more voters. "
-              "See \"Change the number of voters\" in docs/containers.md, or keep them:\n  --set voters.count="
-              (dig "annotations" "tidemark/voters.count" (add1 $i) .metadata)) }}
-      {{- end }}
+      {{- $last = $i }}
     {{- end }}
+  {{- end }}
+  {{- if ge $last $count }}
+    {{- $problems = append $problems (print "The volume data-" $name "-" $last " belongs to a cluster with more "
+          "voters. See \"Change the number of voters\" in docs/containers.md, or keep them:\n  --set voters.count="
+          (add $last 1 (mod $last 2))) }}
   {{- end }}
   {{- if and .Release.IsUpgrade (not $backup.restore) (or (not $times) (and ($until.After now) (not (has $time $times)))) }}
     {{- $problems = append $problems (print "An upgrade never bootstraps an empty cluster. If the voters have their "

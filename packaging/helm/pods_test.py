@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""Starts voters, replicas, the sidecar and the backup Job from the rendered command lines, files and probes."""
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, "packaging/helm/testing")
+from helm import in_hours, parse, refusal, render
+from pods import Namespace, Pod, enter_namespaces
+
+SOON = f"bootstrapUntil={in_hours(1)}"
+VOTERS, REPLICAS = "StatefulSet/tidemark", "Deployment/tidemark-replicas"
+KEY = "/v1/keys/shop/cart"
+
+
+class Pods(unittest.TestCase):
+    def setUp(self):
+        self.namespace = self.enterContext(Namespace())
+
+    def create_secrets(self):
+        """Types the lines that the chart prints when it has no Secrets."""
+        folder = self.namespace.dir
+        lines = [line for line in refusal("secretPrefix=").splitlines() if line.startswith("  ") and "--set" not in line]
+        script = ['kubectl() { echo "$*" >>created; }', *lines, "tidemark-node token tokens shop write:shop/ >shop.token"]
+        subprocess.run(["/bin/sh", "-ec", "\n".join(script)], cwd=folder, env={"PATH": str(folder / "bin")}, check=True)
+        for line in (folder / "created").read_text().splitlines():
+            kind, name, *flags = line.partition("create secret")[2].split()
+            flags = dict(flag.split("=") for flag in flags)
+            files = ({"tls.crt": flags["--cert"], "tls.key": flags["--key"]} if kind == "tls" else
+                     {os.path.basename(file): file for file in flags["--from-file"].split(",")})
+            self.namespace.secrets[name] = {key: folder / file for key, file in files.items()}
+        self.namespace.secrets["shop-token"] = {"shop.token": folder / "shop.token"}
+
+    def apply(self, values):
+        self.objects = render(values)
+        self.namespace.services = [one for one in self.objects.values() if one["kind"] == "Service"]
+
+    def start(self, name, ordinals=None, *, wait=True):
+        workload = self.objects[name]
+        pods = [Pod(self.namespace, f"{workload['metadata']['name']}-{i}", workload)
+                for i in ordinals or range(workload["spec"]["replicas"])]
+        for pod in pods:
+            pod.start()
+        for pod in pods if wait else []:
+            pod.wait_until_ready()
+        return pods
+
+    def lose(self, *voters):
+        for voter in voters:
+            voter.kill()
+            shutil.rmtree(voter.volumes["data"])
+
+    def test_a_write_is_read_with_its_token_at_the_replicas_and_the_sidecar(self):
+        self.create_secrets()
+        self.apply(SOON)
+        voters, replicas = self.start(VOTERS), self.start(REPLICAS)
+        self.assertEqual((len(voters), len(replicas)), (3, 2))
+        session = voters[0].tidemark("write", "shop/cart", "7")
+        access = (self.namespace.dir / "shop.token").read_text().strip()
+        for replica in replicas:
+            status, headers, body = replica.request(
+                "HTTPS", 7410, f"{KEY}?if_behind=wait&max_wait_ms=9000&max_staleness_ms=600000",
+                headers={"Authorization": f"Bearer {access}", "Tidemark-Session": session})
+            self.assertEqual((status, body.strip(), headers["Tidemark-Served-By"]), (200, "7", replica.name))
+        for pod in voters + replicas:
+            self.assertEqual(pod.request("HTTPS", 7410, KEY)[0], 401)
+
+        self.objects |= parse(pathlib.Path("packaging/helm/sidecar.yaml").read_text())
+        [shop] = self.start("Deployment/shop", [0])
+        self.assertEqual(shop.tidemark("--connect=127.0.0.1", "--session", session, "get", "shop/cart"), "7")
+
+    def test_lost_volumes_are_refilled_from_the_peers_or_else_from_a_backup(self):
+        self.create_secrets()
+        self.apply(f"{SOON},backup.claim=backups")
+        voters = self.start(VOTERS)
+        session = voters[0].tidemark("write", "shop/cart", "7")
+        job = Pod(self.namespace, "backup", self.objects["CronJob/tidemark-backup"]["spec"]["jobTemplate"])
+        job.run(job.spec["containers"][0])
+
+        self.lose(*voters)
+        self.apply(f"{SOON},backup.claim=backups,backup.restore=typo")
+        self.assertRaises(subprocess.CalledProcessError, self.start, VOTERS)
+        self.apply(f"{SOON},backup.claim=backups,backup.restore=latest")
+        voters = self.start(VOTERS)
+        self.assertEqual(voters[1].tidemark("--session", session, "get", "shop/cart"), "7")
+
+        # The restore is still set, and must not bring the old value back.
+        voters[0].tidemark("write", "shop/cart", "8")
+        voters[2].kill()
+        [voters[2]] = self.start(VOTERS, [2])
+        for i in range(3):
+            self.lose(voters[i])
+            [voters[i]] = self.start(VOTERS, [i])
+        self.assertEqual(voters[0].tidemark("read", "shop/cart"), "8")
+
+    def test_an_empty_voter_bootstraps_nothing_after_the_time(self):
+        self.apply("insecure=true,voters.count=1")
+        [voter] = self.start(VOTERS, wait=False)
+        voter.wait_for_probe("startupProbe")
+        self.assertRaises(subprocess.CalledProcessError, voter.tidemark, "--timeout-ms=1000", "read", "x")
+        self.assertFalse(voter.passes("readinessProbe"))
+
+    def test_an_insecure_release_needs_no_secrets_and_answers_to_its_service_names(self):
+        self.apply(f"{SOON},insecure=true,secretPrefix=,voters.count=1,replicas.count=1")
+        [voter], [replica] = self.start(VOTERS), self.start(REPLICAS)
+        self.assertEqual(replica.request("HTTP", 7410, KEY, "PUT", "7", {"Host": "tidemark-replicas:7410"})[0], 200)
+        self.assertEqual(voter.tidemark("read", "shop/cart"), "7")
+
+
+if __name__ == "__main__":
+    enter_namespaces()
+    unittest.main()

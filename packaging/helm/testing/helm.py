@@ -1,0 +1,95 @@
+"""Renders the chart with helm, alone or against a stand-in for the API server."""
+import contextlib
+import datetime
+import http.server
+import json
+import os
+import pwd
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+
+CHART = "packaging/helm/tidemark"
+# Bazel gives a test another HOME, and in a user namespace the test is another user. So the variable is passed on.
+CACHE = os.environ["XDG_CACHE_HOME"] = os.environ.get("XDG_CACHE_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.cache"
+HELM = shutil.which(f"{CACHE}/tidemark/helm/bin/helm") or shutil.which("helm")
+PAST = "2020-01-01T00:00:00Z"
+
+
+def skip(why):
+    print(f"SKIPPED: {why}")
+    sys.exit()
+
+
+try:
+    import yaml
+except ImportError:
+    skip("the package python3-yaml is not installed")
+if not HELM:
+    skip("helm is not installed")
+
+
+def in_hours(hours):
+    return (datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=hours)).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def helm(*words):
+    """The user's own cluster and settings stay out of reach."""
+    with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as home:
+        return subprocess.run([HELM, *words], env={"HOME": home}, text=True, capture_output=True, check=False)
+
+
+def template(values, *flags, release="tidemark"):
+    return helm("template", release, CHART, "--namespace=tidemark",
+                f"--set=secretPrefix=tidemark,bootstrapUntil={PAST}", f"--set={values}", *flags)
+
+
+def parse(text):
+    return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(text) if one}
+
+
+def render(*arguments, **options):
+    """Returns the objects by KIND/NAME."""
+    result = template(*arguments, **options)
+    assert result.returncode == 0, result.stderr
+    return parse(result.stdout)
+
+
+def refusal(*arguments, **options):
+    result = template(*arguments, **options)
+    assert result.returncode != 0, f"the chart accepts {arguments}"
+    return result.stderr
+
+
+@contextlib.contextmanager
+def api_server(objects):
+    """Yields the flags with which the chart's `lookup` finds these objects, which are given by KIND/NAME."""
+    kinds = {"": "ConfigMap Namespace PersistentVolumeClaim Secret Service", "apps": "Deployment StatefulSet",
+             "batch": "CronJob", "policy": "PodDisruptionBudget"}
+    groups = [{"name": group, "versions": [{"groupVersion": f"{group}/v1", "version": "v1"}]} for group in kinds if group]
+    discovery = {"/version": {"gitVersion": "v1.30.0"}, "/api": {"versions": ["v1"]}, "/apis": {"groups": groups}}
+    for group, names in kinds.items():
+        resources = [{"name": kind.lower(), "kind": kind, "namespaced": kind != "Namespace"} for kind in names.split()]
+        discovery[f"/apis/{group}/v1" if group else "/api/v1"] = {"resources": resources}
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            path = self.path.partition("?")[0]
+            body = discovery.get(path)
+            for name, one in objects.items():
+                if path.endswith(f"/{name.lower()}"):
+                    body = {"apiVersion": "v1", "kind": name.partition("/")[0], **one}
+            self.send_response_only(200 if body else 404)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            yield (f"--kube-apiserver=http://127.0.0.1:{server.server_port}", "--dry-run=server",
+                   "--disable-openapi-validation")
+        finally:
+            server.shutdown()
