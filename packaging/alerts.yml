@@ -101,11 +101,14 @@ groups:
           summary: "{{ $labels.instance }} cannot serve {{ humanizePercentage $value }} of its requests"
           manual: docs/monitor.md#tidemarkrequestsfail
 
+      # Short-lived certificates are usually renewed when a third of their lifetime is left.
       - alert: TidemarkCertificateExpires
-        expr: tidemark_certificate_remaining_seconds / 86400 < 21
+        expr: >-
+          tidemark_certificate_remaining_seconds < 21 * 86400
+          unless tidemark_certificate_remaining_seconds > tidemark_certificate_lifetime_seconds / 4
         labels: {severity: warning}
         annotations:
-          summary: 'A certificate for the {{ $labels.port }} of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
+          summary: 'A certificate for the {{ $labels.port }} of {{ $labels.instance }} has {{ humanizeDuration $value }} left'
           manual: docs/monitor.md#tidemarkcertificateexpires
 
       # A certificate and its key do not match for a moment while they are being replaced.
@@ -132,3 +135,33 @@ groups:
         annotations:
           summary: 'The read replica {{ $labels.instance }} has loaded its keys {{ printf "%.0f" $value }} times in an hour'
           manual: docs/monitor.md#tidemarkreplicareloads
+
+      # The systemd timer reports through node_exporter's textfile collector, and the chart's CronJob through
+      # kube-state-metrics. A CronJob that has never succeeded counts from its creation.
+      - alert: TidemarkBackupIsOld
+        expr: >-
+          time() - (
+            tidemark_backup_last_success_timestamp_seconds
+            or kube_cronjob_status_last_successful_time{cronjob=~".*tidemark.*-backup"}
+            or kube_cronjob_created{cronjob=~".*tidemark.*-backup"}
+          ) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup of {{ or $labels.cronjob $labels.instance }} has succeeded for {{ humanizeDuration $value }}"
+          manual: docs/monitor.md#tidemarkbackupisold
+
+      # Foreign backups fail the chart's Job by its podFailurePolicy, a reason that kube-state-metrics leaves empty.
+      # A failed Job stays listed, so it counts only until a later one succeeds.
+      - alert: TidemarkForeignBackups
+        expr: >-
+          tidemark_backup_files{state!="good"} > 0
+          or max by (namespace, cronjob) (label_replace(
+            kube_job_created{job_name=~".*tidemark.*-backup-[0-9]+"}
+            and on (namespace, job_name) kube_job_failed{condition="true"} == 1
+            and on (namespace, job_name) kube_job_status_failed{reason=~"|PodFailurePolicy"} > 0,
+            "cronjob", "$1", "job_name", "(.*)-[0-9]+"
+          )) > max by (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ or $labels.cronjob $labels.instance }} has backups that are damaged or from another history"
+          manual: docs/monitor.md#tidemarkforeignbackups

@@ -45,7 +45,21 @@ WELL = {
     "tidemark_replica_has_copy": "1x10 0 1x28",
     "tidemark_replica_age_seconds": "0.3x10 stale 0.3x28",
     "tidemark_replica_loads_total": "1x11 2x28",
+    # And of its backups. The clock begins at 0.
+    "tidemark_backup_last_success_timestamp_seconds": "-86400x40",
+    'tidemark_backup_files,state="good"': "7x40",
+    'tidemark_backup_files,state="foreign"': "0x40",
 }
+REMAINING, LIFETIME = (f'tidemark_certificate_{name}_seconds,port="peers"' for name in ("remaining", "lifetime"))
+CREATED, SUCCEEDED = (f'kube_cronjob_{name},cronjob="tidemark-backup"' for name in ("created", "status_last_successful_time"))
+
+
+def failed_job(reason, ended=1):
+    job = 'job_name="tidemark-backup-29"'
+    return {CREATED: "0x40", f"kube_job_created,{job}": "100x40", f'kube_job_failed,{job},condition="true"': f"{ended}x40",
+            f"kube_job_status_failed,{job}" + (reason and f',reason="{reason}"'): "1x40"}
+
+
 FAULTS = [
     (None, {}),
     (None, {"tidemark_has_leader": "0x40", "tidemark_removed": "1x40"}),
@@ -66,10 +80,23 @@ FAULTS = [
     ("TidemarkStateDiverged", {"tidemark_diverged": "0x38 1 1"}),
     ("TidemarkRequestsFail", {'tidemark_requests_total,type="write",outcome="unavailable"': "0+20x40"}),
     ("TidemarkCertificateExpires", {'tidemark_certificate_remaining_seconds,port="peers"': "1000000x40"}),
+    (None, {REMAINING: "28000x40", LIFETIME: "86400x40"}),
+    (None, {LIFETIME: "31536000x40"}),
+    ("TidemarkCertificateExpires", {REMAINING: "20000x40", LIFETIME: "86400x40"}),
     ("TidemarkReloadFailed", {"tidemark_reload_failed": "0x30 1x9"}),
     ("TidemarkReplicaIsStale", {"tidemark_replica_age_seconds": "0.3x25 15+15x14"}),
     ("TidemarkReplicaIsStale", {"tidemark_replica_has_copy": "1x25 0x14", "tidemark_replica_age_seconds": "0.3x25 stale"}),
     ("TidemarkReplicaReloads", {"tidemark_replica_loads_total": "1x30 2+1x9"}),
+    ("TidemarkBackupIsOld", {"tidemark_backup_last_success_timestamp_seconds": "-100000x40"}),
+    ("TidemarkBackupIsOld", {CREATED: "-100000x40"}),
+    ("TidemarkBackupIsOld", {CREATED: "-200000x40", SUCCEEDED: "-100000x40"}),
+    (None, {CREATED: "-200000x40", SUCCEEDED: "0x40", 'kube_cronjob_created,cronjob="other-backup"': "-200000x40"}),
+    ("TidemarkForeignBackups", {'tidemark_backup_files,state="foreign"': "1x40"}),
+    ("TidemarkForeignBackups", failed_job("")),
+    ("TidemarkForeignBackups", failed_job("") | {SUCCEEDED: "50x40"}),
+    (None, failed_job("") | {SUCCEEDED: "200x40"}),
+    (None, failed_job("", ended=0)),
+    (None, failed_job("BackoffLimitExceeded")),
 ]
 # The same for twenty minutes with a value each minute, which is Prometheus' default.
 SLOW_SCRAPES = [
