@@ -10,6 +10,7 @@ cc_binary(
     deps = [
         ":main",
         "//node/net:serve",
+        "//packaging/glibc",
     ],
 )
 
@@ -37,19 +38,16 @@ bundled_library(
     ],
     deps = [
         "//common/base",
-        "//common/process:names",
-        "//common/process:program",
-        "//common/process:standard_streams",
+        "//common/process",
         "//node/backup:commands",
         "//node/credentials",
         "//node/flags",
-        "//node/host:start",
+        "//node/host",
         "//node/inspect:commands",
         "//node/logging",
         "//node/net:serve_command",
         "//node/raft:types",
         "//node/stdio",
-        "//node/stdio:auto_directory",
         "//node/storage/files",
         "//node/upgrade:command",
         "//protocol:codec",

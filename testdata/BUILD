@@ -24,6 +24,12 @@ TOPICS = [
     "watching",
 ]
 
+# The quick test: it builds only the node and the harness.
+test_suite(
+    name = "transcripts",
+    tests = ["//testdata/%s:transcripts" % topic for topic in TOPICS],
+)
+
 cc_test(
     name = "covered_test",
     size = "small",
@@ -32,9 +38,8 @@ cc_test(
     deps = [
         "//common/base",
         "//common/json",
-        "//common/text:whole_file",
-        "//harness/transcript:files",
-        "//harness/transcript:script",
+        "//common/text:files",
+        "//harness/transcript",
         "//node/wire/testing:vocabulary",
         "//third_party:gtest_main",
     ],

@@ -30,9 +30,8 @@ cc_test(
     ],
     visibility = ["//harness/explore:__pkg__"],
     deps = [
-        "//common/process:processors",
+        "//common/process",
         "//verification/explore:explorer",
-        "//verification/explore:world",
     ],
 )
 

@@ -23,13 +23,13 @@
 namespace tidemark {
 namespace {
 
-const char* name = "tidemark";
+const char* program_name = "tidemark";
 
 // Allocates no memory.
 void Say(const char* what, const char* detail, const char* advice) {
   char text[1024];
-  const int length =
-      std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", name, what, detail, advice);
+  const int length = std::snprintf(text, sizeof text, "%s: %s%s; it stops%s\n", program_name, what,
+                                   detail, advice);
   TM_ASSERT(length > 0);
   PrintFatalMessage({text, std::min(static_cast<size_t>(length), sizeof text - 1)});
 }
@@ -69,17 +69,27 @@ const char* Advice(int code) {
 // Runs before the constructors of static objects, some of which allocate memory.
 [[gnu::constructor(101)]] void InstallNewHandler() { std::set_new_handler(NoMemory); }
 
+// Process 1, as in a container, does not get the signals for which it has no handler.
+void EndOnSignalsAsInit() {
+  if (getpid() != 1) return;
+  for (const int number : {SIGTERM, SIGINT}) {
+    const auto before = std::signal(number, [](int received) { _exit(128 + received); });
+    if (before == SIG_IGN) std::signal(number, SIG_IGN);
+  }
+}
+
 }  // namespace
 
 void BeginProgram(const char* program) {
-  name = program;
+  program_name = program;
   OccupyStandardDescriptors();
   std::signal(SIGXFSZ, SIG_IGN);
+  EndOnSignalsAsInit();
   std::set_terminate(EndUncaught);
 }
 
 void WarnOnStderr(const std::string& text) {
-  std::fprintf(stderr, "%s: warning: %s\n", name, OneLine(text).c_str());
+  std::fprintf(stderr, "%s: warning: %s\n", program_name, OneLine(text).c_str());
 }
 
 void RequireAddressSpace(size_t bytes) {

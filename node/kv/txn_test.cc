@@ -73,7 +73,7 @@ TEST_F(Level3, AddReachesBothEndsOf64BitsAndNoMore) {
   EXPECT_EQ(store_->Get("n"), min_);
 }
 
-TEST_F(Level3, AddTakesNoOtherValue) {
+TEST_F(Level3, AddRejectsNonIntegers) {
   for (const char* value :
        {"1.0", "\"1\"", "1e2", "1E2", "null", "true", "[1]", "{}", "9223372036854775808",
         "-9223372036854775809", "18446744073709551616", "100000000000000000000000000"}) {
@@ -145,7 +145,7 @@ TEST_F(Level3, AMissingKeyIsNotNull) {
   Do({W("null", "null")});
   EXPECT_EQ(Do({Del("none"), Ttl("none", "5"), TtlIfNone("none", "5")}), (Values{"", "", ""}));
   EXPECT_EQ(Changes(), "");
-  EXPECT_EQ(store_->Scan({.keys = {"null", "none", "null"}}).items,
+  EXPECT_EQ(store_->ReadBatch({.keys = {"null", "none", "null"}}).items,
             (std::vector<protocol::PageItem>{{"null", "null"}, {"none"}, {"null", "null"}}));
   EXPECT_EQ(Do({Ttl("null", "5"), Del("null"), Del("null")}), (Values{"5", "null", ""}));
   EXPECT_EQ(store_->expiring(), 0u);
@@ -171,7 +171,7 @@ TEST_F(Level3, ARepetitionGetsTheFirstResult) {
   EXPECT_EQ(store_->Get("n"), "1");
 }
 
-TEST_F(Level3, AForkKnowsThemAndLeavesItsBase) {
+TEST_F(Level3, ForkExecutesNewOperationsWithoutChangingItsBase) {
   Do({W("a", "1"), W("b", "2"), W("c", "3")});
   const Page before = store_->Scan({.meta = true});
   StateMachine fork(store_.get());
@@ -183,7 +183,7 @@ TEST_F(Level3, AForkKnowsThemAndLeavesItsBase) {
   EXPECT_EQ(store_->Scan({.meta = true}), before);
 }
 
-TEST_F(Level3, TheDataLimitCountsWhatIsDeleted) {
+TEST_F(Level3, DataLimitCreditsDeletions) {
   Do({W("a", "9")});
   store_.Do(SetLimit{store_->data_bytes()});
   const Result full = DataFull{store_->data_bytes()};
@@ -198,8 +198,8 @@ TEST_F(Level3, AnswersAndValuesHaveTheirLimits) {
   Do({W("b", "99999999")});
   EXPECT_EQ(store_.Do(Txn{{Add("b", "1")}}), Result(TooLarge{Limit::kValue, 8}));
   EXPECT_EQ(store_.Do(Txn{{Del("a"), Del("b")}}), Result(TooLarge{Limit::kAnswer, 49}));
-  EXPECT_EQ(store_->Scan({.keys = {"a"}}).items.size(), 1u);
-  EXPECT_EQ(store_->Scan({.keys = {"a", "b", "c"}}), (Page{.count = 2, .next = "b"}));
+  EXPECT_EQ(store_->ReadBatch({.keys = {"a"}}).items.size(), 1u);
+  EXPECT_EQ(store_->ReadBatch({.keys = {"a", "b", "c"}}), (Page{.count = 2, .next = "b"}));
   EXPECT_EQ(Do({Del("a"), Del("a")}), (Values{"12345678", ""}));
 }
 

@@ -28,12 +28,12 @@ cc_library(
         ":http",
         "//common/base",
         "//common/json",
-        "//harness/recording:input_text",
+        "//harness/recording",
         "//node/net:access",
         "//node/net:hello",
         "//node/recorder",
         "//node/wire:gateway",
-        "//node/wire/peer:frame",
+        "//node/wire/peer",
         "//node/wire/testing:random_messages",
         "//node/wire/testing:sealed_frame",
         "//protocol:codec",
@@ -44,6 +44,7 @@ cc_library(
 bundled_tests(
     name = "tests",
     size = "small",
+    tags = ["extended"],
     deps = [
         ":parsers",
         "//common/base",

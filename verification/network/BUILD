@@ -26,6 +26,7 @@ sh_test(
         "//common/testing:certificates.sh",
         "//node",
     ],
+    tags = ["extended"],
 )
 
 bundled_library(
@@ -54,8 +55,8 @@ cc_binary(
     srcs = ["partition_run.cc"],
     deps = [
         ":recorded_clients",
+        "//cluster",
         "//cluster:node_program",
-        "//cluster:process",
         "//cluster:temp_dir",
         "//common/base",
         "//common/net:connection",
@@ -199,8 +200,8 @@ bundled_tests(
         ":fill",
         ":recorded_clients",
         "//client",
+        "//cluster",
         "//cluster:node_program",
-        "//cluster:process",
         "//cluster:temp_dir",
         "//cluster/testing:served_cluster",
         "//common/base",

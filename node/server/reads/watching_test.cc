@@ -31,8 +31,9 @@ class Watching : public Queries {
   std::vector<RequestBody> ListingsWith(const ReadBounds& bounds, uint64_t index = 0) const {
     ChangesRequest changes = ChangesOf("a", start_, 0, bounds);
     changes.last_write_index = Index(index);
-    return {ScanRequest{
-                .scan = {.prefix = Text("a")}, .last_write_index = Index(index), .bounds = bounds},
+    return {ScanRequest{.scan = protocol::Scan{.prefix = Text("a")},
+                        .last_write_index = Index(index),
+                        .bounds = bounds},
             changes};
   }
   int64_t MsUntilError(RequestBody request, Reason reason) {
@@ -63,7 +64,7 @@ TEST_F(Watching, ABoundShowsTheWritesOfOthersAtALaggingFollower) {
   }
 }
 
-TEST_F(Watching, IfBehindKeepsListingsFromTheLeader) {
+TEST_F(Watching, IfBehindPreventsForwardingOfListings) {
   StarveN2();
   const uint64_t index = Set("a", "1").index;
   cluster_.on_send = [](const PeerMessage& message) { EXPECT_FALSE(Asks<ForwardRead>(message)); };
@@ -108,7 +109,7 @@ TEST_F(Watching, ANodeAsksFourTimesWithinTheBoundForFiveSeconds) {
 }
 
 // The node's clock may be a tenth too slow, so only 180 ms of a bound of 200 ms count.
-TEST_F(Watching, CompleteLeavesATenthForASlowClock) {
+TEST_F(Watching, CompleteAllowsTenPercentClockDrift) {
   const auto is_complete_after = [this](int64_t delay_ms) {
     Delay<ReadIndexReply>(delay_ms);
     const ReplyBody reply = cluster_.Ask("n2", ChangesOf("a", {}, 0, Within(200, IfBehind::kWait)));
@@ -136,7 +137,8 @@ TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
   for (const char* key : {"a1", "a2", "a3", "a4"}) Set(key, "0");
   const std::vector<NodeId> nodes = {"n1", "n2", "n3"};
   std::map<std::string, std::string> copy;
-  ScanRequest scan{{.prefix = Text("a"), .limit = 1}};
+  ScanRequest scan{protocol::Scan{.prefix = Text("a"), .limit = 1}};
+  std::string& after = std::get<protocol::Scan>(scan.scan).after;
   std::vector<protocol::Session> pages;
   do {
     const auto session = pages.empty() ? std::nullopt : std::optional(pages.back());
@@ -144,11 +146,11 @@ TEST_F(Watching, ACopyOfAPrefixBecomesAStateOfTheCluster) {
         std::get<ScanOk>(cluster_.AskInSession(nodes[pages.size() % 3], scan, session).body);
     for (const protocol::PageItem& item : ok.page.items) copy[item.key] = item.value;
     pages.push_back(ok.since);
-    scan.scan.after = ok.page.next;
+    after = ok.page.next;
     if (pages.size() == 1) cluster_.Ask("n1", WriteRequest{protocol::Delete{Text("a1")}});
     Set("a3", Concat(pages.size()));
     Set("a0", Concat(pages.size()));
-  } while (!scan.scan.after.empty());
+  } while (!after.empty());
 
   ChangesRequest changes = ChangesOf("a", pages.front());
   changes.watch.limit = 1;
