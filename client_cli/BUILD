@@ -288,7 +288,7 @@ sh_test(
         "first_session_test.py",
         "testing/patient_node.sh",
         ":without_harness",
-        "//:README.md",
+        "//docs:tutorial.md",
     ],
 )
 

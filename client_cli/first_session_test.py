@@ -1,4 +1,4 @@
-"""Types the first session of README.md at a terminal, and compares what the client shows."""
+"""Types the tutorial's session with `hold` at a terminal, and compares what the client shows."""
 
 import os
 import pty
@@ -18,8 +18,8 @@ def without_times(text):
 
 class FirstSessionTest(unittest.TestCase):
     def setUp(self):
-        readme = Path("README.md").read_text(encoding="utf-8")
-        self.session = re.search(r"^```\n(n1 @0> .*?)^```", readme, re.MULTILINE | re.DOTALL)[1]
+        page = Path("docs/tutorial.md").read_text(encoding="utf-8")
+        self.session = re.search(r"^```\n(n1 @0> .*?)^```", page, re.MULTILINE | re.DOTALL)[1]
 
     def start_client(self):
         self.terminal, other_end = pty.openpty()

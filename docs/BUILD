@@ -13,6 +13,7 @@ exports_files(
         "tutorial.md",
     ],
     visibility = [
+        "//client_cli:__pkg__",
         "//docs/tests:__pkg__",
         "//node/net/dev:__pkg__",
         "//verification/mutants:__pkg__",

@@ -2,8 +2,7 @@
 """Types README and the tutorial at a terminal, and compares what comes with what they show.
 
 A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed.
-README has two other blocks: an exchange, which is compared with a transcript, and a session with `hold`, which
-//client_cli:first_session_test types.
+README's exchange is compared with a transcript, and //packaging:server_test runs its Python and JavaScript.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
 built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
@@ -180,11 +179,12 @@ class Pages(unittest.TestCase):
             self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
 
     def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "n1 @0> "] + ["import "] * 3)
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", *["import "] * 3, "docker "])
 
     def test_tutorial(self):
-        # //node/net/dev:dev_test runs that block.
-        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
+        # //node/net/dev:dev_test and //client_cli:first_session_test run these blocks.
+        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")],
+                         ["$ tidemark-node serve --dev", "n1 @0> hold n2 --until-read"])
 
     def test_other_output_does_not_match(self):
         shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]
