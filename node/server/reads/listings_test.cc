@@ -40,7 +40,9 @@ class Listings : public Queries {
                              .change_history_bytes = 4'096,
                              .snapshot_log_bytes = 20'000}}) {}
 
-  static ScanRequest ScanOf(const std::string& prefix) { return {{.prefix = Text(prefix)}}; }
+  static ScanRequest ScanOf(const std::string& prefix) {
+    return {protocol::Scan{.prefix = Text(prefix)}};
+  }
   // Writes more than the history holds.
   void Flood(int writes = 50) {
     for (int i = 0; i < writes; ++i) Set("other", Text(std::string(100, 'o')));
@@ -69,7 +71,7 @@ TEST_F(Listings, EveryWayOfReadingGivesTheVersion) {
             (std::vector<uint64_t>{1, 1, 2, 1, 2}));
 }
 
-TEST_F(Listings, AScanWaitsWhereAReadIsProved) {
+TEST_F(Listings, ScanWaitsForApplyInsteadOfUsingAProof) {
   const protocol::Session token = Set("a", "1");
   ASSERT_LT(cluster_.node("n2").applied().value(), token.index);
   const Reply reply = cluster_.AskInSession("n2", ScanOf("a"), token);
@@ -135,7 +137,8 @@ TEST_F(Listings, CountsAndWokenWatchersShareTheStepsBudget) {
   };
   std::vector<Input> counts;
   for (int i = 0; i < 4; ++i) {
-    counts.emplace_back(ClientRequest{{"c", 1'000 + i}, ScanRequest{{.count_only = true}}});
+    counts.emplace_back(
+        ClientRequest{{"c", 1'000 + i}, ScanRequest{protocol::Scan{.count_only = true}}});
   }
   cluster_.DeliverTogether("n1", counts);
   EXPECT_EQ(max, 1u);
@@ -226,7 +229,7 @@ TEST_F(Listings, ASnapshotHidesNoChange) {
   EXPECT_TRUE(cluster_.node("n2").raft().snapshot());
 }
 
-TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
+TEST_F(Listings, RestartKeepsOnlyChangesAfterTheSnapshot) {
   const protocol::Session before = Position();
   Set("a", "1");
   for (const bool with_snapshot : {false, true}) {
@@ -241,7 +244,7 @@ TEST_F(Listings, ARestartKeepsTheChangesBehindTheSnapshot) {
   }
 }
 
-TEST_F(Listings, APositionIsJudgedAsASessionIs) {
+TEST_F(Listings, PositionIsValidatedLikeASessionToken) {
   const protocol::Session good = Set("a", "1");
   const protocol::Session later = Set("a", "2");
   const protocol::Session lost{good.cluster, good.index, good.term, good.stamp + 1};
@@ -308,7 +311,7 @@ TEST_F(Listings, AReplyIsCompleteOnlyIfTheBoundHoldsWhenItIsSent) {
   EXPECT_FALSE(is_complete(100, IfBehind::kRedirect));
 }
 
-TEST_F(Listings, FromNowOnLeavesOutWhatWasAcknowledgedBefore) {
+TEST_F(Listings, WatchFromNowOmitsEarlierAcknowledgedWrites) {
   Set("a", "1");
   const int64_t watcher = cluster_.Send("n2", ChangesOf("a", {}, 5'000, Within(0)));
   cluster_.Advance(200);
