@@ -42,12 +42,16 @@ class WithoutACluster(unittest.TestCase):
             ("backup.restoreFrom=latest", "restoreFrom"),
             ("voters.memory=512m", "memory"),
             ("backup.keep=0", "keep"),
+            ("voters.storage=8Mi", "storage"),
+            ("image.repository=r/t:0.5", "image.repository=r/t --set-string image.tag=0.5"),
+            ("voters.extraArgs={--advertise-peer=x:1}", "Remove --advertise-peer=x:1 "),
             ("backup.restore=latest", "--set backup.claim="),
             ("voters.extraArgs={--bootstrap}", "Remove --bootstrap "),
             ("voters.extraArgs={--force-new-cluster=1}", "Remove --force-new-cluster=1 "),
         ]:
             with self.subTest(values):
                 self.assertIn(reason, refusal(values))
+        self.assertIn("a voter's volume", refusal("backup.claim=data-tidemark-0", release="tidemark"))
         self.assertIn("helm install tidemark-a-b", refusal("", release="a.b"))
 
     def test_long_release_names_fit_and_stay_apart(self):

@@ -24,11 +24,22 @@
 {{- end }}
 
 {{- $owned := "bootstrap|bootstrap-until|cluster|config|data-dir|dev|force-new-cluster|id|in-memory|join|learners" }}
+{{- $owned = print $owned "|advertise-[a-z]+|(client|http|peer)-listen" }}
 {{- range .Values.voters.extraArgs }}
   {{- if regexMatch (print "^--(" $owned ")(=|$)") . }}
     {{- $problems = append $problems (print "Remove " . " from voters.extraArgs. Every voter would get it at every "
           "start, which could cost the cluster its data or its quorum.") }}
   {{- end }}
+{{- end }}
+
+{{- if regexMatch (print "^data-" $name "-[0-9]+$") ($backup.claim | default "") }}
+  {{- $problems = append $problems (print $backup.claim " is a voter's volume, which a restore deletes. Create a claim "
+        "for the backups:\n  --set backup.claim=backups") }}
+{{- end }}
+
+{{- with regexFind ":[^/]*$" .Values.image.repository }}
+  {{- $problems = append $problems (print "The tag is a value of its own:\n  --set image.repository="
+        (trimSuffix . $.Values.image.repository) " --set-string image.tag=" (trimPrefix ":" .)) }}
 {{- end }}
 
 {{- with .Values.replicas }}
