@@ -15,12 +15,14 @@ bundled_library(
     name = "disk_workers",
     srcs = [
         "inbox.cc",
+        "log_read_pace.cc",
         "log_worker.cc",
         "snapshot_worker.cc",
         "workers.cc",
     ],
     hdrs = [
         "inbox.h",
+        "log_read_pace.h",
         "log_worker.h",
         "snapshot_worker.h",
         "workers.h",

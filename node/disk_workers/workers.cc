@@ -1,5 +1,6 @@
 #include "node/disk_workers/workers.h"
 
+#include <chrono>
 #include <utility>
 #include <variant>
 
@@ -13,6 +14,10 @@ Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
       snapshots_(snapshots, &inbox_, options.snapshots) {}
 
 void Workers::Submit(server::Output* out) {
+  if (pace_.active()) {
+    const auto now = std::chrono::steady_clock::now().time_since_epoch();
+    pace_.Apply(Time{now / std::chrono::microseconds(1)}, out);
+  }
   if (!out->records.empty()) {
     submitted_ = out->sequence;
     log_.Write(std::move(out->records), out->sequence, out->committed);
@@ -32,6 +37,7 @@ std::vector<server::Input> Workers::Collect() {
   std::vector<server::Input> inputs = inbox_.Collect();
   for (const server::Input& input : inputs) {
     if (const auto* done = std::get_if<server::Persisted>(&input)) persisted_ = done->sequence;
+    if (const auto* found = std::get_if<server::LogEntries>(&input)) pace_.Answered(*found);
   }
   return inputs;
 }

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "node/disk_workers/inbox.h"
+#include "node/disk_workers/log_read_pace.h"
 #include "node/disk_workers/log_worker.h"
 #include "node/disk_workers/snapshot_worker.h"
 #include "node/server/io.h"
@@ -25,6 +26,7 @@ struct WorkersOptions {
   uint64_t enough_room = 0;             // see LogWorker
   const storage::Lock* lock = nullptr;  // of the directory; must outlive the workers
   Announce announce = nullptr;          // see Inbox
+  uint64_t log_bytes_per_s = 0;         // see LogReadPace
 };
 
 // To be used by one thread at a time. The destructor ends the workers' threads, and drops the work
@@ -66,6 +68,7 @@ class Workers {
   const WorkersOptions options_;
   uint64_t submitted_ = 0;
   uint64_t persisted_ = 0;
+  LogReadPace pace_{options_.log_bytes_per_s};
   Inbox inbox_;
   LogWorker log_;
   SnapshotWorker snapshots_;

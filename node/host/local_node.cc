@@ -37,12 +37,13 @@ bool WinsBootstrap(const server::Event& event) {
 
 LocalNode::LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
                      storage::NodeStorage storage, disk_workers::Runs runs, Time now,
-                     FrontEnd* front_end, disk_workers::Announce announce)
+                     FrontEnd* front_end, disk_workers::Announce announce, uint64_t log_bytes_per_s)
     : options_(options),
       start_(std::move(start)),
       runs_(runs),
       front_end_(front_end),
-      announce_(std::move(announce)) {
+      announce_(std::move(announce)),
+      log_bytes_per_s_(log_bytes_per_s) {
   TM_ASSERT(start_ != nullptr && front_end_ != nullptr);
   Make(std::move(storage), now);
 }
@@ -60,7 +61,8 @@ void LocalNode::Make(storage::NodeStorage storage, Time now) {
                                           .snapshots = runs_,
                                           .enough_room = enough_room,
                                           .lock = storage_.lock.get(),
-                                          .announce = announce_};
+                                          .announce = announce_,
+                                          .log_bytes_per_s = log_bytes_per_s_};
   BeginRecording(parameters, now);
   workers_ =
       std::make_unique<disk_workers::Workers>(storage_.log.get(), storage_.snapshots.get(), work);

@@ -51,7 +51,7 @@ class LocalNode final : private Ports {
   // or a file descriptor. `announce` replaces wake_fd(), see disk_workers::Inbox.
   LocalNode(const server::Options& options, std::unique_ptr<NodeStart> start,
             storage::NodeStorage storage, disk_workers::Runs runs, Time now, FrontEnd* front_end,
-            disk_workers::Announce announce = nullptr);
+            disk_workers::Announce announce = nullptr, uint64_t log_bytes_per_s = 0);
   ~LocalNode() override;
 
   // Must be called once, before anything else. Carries out what the server does at its start.
@@ -61,7 +61,8 @@ class LocalNode final : private Ports {
   // directory. If it wins a bootstrap with a restored backup, it begins again with the first
   // snapshot of that cluster. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
-  // Whether the next step may begin again like that, which ends the threads of the disk.
+  // Whether the next step may begin again like that, which ends the threads of the disk. The step
+  // that finds a rollback or removal never does, because it first writes a record of it.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at();
   }
@@ -129,6 +130,7 @@ class LocalNode final : private Ports {
   const disk_workers::Runs runs_;
   FrontEnd* const front_end_;
   const disk_workers::Announce announce_;
+  const uint64_t log_bytes_per_s_;  // see disk_workers::LogReadPace
 
   storage::NodeStorage storage_;  // `recovered` has been moved to the server
   std::unique_ptr<disk_workers::Workers> workers_;

@@ -116,8 +116,9 @@ absl::Status NetworkDriver::StartCore() {
   const auto announce = [this, runs](bool idle) {
     if (runs == disk_workers::Runs::kInThread) AnnounceDiskEvents(idle);
   };
-  node_ = std::make_unique<host::LocalNode>(server, std::move(start), *std::move(storage), runs,
-                                            Now(), front_end, announce);
+  node_ =
+      std::make_unique<host::LocalNode>(server, std::move(start), *std::move(storage), runs, Now(),
+                                        front_end, announce, options_.peers.snapshot_bytes_per_s);
   started_at_ = Now();
   if (is_empty && !options_.start.join && !had_data)
     missing_report_at_ = started_at_ + kMissingReportInterval;

@@ -35,13 +35,12 @@ class CommittedEntries : public ::testing::Test {
       Append(1);
     }
   }
-  absl::StatusOr<raft::SentEntries> Read(uint64_t first) {
-    return ReadCommittedEntries(&files_, "data/n1", Index(first));
-  }
+  absl::StatusOr<raft::SentEntries> Read(uint64_t first) { return reader_.Read(Index(first)); }
 
   SimulatedFileSystem files_;
   NodeStorage storage_ = *OpenNodeStorage(&files_, "data", {"n1", {"n1"}}, Incarnation(1),
                                           {.segment_bytes = 16 << 10});
+  EntryReader reader_{&files_, "data/n1"};
   std::vector<raft::EntryRef> log_;
   uint64_t committed_ = 0;
   int written_ = 0;
@@ -81,6 +80,13 @@ TEST_F(CommittedEntries, AreMissingOnceTheirSegmentIsDropped) {
   ASSERT_TRUE(storage_.log->DropBelow(Index(60)).ok());
   EXPECT_TRUE(Read(1)->empty());
   EXPECT_FALSE(Read(60)->empty());
+}
+
+TEST_F(CommittedEntries, InALostSegmentAreAnErrorThatDroppingTheLogRepairs) {
+  AppendCommitted(100);
+  ASSERT_TRUE(files_.Remove("data/n1/" + SegmentName(2)).ok());
+  EXPECT_TRUE(absl::IsNotFound(Read(35).status()));
+  EXPECT_TRUE(storage_.log->DropBelow(Index(90)).ok());
 }
 
 TEST_F(CommittedEntries, EndBeforeDamageWhichTheNextReadReports) {

@@ -18,6 +18,7 @@ switched_sources(
     invariants = "//node/raft:invariants.cc",
     sources = [
         "//node/disk_workers:inbox.cc",
+        "//node/disk_workers:log_read_pace.cc",
         "//node/disk_workers:log_worker.cc",
         "//node/disk_workers:snapshot_worker.cc",
         "//node/disk_workers:workers.cc",

@@ -7,7 +7,6 @@
 #include "common/base/concat.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_names.h"
-#include "node/storage/wal/read_entries.h"
 
 namespace tidemark::storage {
 namespace {
@@ -193,10 +192,6 @@ absl::Status SnapshotDirectory::ReadChecked(Installed* from, raft::SnapshotPiece
   from->checked = is_last ? 0 : piece->end();
   if (!is_last || std::exchange(from->checksum, {}).value() == from->snapshot.checksum) return read;
   return Unlike("it is damaged");
-}
-
-absl::StatusOr<raft::SentEntries> SnapshotDirectory::ReadEntries(Index first) {
-  return ReadCommittedEntries(file_system_, directory_, first);
 }
 
 // --- Being sent one -----------------------------------------------------------------------------

@@ -19,6 +19,7 @@
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/snapshot/snapshot_store.h"
 #include "node/storage/snapshot/snapshot_writer.h"
+#include "node/storage/wal/read_entries.h"
 
 namespace tidemark::storage {
 
@@ -39,7 +40,9 @@ class SnapshotDirectory final : public SnapshotStore {
 
   absl::StatusOr<raft::SnapshotPiece> Read(const raft::SnapshotRead& read) override;
   void Keep(std::vector<raft::Snapshot> snapshots) override;
-  absl::StatusOr<raft::SentEntries> ReadEntries(Index first) override;
+  absl::StatusOr<raft::SentEntries> ReadEntries(Index first) override {
+    return entries_.Read(first);
+  }
 
   absl::Status Receive(const raft::SnapshotPiece& piece) override;
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
@@ -89,6 +92,7 @@ class SnapshotDirectory final : public SnapshotStore {
 
   FileSystem* file_system_;
   std::string directory_;
+  EntryReader entries_{file_system_, directory_};
   std::optional<Installed> installed_;
   // The previously installed snapshot, whose file has no name any more. It stays open so that a
   // node that has received half of it need not start again, unless it is much larger.

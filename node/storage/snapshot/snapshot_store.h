@@ -46,7 +46,7 @@ class SnapshotStore {
   // Those of `snapshots` that can be read now stay readable until the next call, even if others are
   // installed. Only a full disk or a restart ends this.
   virtual void Keep(std::vector<raft::Snapshot> snapshots) = 0;
-  // Returns a part of the log that continues a snapshot, as ReadCommittedEntries does. No error of
+  // Returns a part of the log that continues a snapshot, as an EntryReader does. No error of
   // this is final.
   virtual absl::StatusOr<raft::SentEntries> ReadEntries(Index first) = 0;
 

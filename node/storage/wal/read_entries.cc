@@ -4,21 +4,24 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "node/storage/wal/frame.h"
 #include "node/storage/wal/highest_entry.h"
 #include "node/storage/wal/read_log.h"
 #include "node/storage/wal/segment.h"
-#include "node/storage/wal/segment_reader.h"
+#include "node/storage/wal/zeros.h"
 #include "node/wire/disk/binary.h"
 
 namespace tidemark::storage {
 namespace {
 
-// For segments that are larger than usual.
-constexpr uint64_t kMaxPortionBytes = uint64_t{8} << 20;
+constexpr uint64_t kMaxPortionBytes = uint64_t{4} << 20;
+constexpr uint64_t kBytesPerRead = uint64_t{256} << 10;
+constexpr size_t kMaxBookmarks = 32;
 
 // Collects the entries from `first` on. A later record may replace an entry until a commit hint
 // covers it, so only the entries before a hint count.
@@ -26,8 +29,8 @@ class Portion {
  public:
   explicit Portion(Index first) : first_(first) {}
 
-  void Add(const server::Record& record) {
-    if (const raft::EntryRef* entry = EntryIn(record)) return AddEntry(*entry);
+  void Add(const server::Record& record, uint64_t segment, uint64_t end) {
+    if (const raft::EntryRef* entry = EntryIn(record)) return AddEntry(*entry, segment, end);
     if (std::holds_alternative<raft::LogBase>(record)) entries_.resize(committed_);
     if (const auto* hint = std::get_if<server::CommitHint>(&record)) {
       committed_ = std::max(committed_, CountBefore(hint->index.Next()));
@@ -39,6 +42,7 @@ class Portion {
     if (!entries_.empty()) wanted_ = std::min(wanted_, entries_.size());
   }
   bool complete() const { return committed_ >= wanted_; }
+  const EntryReader::Bookmark& EndOf(size_t entry) const { return ends_[entry]; }
   raft::SentEntries Take() {
     entries_.resize(std::min(committed_, wanted_));
     return std::move(entries_);
@@ -48,9 +52,11 @@ class Portion {
   size_t CountBefore(Index index) const {
     return std::min<size_t>(std::max(index, first_).value() - first_.value(), entries_.size());
   }
-  void AddEntry(const raft::EntryRef& entry) {
+  void AddEntry(const raft::EntryRef& entry, uint64_t segment, uint64_t end) {
     entries_.resize(std::max(committed_, CountBefore(entry->at.index)));
     if (entry->at.index != first_.Plus(entries_.size()) || entries_.size() >= wanted_) return;
+    ends_.resize(entries_.size());
+    ends_.push_back({entry->at.index, segment, end});
     entries_.push_back(entry);
     bytes_ += entry->SizeBytes();
     if (bytes_ >= kMaxPortionBytes) Close();
@@ -58,14 +64,29 @@ class Portion {
 
   const Index first_;
   raft::SentEntries entries_;
+  std::vector<EntryReader::Bookmark> ends_;
   size_t committed_ = 0;  // how many of them
   size_t wanted_ = SIZE_MAX;
   uint64_t bytes_ = 0;
 };
 
 struct OpenSegment {
+  // The result is valid until the next call, whose `at` must not be lower.
+  absl::StatusOr<std::string_view> View(uint64_t at, uint64_t bytes) {
+    if (at + bytes > header.size) return DamageAt(file->path(), at, "a record is too long");
+    if (at + bytes > buffer_at + buffer.size()) {
+      buffer_at = at;
+      buffer.resize(std::min(std::max(bytes + kSectorBytes, kBytesPerRead), header.size - at));
+      if (absl::Status read = file->ReadAt(at, buffer.size(), buffer.data()); !read.ok())
+        return read;
+    }
+    return std::string_view(buffer).substr(at - buffer_at, bytes);
+  }
+
   std::unique_ptr<File> file;
   SegmentHeader header;
+  std::string buffer;
+  uint64_t buffer_at = 0;
 };
 
 absl::StatusOr<OpenSegment> OpenNumbered(FileSystem* file_system, const std::string& node_dir,
@@ -80,55 +101,80 @@ absl::StatusOr<OpenSegment> OpenNumbered(FileSystem* file_system, const std::str
   return OpenSegment{*std::move(file), *header};
 }
 
-// `end` is where the records of the segment before have ended, and is set for the next one.
-absl::Status AddSegment(const OpenSegment& segment, Portion* portion,
-                        std::optional<uint64_t>* end) {
-  const auto& [file, header] = segment;
-  if (*end && **end != header.previous_end) {
-    return DamageAt(file->path(), 0, "records are missing at the end of the segment before it");
-  }
-  const auto bytes = std::make_unique_for_overwrite<char[]>(header.size);
-  if (absl::Status read = file->ReadAt(0, header.size, bytes.get()); !read.ok()) return read;
-  SegmentReader reader({bytes.get(), header.size}, header, /*known_end=*/std::nullopt);
+// Adds the records from `*offset` on, and leaves it at the end of the last one.
+absl::Status AddRecords(OpenSegment* segment, uint64_t* offset, Portion* portion) {
+  const SegmentHeader& header = segment->header;
   while (!portion->complete()) {
-    const absl::StatusOr<SegmentReader::Payload> payload = reader.Next();
-    if (payload.ok() && !*payload) break;
-    const absl::StatusOr<server::Record> record =
-        payload.ok() ? wire::DecodeRecord(**payload) : payload.status();
+    const uint64_t at = PlaceForFrame(*offset);
+    if (at + kFrameBytes > header.TrailerAt()) break;
+    absl::StatusOr<std::string_view> bytes = segment->View(at, kFrameBytes);
+    if (!bytes.ok()) return bytes.status();
+    const std::optional<Frame> frame = DecodeFrame(header.start + at, *bytes);
+    if (!frame) break;
+    bytes = segment->View(at, frame->RecordBytes());
+    if (!bytes.ok()) return bytes.status();
+    const absl::StatusOr<server::Record> record = IsWhole(header.start + at, *frame, *bytes)
+                                                      ? wire::DecodeRecord(PayloadOf(*bytes))
+                                                      : absl::DataLossError("a record is damaged");
     if (!record.ok()) {
-      return DamageAt(file->path(), reader.offset(), std::string(record.status().message()));
+      return DamageAt(segment->file->path(), at, std::string(record.status().message()));
     }
-    portion->Add(*record);
+    *offset = at + frame->RecordBytes();
+    portion->Add(*record, header.number, *offset);
   }
-  *end = header.start + reader.end();
   portion->Close();
   return absl::OkStatus();
 }
 
+absl::Status FillPortion(FileSystem* file_system, const std::string& node_dir,
+                         const EntryReader::Bookmark& from, Portion* portion) {
+  absl::StatusOr<OpenSegment> segment = OpenNumbered(file_system, node_dir, from.segment);
+  for (uint64_t offset = from.offset; segment.ok(); offset = kSegmentHeaderBytes) {
+    absl::Status added = AddRecords(&*segment, &offset, portion);
+    if (!added.ok() || portion->complete()) return added;
+    auto next = OpenNumbered(file_system, node_dir, segment->header.number + 1);
+    if (absl::IsNotFound(next.status())) {
+      // The trailer tells the end of the log from a lost segment.
+      const auto trailer = segment->View(segment->header.TrailerAt(), kSegmentTrailerBytes);
+      if (trailer.ok() && IsZero(*trailer)) return absl::OkStatus();
+    }
+    if (next.ok() && next->header.previous_end != segment->header.start + offset) {
+      return DamageAt(segment->file->path(), offset, "a record is missing");
+    }
+    segment = std::move(next);
+  }
+  return segment.status();
+}
+
 }  // namespace
 
-absl::StatusOr<raft::SentEntries> ReadCommittedEntries(FileSystem* file_system,
-                                                       const std::string& node_dir, Index first) {
-  const absl::StatusOr<std::vector<uint64_t>> numbers = ListSegments(file_system, node_dir);
+absl::StatusOr<EntryReader::Bookmark> EntryReader::Seek(Index first) const {
+  const absl::StatusOr<std::vector<uint64_t>> numbers = ListSegments(file_system_, node_dir_);
   if (!numbers.ok()) return numbers.status();
+  if (numbers->empty()) return absl::NotFoundError(node_dir_ + " has no segments");
   // Any segment that began before `first` is a correct start, and the last one is the nearest. One
   // that cannot be opened is probably an old one that has just been dropped.
   size_t at = 0;
   for (size_t beyond = numbers->size(); at + 1 < beyond;) {
     const size_t middle = (at + beyond) / 2;
-    const auto segment = OpenNumbered(file_system, node_dir, (*numbers)[middle]);
+    const auto segment = OpenNumbered(file_system_, node_dir_, (*numbers)[middle]);
     (!segment.ok() || segment->header.before.index < first ? at : beyond) = middle;
   }
+  const auto known = std::ranges::find(bookmarks_, first.Prev(), &Bookmark::entry);
+  if (known != bookmarks_.end() && known->segment >= (*numbers)[at]) return *known;
+  return Bookmark{.segment = (*numbers)[at], .offset = kSegmentHeaderBytes};
+}
+
+absl::StatusOr<raft::SentEntries> EntryReader::Read(Index first) {
+  const absl::StatusOr<Bookmark> from = Seek(first);
+  if (!from.ok()) return from.status();
   Portion portion(first);
-  absl::Status status;
-  std::optional<uint64_t> end;
-  for (; at < numbers->size() && status.ok() && !portion.complete(); ++at) {
-    const auto segment = OpenNumbered(file_system, node_dir, (*numbers)[at]);
-    status = segment.ok() ? AddSegment(*segment, &portion, &end) : segment.status();
-  }
+  const absl::Status status = FillPortion(file_system_, node_dir_, *from, &portion);
   // A record that is just being written looks damaged. The entries before it are good.
   raft::SentEntries entries = portion.Take();
   if (entries.empty() && !status.ok()) return status;
+  if (!entries.empty()) bookmarks_.push_back(portion.EndOf(entries.size() - 1));
+  if (bookmarks_.size() > kMaxBookmarks) bookmarks_.pop_front();
   return entries;
 }
 

@@ -1,8 +1,11 @@
-// Reads committed entries from the log of a running node, for a peer that lacks them.
+// Reads committed entries from the log of a running node, for peers that lack them.
 #ifndef TIDEMARK_NODE_STORAGE_WAL_READ_ENTRIES_H_
 #define TIDEMARK_NODE_STORAGE_WAL_READ_ENTRIES_H_
 
+#include <cstdint>
+#include <deque>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "node/raft/messages.h"
@@ -10,11 +13,31 @@
 
 namespace tidemark::storage {
 
-// Returns the entries from `first` on, about as many as a segment has. Returns none if the log does
-// not have `first`, or no commit hint that covers it. It shares nothing with the LogStore, so
-// another thread may write the log meanwhile, and never waits for this.
-absl::StatusOr<raft::SentEntries> ReadCommittedEntries(FileSystem* file_system,
-                                                       const std::string& node_dir, Index first);
+// It shares nothing with the LogStore, so another thread may write the log meanwhile, and never
+// waits for it.
+class EntryReader {
+ public:
+  // Where the record of an entry ends.
+  struct Bookmark {
+    Index entry;
+    uint64_t segment = 0;
+    uint64_t offset = 0;
+  };
+
+  EntryReader(FileSystem* file_system, std::string node_dir)
+      : file_system_(file_system), node_dir_(std::move(node_dir)) {}
+
+  // Returns the entries from `first` on, a few megabytes at most. Returns none if the log does not
+  // have `first`, or no commit hint that covers it.
+  absl::StatusOr<raft::SentEntries> Read(Index first);
+
+ private:
+  absl::StatusOr<Bookmark> Seek(Index first) const;
+
+  FileSystem* file_system_;
+  std::string node_dir_;
+  std::deque<Bookmark> bookmarks_;  // of the latest reads, where the next ones probably begin
+};
 
 }  // namespace tidemark::storage
 

@@ -259,7 +259,8 @@ class SegmentedLog final : public LogStore {
       const bool recycle = !spare_ && !recycled;
       status_ =
           recycle ? file_system_->Rename(path, SparePath(place_)) : file_system_->Remove(path);
-      recycled = recycled || recycle;
+      recycled = recycled || (recycle && status_.ok());
+      if (absl::IsNotFound(status_)) status_ = absl::OkStatus();  // somebody else has removed it
       dropped += SegmentBytes(place_);
       segments_.pop_front();
     }
