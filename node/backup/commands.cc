@@ -236,8 +236,8 @@ int Commands::RunRestore(storage::FileSystem* files) const {
       Restore(files, *path, dir_, id_, if_empty_ ? IfWaiting::kReplaceOlder : IfWaiting::kRefuse);
   if (!restored.ok()) return Fail(Explained(restored.status(), *path), input);
   std::puts(OneLine(Concat(id_, " has ", restored->description,
-                           ". Restore it for every node of the new cluster, and start them with "
-                           "--bootstrap"))
+                           ". Restore it for every node of the new cluster, and start them with ",
+                           bootstrap_until_.empty() ? "--bootstrap" : "the same --bootstrap-until"))
                 .c_str());
   return inspect::kExitWell;
 }
