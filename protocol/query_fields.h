@@ -107,7 +107,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, Selection> selection) {
     std::vector<std::string> keys;
     DescribeScan(visit, scan);
     DescribeBatchKeys(visit, keys);
-    if (!keys.empty()) selection = BatchRead{std::move(keys), scan.meta};
+    if (keys.empty()) return;
+    if (scan != Scan{.meta = scan.meta}) visit.Refuse("keys", "none beside the options of a scan");
+    selection = BatchRead{std::move(keys), scan.meta};
   } else {
     std::visit(Overloaded{[&](const Scan& scan) {
                             DescribeScan(visit, scan);

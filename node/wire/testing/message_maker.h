@@ -18,6 +18,7 @@
 #include "node/raft/types.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "protocol/command_fields.h"
+#include "protocol/query_fields.h"
 
 namespace tidemark::wire {
 
@@ -93,6 +94,13 @@ class MessageMaker {
   template <typename Part>
   void Object(std::string_view /*name*/, Part& part) {
     Draw(part, [this](Part& one) { Describe(*this, one); });
+  }
+  // Random fields would hardly ever be those of a valid batch read.
+  void Object(std::string_view name, protocol::Selection& selection) {
+    protocol::BatchRead batch{.meta = Coin()};
+    protocol::DescribeBatchKeys(*this, batch.keys);
+    if (batch.keys.empty()) return Object<protocol::Selection>(name, selection);
+    selection = std::move(batch);
   }
   template <typename Part>
   void OptionalObject(std::string_view name, std::optional<Part>& part) {
