@@ -29,6 +29,7 @@ def check_end(status, log):
 class Scenario:
     """`prepare` runs once. `run` begins with the node's directory as that has left it."""
     flags = SMALL
+    kinds = ()  # of the calls that fail; empty: all
 
     def __init__(self, stack):
         self.stack, self.node, self.keys = stack, Node(stack, "n1", http=False), {}
@@ -120,7 +121,7 @@ class Scenario:
 
 
 class LongLog(Scenario):
-    """The log is applied by several threads while it is read, and the snapshot before it is unpacked by two."""
+    """The log is applied by several threads while it is read, and the snapshot before it is loaded by two."""
     flags = ()
 
     def prepare(self):
@@ -162,6 +163,50 @@ class CatchUp(Scenario):
         self.leader.kill()
         self.start(node=self.leader)
         self.serve(env, lambda: self.await_snapshot(1))
+
+
+class ReceiveManyKeys(CatchUp):
+    """Several threads fill the tables and sort the keys."""
+    kinds = ("thread",)
+
+    def prepare(self):
+        super().prepare()
+        for batch in range(100):
+            writes = [["w", f"many/{batch}/{key}", os.urandom(60).hex()] for key in range(400)]
+            self.ask(self.leader, type="txn", txn=writes)
+        assert self.command(CLIENT, "--connect", self.leader.client, "backup", self.file)
+
+
+class SendLog(Scenario):
+    """The node leads, and a learner lacks entries that are only on the node's disk."""
+    flags = ("--learners", "n2")
+    kinds = ("open", "read")
+
+    def prepare(self):
+        self.learner = Node(self.stack, "n2", http=False)
+        self.nodes.append(self.learner)
+        for node in self.nodes:
+            self.start("--bootstrap", node=node)
+        self.write(1)
+        self.learner.kill()
+        for key in range(40):
+            self.ask(type="write", key=key, value="v" * 900_000)
+        assert self.back_up()
+        self.write(45, padding=500_000)
+        self.snapshot = self.ask(type="status")["snapshot_index"]
+
+    def run(self, env):
+        def has_caught_up():
+            return self.ask(type="status")["last_index"] == self.ask(self.learner, type="status")["applied_index"]
+
+        def work():
+            wait_for(has_caught_up, "the learner")
+            assert "FAIL_KIND" in env or self.ask(type="status")["snapshot_index"] == self.snapshot
+
+        self.learner.kill()
+        shutil.rmtree(self.stack.dir / "n2")
+        self.start(node=self.learner)
+        self.serve(env, work)
 
 
 class SendBackup(Scenario):
@@ -212,7 +257,7 @@ def sweep(scenario, options):
     counts = collections.Counter(run())
     print(name, dict(counts), flush=True)
     assert counts["sync"], "the library sees no calls"
-    for kind in options.kinds or counts:
+    for kind in options.kinds or scenario.kinds or counts:
         count = counts[kind]
         most = count if (name, kind) == ("LongLog", "thread") else options.per_kind or count
         for number in sorted({1 + (2 * i + 1) * count // (2 * most) for i in range(most)}):
@@ -225,8 +270,8 @@ def sweep(scenario, options):
 
 
 def main():
-    scenarios = {one.__name__: one
-                 for one in (LongLog, Snapshot, CatchUp, SendBackup, SaveBackup, Restore, FoundFromBackup)}
+    scenarios = {one.__name__: one for one in (LongLog, Snapshot, CatchUp, ReceiveManyKeys, SendLog, SendBackup,
+                                               SaveBackup, Restore, FoundFromBackup)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--per-kind", type=int, help="only so many calls of each kind, evenly spread")
     parser.add_argument("--kinds", nargs="+")
