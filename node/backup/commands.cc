@@ -210,7 +210,7 @@ std::optional<int> Commands::Run(storage::FileSystem* files) const {
 
 absl::StatusOr<std::string> Commands::ReasonToSkip(storage::FileSystem* files) const {
   if (const auto until = flags::ParseTimestamp(bootstrap_until_); until && *until <= absl::Now()) {
-    const absl::Status removed = RemoveUnfinishedRestore(files, dir_, id_);
+    absl::Status removed = RemoveUnfinishedRestore(files, dir_, id_);
     if (!removed.ok()) return removed;
     return "the time in --bootstrap-until has passed";
   }
