@@ -31,15 +31,16 @@ bool EarlyApply::MayApply(const RecordReplay& replay) const {
 }
 
 void EarlyApply::Advance(RecordReplay* replay) {
-  if (kept_bytes_ == 0) return;
+  if (kept_bytes_ == 0 || !replay->MayRelease(kept_bytes_)) return;
   Wait();
   const Index end = MayApply(*replay) ? replay->last().index : last_.index;
   std::vector<raft::EntryRef> entries = replay->Release(end, kept_bytes_);
   uint64_t bytes = 0;
   for (const raft::EntryRef& entry : entries) bytes += entry->SizeBytes();
   if (bytes < kBytesWorthAThread) return ApplyAll(entries);
-  // The future frees the entries, in this thread.
-  applying_ = RunInBackground([this, all = std::move(entries)] { ApplyAll(all); });
+  // This thread frees the previous entries while the other one applies these.
+  entries_.swap(entries);
+  applying_ = RunInBackground([this] { ApplyAll(entries_); });
 }
 
 void EarlyApply::Wait() {

@@ -45,7 +45,8 @@ class EarlyApply {
   std::shared_ptr<kv::StateMachine> machine_;  // null as long as there is nothing in it
   raft::LogPosition last_;                     // the last entry in it
   server::AppliedEarly applied_;
-  std::future<void> applying_;  // uses the members above, so it ends first
+  std::vector<raft::EntryRef> entries_;  // that are being applied
+  std::future<void> applying_;           // uses the members above, so it ends first
 };
 
 }  // namespace tidemark::storage

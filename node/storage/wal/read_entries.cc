@@ -169,7 +169,7 @@ absl::StatusOr<raft::SentEntries> EntryReader::Read(Index first) {
   const absl::StatusOr<Bookmark> from = Seek(first);
   if (!from.ok()) return from.status();
   Portion portion(first);
-  const absl::Status status = FillPortion(file_system_, node_dir_, *from, &portion);
+  absl::Status status = FillPortion(file_system_, node_dir_, *from, &portion);
   // A record that is just being written looks damaged. The entries before it are good.
   raft::SentEntries entries = portion.Take();
   if (entries.empty() && !status.ok()) return status;

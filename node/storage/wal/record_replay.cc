@@ -249,7 +249,7 @@ absl::Status RecordReplay::CheckCluster(const raft::Snapshot& snapshot) const {
 }
 
 std::vector<raft::EntryRef> RecordReplay::Release(Index last, uint64_t kept_bytes) {
-  if (added_bytes_ < kept_bytes / 2) return {};
+  if (!MayRelease(kept_bytes)) return {};
   added_bytes_ = 0;
   last = std::min(last, recovered_.committed);
   std::vector<raft::EntryRef>& log = recovered_.log;

@@ -44,6 +44,7 @@ class RecordReplay {
   // of entries stay. Does nothing until half as many bytes were added since the last time. The
   // caller must apply those after the snapshot.
   std::vector<raft::EntryRef> Release(Index last, uint64_t kept_bytes);
+  bool MayRelease(uint64_t kept_bytes) const { return added_bytes_ >= kept_bytes / 2; }
   // Returns the last entry of `snapshot` as the log has it, if the log so far continues the
   // snapshot and is committed up to there.
   std::optional<Stamped> Continues(const std::optional<raft::Snapshot>& snapshot) const;
