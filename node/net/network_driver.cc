@@ -27,6 +27,7 @@ constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
 
 std::string BootstrapAdvice(const NetworkOptions& options) {
+  if (options.has_other_data) return "If this is to be a new cluster, name another --data-dir";
   if (!options.bootstrap_until) {
     return "If this is to be a new cluster, start each of its nodes once with --bootstrap";
   }

@@ -39,6 +39,7 @@ struct NetworkOptions : ClientSide {
   server::Options server;
   host::StartOptions start;
   std::optional<absl::Time> bootstrap_until;
+  bool has_other_data = false;              // another node's data keeps this one from bootstrapping
   std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
 };
 

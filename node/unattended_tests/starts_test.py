@@ -87,6 +87,9 @@ class Joining(Case):
             self.serve(renamed, [renamed], flag, IMPATIENT, volume="n1")
             self.assert_no_cluster(renamed)
             await_log(renamed, "start it with --id n1")
+            await_log(renamed, "it waits for the leader")
+            self.assertNotIn("with --bootstrap", renamed.log())
+            self.assertNotIn("--bootstrap", get(renamed.http, "/readyz")[1])
             renamed.kill()
 
     def test_two_clusters_can_share_a_data_directory(self):

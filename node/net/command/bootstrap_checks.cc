@@ -54,6 +54,7 @@ absl::Status ForbidSecondBootstrap(NetworkOptions* options, logging::Log* log) {
       host::SignOfACluster(storage::PosixFileSystem(), options->start.directory, owner);
   if (!sign.ok() || sign->empty()) return sign.status();
   DisableBootstrap(options);
+  options->has_other_data = true;
   log->Emit(Now(), {logging::Level::kWarning,
                     Concat(options->id, " does not bootstrap a cluster, because ", *sign, ", and ",
                            options->id,
@@ -83,6 +84,7 @@ absl::Status CheckForChangedId(NetworkOptions* options, logging::Log* log) {
   });
   if (former == nodes->end()) return absl::OkStatus();
   DisableBootstrap(options);
+  options->has_other_data = true;
   log->Emit(Now(), {logging::Level::kWarning,
                     Concat(options->id, " has no data, but ", directory, "/",
                            storage::DirectoryName(*former),
