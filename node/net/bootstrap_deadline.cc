@@ -2,17 +2,42 @@
 
 #include <variant>
 
+#include "common/base/overloaded.h"
+
 namespace tidemark::net {
+namespace {
+
+bool AdvancesBootstrap(const raft::Body& body) {
+  return std::visit(Overloaded{
+                        [](const raft::Vote& vote) {
+                          return vote.ballot == raft::Ballot::kBootstrap && vote.granted;
+                        },
+                        [](const raft::RequestBootstrap&) { return true; },
+                        [](const raft::BootstrapWanted&) { return true; },
+                        [](const raft::RequestVote&) { return false; },
+                        [](const raft::AppendEntries&) { return false; },
+                        [](const raft::AppendReply&) { return false; },
+                        [](const raft::WrongIncarnation&) { return false; },
+                        [](const raft::WrongCluster&) { return false; },
+                        [](const raft::InstallSnapshot&) { return false; },
+                        [](const raft::InstallReply&) { return false; },
+                        [](const raft::NewerTerm&) { return false; },
+                        [](const raft::Unlisted&) { return false; },
+                        [](const raft::CommitNotice&) { return false; },
+                        [](const raft::Rollback&) { return false; },
+                        [](const raft::TimeoutNow&) { return false; },
+                        [](const raft::Removed&) { return false; },
+                        [](const raft::Ping&) { return false; },
+                        [](const raft::Pong&) { return false; },
+                    },
+                    body);
+}
+
+}  // namespace
 
 bool BootstrapDeadline::Blocks(const server::PeerMessage& message) const {
-  if (!passed_) return false;
   const auto* const body = std::get_if<raft::Body>(&message.body);
-  if (body == nullptr) return false;
-  if (const auto* const vote = std::get_if<raft::Vote>(body)) {
-    return vote->ballot == raft::Ballot::kBootstrap && vote->granted;
-  }
-  return std::holds_alternative<raft::RequestBootstrap>(*body) ||
-         std::holds_alternative<raft::BootstrapWanted>(*body);
+  return passed_ && body != nullptr && AdvancesBootstrap(*body);
 }
 
 void BootstrapDeadline::RemoveBlocked(std::vector<server::Input>* inputs) const {

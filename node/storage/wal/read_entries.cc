@@ -9,8 +9,9 @@
 #include <variant>
 #include <vector>
 
+#include "common/base/overloaded.h"
+#include "node/server/records.h"
 #include "node/storage/wal/frame.h"
-#include "node/storage/wal/highest_entry.h"
 #include "node/storage/wal/read_log.h"
 #include "node/storage/wal/segment.h"
 #include "node/storage/wal/zeros.h"
@@ -30,12 +31,18 @@ class Portion {
   explicit Portion(Index first) : first_(first) {}
 
   void Add(const server::Record& record, uint64_t segment, uint64_t end) {
-    if (const raft::EntryRef* entry = EntryIn(record)) return AddEntry(*entry, segment, end);
-    if (std::holds_alternative<raft::LogBase>(record)) entries_.resize(committed_);
-    if (const auto* hint = std::get_if<server::CommitHint>(&record)) {
-      committed_ = std::max(committed_, CountBefore(hint->index.Next()));
-      if (entries_.empty() && hint->index >= first_) wanted_ = 0;  // they cannot come any more
-    }
+    std::visit(Overloaded{
+                   [&](const raft::EntryRef& entry) { AddEntry(entry, segment, end); },
+                   [&](const raft::LogBase&) { entries_.resize(committed_); },
+                   [&](const server::CommitHint& hint) { Commit(hint.index); },
+                   [](const raft::HardState&) {},
+                   [](const raft::NewIncarnation&) {},
+                   [](const server::WriterNumber&) {},
+                   [](const server::Quarantine&) {},
+                   [](const server::RolledBack&) {},
+                   [](const server::Removal&) {},
+               },
+               record);
   }
   // The entries so far are enough, but their hint may still have to come.
   void Close() {
@@ -51,6 +58,10 @@ class Portion {
  private:
   size_t CountBefore(Index index) const {
     return std::min<size_t>(std::max(index, first_).value() - first_.value(), entries_.size());
+  }
+  void Commit(Index index) {
+    committed_ = std::max(committed_, CountBefore(index.Next()));
+    if (entries_.empty() && index >= first_) wanted_ = 0;  // they cannot come any more
   }
   void AddEntry(const raft::EntryRef& entry, uint64_t segment, uint64_t end) {
     entries_.resize(std::max(committed_, CountBefore(entry->at.index)));
