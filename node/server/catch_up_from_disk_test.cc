@@ -176,9 +176,21 @@ TEST_F(LongReplay, IsShortenedByASnapshotOnceTheNodeIsIdle) {
 
 TEST_F(LongReplay, IsShortenedUnderLoadIfItWouldTakeASecond) {
   ChangeKeys(900);
+  cluster_.Advance(100);
   EXPECT_FALSE(HasSnapshot());
   ChangeKeys(110);
   EXPECT_TRUE(HasSnapshot());
+}
+
+TEST_F(LongReplay, IsNotShortenedSoOftenThatSnapshotsSlowABusyNode) {
+  cluster_.Advance(1'000);
+  for (int round = 0; round < 2; ++round) {
+    const Index last = cluster_.node("n1").raft().snapshot_index();
+    ChangeKeys(1'010);
+    EXPECT_EQ(cluster_.node("n1").raft().snapshot_index(), last);
+    cluster_.Advance(100);
+    EXPECT_GT(cluster_.node("n1").raft().snapshot_index(), last);
+  }
 }
 
 }  // namespace

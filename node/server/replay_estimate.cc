@@ -17,6 +17,9 @@ constexpr uint64_t kLoadOfKey = 300;
 constexpr uint64_t kLongReplayNs = 1'000'000'000;
 constexpr uint64_t kNoticeableReplayNs = 150'000'000;
 constexpr Duration kIdleAfter = Duration::Millis(2'000);
+// Writing a snapshot takes about four times as long as loading it. With this many times the load
+// between two, they take a tenth of a busy node's time.
+constexpr int64_t kLoadsBetweenSnapshots = 40;
 
 bool HasPeerBehind(const raft::Raft& raft) {
   return raft.leads() && std::ranges::any_of(raft.peers(), [&](const raft::Progress& peer) {
@@ -29,19 +32,21 @@ bool HasPeerBehind(const raft::Raft& raft) {
 void ReplayEstimate::Applied(const NodeView& node, size_t bytes) {
   if (!node.options().raft.log_on_disk) return;
   const size_t changes = node.state().changed().size();
+  if (replay_ns_ == 0) first_applied_at_ = node.now();
   replay_ns_ += kReplayOfEntry + kReplayOfChange * changes + bytes;
   if (changes > 0) changed_at_ = node.now();
 }
 
-// Writing a snapshot takes about as long as loading it, and a write costs a node several times what
-// its replay does. So these snapshots cost a busy node less than a tenth. An idle node has the time
-// for more, but not while the log on its disk spares a peer the whole state.
+// An idle node has the time for more snapshots than a busy one, but takes none while the log on its
+// disk spares a peer the whole state.
 Time ReplayEstimate::DueAt(const NodeView& node) const {
   if (replay_ns_ < kNoticeableReplayNs) return Time::Never();
   const uint64_t load_ns = kLoadOfKey * node.state().size() + node.state().bytes();
-  if (replay_ns_ >= std::max(kLongReplayNs, 2 * load_ns)) return changed_at_;
   const bool pays = replay_ns_ >= load_ns / 2 && !HasPeerBehind(node.raft());
-  return pays ? changed_at_ + kIdleAfter : Time::Never();
+  const Time if_idle = pays ? changed_at_ + kIdleAfter : Time::Never();
+  if (replay_ns_ < std::max(kLongReplayNs, 2 * load_ns)) return if_idle;
+  const Duration load{static_cast<int64_t>(load_ns / 1'000)};
+  return std::min(if_idle, first_applied_at_ + load * kLoadsBetweenSnapshots);
 }
 
 }  // namespace tidemark::server

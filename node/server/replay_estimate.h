@@ -22,6 +22,7 @@ class ReplayEstimate {
 
  private:
   uint64_t replay_ns_ = 0;
+  Time first_applied_at_;  // of the entries in replay_ns_
   Time changed_at_;
 };
 
