@@ -127,7 +127,7 @@ def report_table(results: list[Json]) -> Report:
     for row in results:
         counts = [[one["snapshots"] for one in rounds if "snapshots" in one] for _, rounds in row["rounds"]]
         if all(counts):
-            report.text += (f"\n\nIn all rounds of {row['title']}, the leaders completed "
+            report.text += (f"\n\nSummed over the rounds of the row *{row['title']}*, the leaders completed "
                             f"{' vs '.join(str(sum(each)) for each in counts)} snapshots.")
     ratios = [(row["title"], row["rounds"][1][0],
                statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
