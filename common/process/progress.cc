@@ -85,12 +85,18 @@ class Progress::Ticker {
         mmap(nullptr, sizeof(Told), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) return;
     told_ = new (memory) Told;
+    // Commands fork. A child inherits any lock that the thread holds at that moment, such as one of
+    // AddressSanitizer's malloc, and would hang. So a fork waits until the thread is idle.
+    [[maybe_unused]] static const int registered =
+        pthread_atfork([] { mutex_.lock(); }, [] { mutex_.unlock(); }, [] { mutex_.unlock(); });
     // Signals are for the command, which may take them from a descriptor.
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     runs_ = pthread_create(&thread_, nullptr, &Ticker::Main, this) == 0;
     pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    MutexLock lock(mutex_);
+    while (runs_ && !started_) changed_.wait(lock);
   }
 
   ~Ticker() {
@@ -98,7 +104,7 @@ class Progress::Ticker {
       const MutexLock lock(mutex_);
       ended_ = true;
     }
-    ends_.notify_one();
+    changed_.notify_one();
     if (runs_) pthread_join(thread_, nullptr);
     Hide();
     if (told_ != nullptr) munmap(told_, sizeof(Told));
@@ -123,10 +129,12 @@ class Progress::Ticker {
 
   void Run() {
     MutexLock lock(mutex_);
+    started_ = true;
+    changed_.notify_one();
     while (!ended_) {
       const Clock::time_point due = due_;
       if (Clock::now() < due) {
-        ends_.wait_until(lock, due);
+        changed_.wait_until(lock, due);
       } else {
         Show();
       }
@@ -151,9 +159,10 @@ class Progress::Ticker {
   Told* told_ = nullptr;
   pthread_t thread_ = {};
   bool runs_ = false;
-  Mutex mutex_;
-  std::condition_variable ends_;
+  static inline Mutex mutex_;
+  std::condition_variable changed_;
   Clock::time_point due_ TM_GUARDED_BY(mutex_) = began_ + kSilentFor;
+  bool started_ TM_GUARDED_BY(mutex_) = false;
   bool ended_ TM_GUARDED_BY(mutex_) = false;
   bool drawn_ TM_GUARDED_BY(mutex_) = false;
   std::string whole_ TM_GUARDED_BY(mutex_);
