@@ -41,7 +41,10 @@ sh_test(
     size = "medium",
     srcs = ["package_test.py"],
     data = FILES + ["//docs/tests:links_test.py"],
-    tags = ["extended"],
+    tags = [
+        "extended",
+        "no-sanitizers",  # tools/package refuses programs that need their libraries
+    ],
 )
 
 sh_test(
@@ -49,7 +52,10 @@ sh_test(
     size = "medium",
     srcs = ["manual_test.py"],
     data = FILES + ["//node/monitoring:testing"],
-    tags = ["extended"],
+    tags = [
+        "extended",
+        "no-sanitizers",
+    ],
 )
 
 # It is never cached, because it may have been skipped.
@@ -61,6 +67,7 @@ sh_test(
     tags = [
         "extended",
         "external",
+        "no-sanitizers",
     ],
 )
 

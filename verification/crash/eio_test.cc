@@ -44,6 +44,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
     options.command = {"strace", "-f",
                        "-y",     "--seccomp-bpf",
                        "-o",     StraceLog(dir),
+                       "-E",     "LSAN_OPTIONS=detect_leaks=0",  // it cannot run under strace
                        "-e",     "trace=fdatasync,fsync,write",
                        "-e",     absl::StrCat("inject=fdatasync,fsync:error=EIO:when=", failing)};
   }

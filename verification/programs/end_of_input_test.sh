@@ -4,8 +4,9 @@
 # unanswered.
 source verification/programs/common.sh
 
-# Runs a program with a disk whose syncs take 20 ms.
-slow_disk=(strace -f -qq -o /dev/null -e trace=fdatasync,fsync -e 'inject=fdatasync,fsync:delay_enter=20000')
+# Runs a program with a disk whose syncs take 20 ms. LeakSanitizer cannot run under strace.
+slow_disk=(strace -f -qq -o /dev/null -E LSAN_OPTIONS=detect_leaks=0
+  -e trace=fdatasync,fsync -e 'inject=fdatasync,fsync:delay_enter=20000')
 echo '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}' >init
 
 # requests COUNT BODY: prints COUNT requests with msg_ids from 2 on. In BODY, "#" is the request's

@@ -4,6 +4,7 @@
 source verification/programs/common.sh
 
 no_resources=8
+strace=(strace -f -qq -o /dev/null -E LSAN_OPTIONS=detect_leaks=0) # LeakSanitizer cannot run under it
 init='{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}'
 write='{"src":"c1","dest":"n1","body":{"type":"write","msg_id":2,"key":"x","value":1}}'
 
@@ -13,18 +14,18 @@ printf '%s\n' "$init" '{"src": "n1", "dest": "c0", "body": {"type": "init_ok", "
 threads=3
 if grep -q '<jemalloc>' "$node"; then threads=4; fi
 for nth in $(seq $threads); do
-  { echo "$init"; echo "$write"; } | strace -f -qq -o /dev/null -e trace=clone,clone3 -e "inject=clone,clone3:error=EAGAIN:when=$nth" \
+  { echo "$init"; echo "$write"; } | "${strace[@]}" -e trace=clone,clone3 -e "inject=clone,clone3:error=EAGAIN:when=$nth" \
     "$node" --data-dir "threads$nth" 2>errors >output
   ends $no_resources "node, thread $nth"
   says 'tidemark error: the system refuses what it needs: Resource temporarily unavailable' "node, thread $nth"
 done
-strace -f -qq -o /dev/null -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" explore --depth=6 2>errors >output
+"${strace[@]}" -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" explore --depth=6 2>errors >output
 ends $no_resources 'harness explore, no thread'
 says 'harness: the system refuses what it needs' 'harness explore, no thread'
-strace -f -qq -o /dev/null -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" simulate --sim-seconds=1 2>errors >output
+"${strace[@]}" -e trace=clone,clone3 -e 'inject=clone,clone3:error=EAGAIN:when=1+' "$harness" simulate --sim-seconds=1 2>errors >output
 ends bad 'harness simulate, no process'
 [ -s errors ] || fail 'harness simulate, no process: no sentence'
-echo 'write x 1' | strace -f -qq -o /dev/null -e trace=clone,clone3,vfork,fork -e 'inject=clone,clone3,vfork,fork:error=EAGAIN:when=1+' "$client" --nodes 1 --node "$node" 2>errors >output
+echo 'write x 1' | "${strace[@]}" -e trace=clone,clone3,vfork,fork -e 'inject=clone,clone3,vfork,fork:error=EAGAIN:when=1+' "$client" --nodes 1 --node "$node" 2>errors >output
 ends 3 'client_cli, no process'
 says 'cannot fork' 'client_cli, no process'
 
@@ -48,7 +49,7 @@ for limit in 3 4 5 6 7 8 9 10 11 12; do
 done
 
 # --- A disk that hangs. A node that is told to stop then must end all the same ---
-strace -f -qq -o /dev/null -e trace=fdatasync -e 'inject=fdatasync:delay_enter=120000000:when=40+' \
+"${strace[@]}" -e trace=fdatasync -e 'inject=fdatasync:delay_enter=120000000:when=40+' \
   bash -c 'echo $$ >pid && exec "$@"' - \
   "$node" serve --id n1 --cluster n1=127.0.0.1 --bootstrap --client-listen 127.0.0.1:0 --peer-listen 127.0.0.1:0 --data-dir hangs 2>errors &
 tracer=$!
