@@ -43,7 +43,7 @@ sh_test(
     data = FILES + ["//docs/tests:links_test.py"],
     tags = [
         "extended",
-        "no-sanitizers",  # tools/package refuses programs that need their libraries
+        "no-sanitizers",  # tools/package refuses programs that need a sanitizer's library
     ],
 )
 

@@ -17,8 +17,8 @@ constexpr uint64_t kLoadOfKey = 300;
 constexpr uint64_t kLongReplayNs = 1'000'000'000;
 constexpr uint64_t kNoticeableReplayNs = 150'000'000;
 constexpr Duration kIdleAfter = Duration::Millis(2'000);
-// Writing a snapshot takes about four times as long as loading it. With this many times the load
-// between two, they take a tenth of a busy node's time.
+// Writing a snapshot takes about four times as long as loading it. So snapshots that are this many
+// load times apart take a tenth of a busy node's time.
 constexpr int64_t kLoadsBetweenSnapshots = 40;
 
 bool HasPeerBehind(const raft::Raft& raft) {
