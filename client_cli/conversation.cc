@@ -78,6 +78,7 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   options.raw = flags_.raw;
   options.mode = ModeOf(flags_);
   options.resumed = resumed;
+  options.node_program = flags_.node;
   options.fail_on_missing = flags_.fail_on_missing;
   options.stale_if_error = flags_.stale_if_error;
   options.commands_from_stdin = HasCommandsOnStdin(flags_);

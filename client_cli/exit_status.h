@@ -12,7 +12,8 @@ enum ExitStatus : int {
   kUnreachable = 3,     // the cluster does not start, or no node can be reached
   kUnknown = 4,         // a command may have taken effect or may still do so, or its result is lost
   kForeignBackups = 5,  // only with `backup --fail-on-foreign`
-  kSignalled = 128,     // plus the signal's number
+  kFailedAfterBackup = 6,  // `backup --keep` has added its backup, so it should not be retried
+  kSignalled = 128,        // plus the signal's number
 };
 
 }  // namespace tidemark::cli

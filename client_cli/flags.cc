@@ -1,7 +1,6 @@
 #include "client_cli/flags.h"
 
 #include "CLI/CLI.hpp"
-#include "absl/strings/numbers.h"
 #include "client/client.h"
 #include "client/environment.h"
 #include "client_cli/commands/help.h"
@@ -13,7 +12,7 @@
 #include "common/process/help_text.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
-#include "common/process/typed_values.h"
+#include "common/process/units.h"
 #include "protocol/command.h"
 #include "protocol/environment.h"
 #include "protocol/version.h"
@@ -92,7 +91,8 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->capture_default_str()
       ->group(group);
   app->add_option("--node", flags->node,
-                  "The node's program [the one that was built with this client]")
+                  "The node's program, which also verifies backups [the one that was built with "
+                  "this client]")
       ->type_name("PATH")
       ->group(group);
   app->add_option("--log", flags->log,
@@ -110,13 +110,12 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
 
 std::chrono::milliseconds MaxAgeIn(const std::string& text) {
   if (text == "any") return client::kAnyAge;
-  std::string digits = text;
-  uint64_t ms = 0;
-  if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &ms) ||
-      ms > protocol::kMaxTtlMs) {
-    Refuse("--stale-if-error-ms needs a number of milliseconds, or any, not " + text);
+  const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
+  if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
+    Refuse("--stale-if-error-ms needs a number of milliseconds, a time such as 1h, or any, not " +
+           text);
   }
-  return std::chrono::milliseconds(ms);
+  return std::chrono::milliseconds(*ms);
 }
 
 void DescribeSession(CLI::App* app, Flags* flags) {
@@ -234,7 +233,9 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
 void ConnectByDefault(const CLI::App& app, Flags* flags) {
   // Whoever gives one of these does not mean the node that runs here.
   for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
-    if (app.count(flag) == 0) continue;
+    const bool verifies_backup =
+        std::string_view(flag) == "--node" && flags->command.front() == "backup";
+    if (app.count(flag) == 0 || verifies_backup) continue;
     Refuse(Concat("with ", flag,
                   ", a single command needs --data-dir, because a cluster that the client starts "
                   "stops with it"));

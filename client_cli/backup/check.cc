@@ -58,8 +58,9 @@ absl::StatusOr<json::Json> AskNode(const CheckBackup& command, const std::string
 
 }  // namespace
 
-absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory) {
-  const absl::StatusOr<json::Json> result = AskNode({file}, "", directory);
+absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory,
+                                            const std::string& node) {
+  const absl::StatusOr<json::Json> result = AskNode({file}, node, directory);
   if (!result.ok()) return result.status();
   OtherBackups others;
   for (const auto& [field, names] :
@@ -76,6 +77,11 @@ absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::
       if (name.is_string()) names->emplace_back(name.string_value());
     }
   }
+  const json::Json* const covers = result->Find("covers");
+  const absl::StatusOr<client::Seen> seen =
+      client::ParseToken(covers != nullptr && covers->is_string() ? covers->string_value() : "");
+  if (!seen.ok()) return seen.status();
+  others.compared_with = seen->tokens.front();
   return others;
 }
 

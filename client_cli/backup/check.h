@@ -9,20 +9,23 @@
 #include "client_cli/commands/commands.h"
 #include "client_cli/flags.h"
 #include "client_cli/output/printer.h"
+#include "protocol/session.h"
 
 namespace tidemark::cli {
 
-// The names of the backups in a directory, by how they relate to a new backup.
+// The names of the backups in a directory, by how they relate to one backup.
 struct OtherBackups {
+  protocol::Session compared_with;   // what that backup covers
   std::vector<std::string> covered;  // its history contains theirs; the oldest comes first
   std::vector<std::string> foreign;
   std::vector<std::string> damaged;  // or unreadable
 };
 
 // Verifies the backup in `file` and those in `directory`. Fails if `file` is unusable.
-absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory);
+// `node` is the value of --node, here and below.
+absl::StatusOr<OtherBackups> CompareBackups(const std::string& file, const std::string& directory,
+                                            const std::string& node);
 
-// `node` is the value of --node.
 void RunBackupCheck(const CheckBackup& command, const std::string& node, Printer* out);
 
 // Returns the exit status. REQUIRES: IsBackupCheck(flags.command).

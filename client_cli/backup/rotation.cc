@@ -5,18 +5,22 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <filesystem>
 #include <random>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "common/base/concat.h"
+#include "common/process/typed_values.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::cli {
@@ -37,11 +41,27 @@ bool IsRotatedName(const std::string& name) {
                  FNM_EXTMATCH) == 0;
 }
 
+// Returns the rotated names, beginning with the one that claims the highest index.
+std::vector<std::string> NewestFirst(const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; entry != end;
+       entry.increment(error)) {
+    if (IsRotatedName(entry->path().filename())) names.push_back(entry->path().filename());
+  }
+  std::ranges::sort(names, std::greater(), [](const std::string& name) {
+    return std::strtoull(name.c_str() + name.rfind('-') + 1, nullptr, 10);
+  });
+  return names;
+}
+
 }  // namespace
 
-BackupRotation::BackupRotation(const std::string& directory)
+BackupRotation::BackupRotation(const std::string& directory, uint64_t keep, std::string node)
     : directory_(directory.ends_with('/') ? directory : directory + "/"),
-      draft_(Concat(directory_, kDraftPrefix, std::random_device()())) {}
+      draft_(Concat(directory_, kDraftPrefix, std::random_device()())),
+      keep_(keep),
+      node_(std::move(node)) {}
 
 BackupRotation::~BackupRotation() {
   if (fd_ < 0) return;
@@ -50,6 +70,9 @@ BackupRotation::~BackupRotation() {
 }
 
 absl::Status BackupRotation::Open() {
+  if (const PathWarning doubt = WarningAbout(directory_); doubt.refused) {
+    return absl::InvalidArgumentError(doubt.text);
+  }
   std::error_code error;
   const bool created = std::filesystem::create_directories(directory_, error);
   if (!error) fd_ = open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -71,8 +94,23 @@ bool BackupRotation::TryLock() {
   return true;
 }
 
+absl::Status BackupRotation::PruneEarly(
+    const std::function<bool(const protocol::Session&)>& cluster_contains) {
+  const std::vector<std::string> names = NewestFirst(directory_);
+  for (size_t i = 0; i + keep_ < names.size(); ++i) {
+    absl::StatusOr<OtherBackups> others = CompareBackups(directory_ + names[i], directory_, node_);
+    if (absl::IsDataLoss(others.status())) continue;
+    if (!others.ok()) return others.status();
+    if (!cluster_contains(others->compared_with)) continue;
+    others_ = *std::move(others);
+    std::erase_if(others_.covered, std::not_fn(IsRotatedName));
+    return RemoveOldest(keep_);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::string> BackupRotation::Publish(const protocol::Session& covers) {
-  absl::StatusOr<OtherBackups> others = CompareBackups(draft_, directory_);
+  absl::StatusOr<OtherBackups> others = CompareBackups(draft_, directory_, node_);
   if (!others.ok()) return others.status();
   const std::string name = RotatedName(covers);
   std::string path = directory_ + name;
@@ -90,9 +128,8 @@ absl::StatusOr<std::string> BackupRotation::Publish(const protocol::Session& cov
   return path;
 }
 
-absl::StatusOr<uint64_t> BackupRotation::Prune(uint64_t keep) {
-  uint64_t pruned = 0;
-  for (; others_.covered.size() >= keep; ++pruned) {
+absl::Status BackupRotation::RemoveOldest(uint64_t remaining) {
+  for (; others_.covered.size() > remaining; ++pruned_) {
     const std::string path = directory_ + others_.covered.front();
     if (unlink(path.c_str()) != 0 && errno != ENOENT) {
       const int code = errno;
@@ -100,7 +137,7 @@ absl::StatusOr<uint64_t> BackupRotation::Prune(uint64_t keep) {
     }
     others_.covered.erase(others_.covered.begin());
   }
-  return pruned;
+  return absl::OkStatus();
 }
 
 std::string BackupRotation::Metrics(uint64_t bytes) const {

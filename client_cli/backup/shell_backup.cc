@@ -1,17 +1,20 @@
 // The shell: takes a backup, and checks one.
 #include <unistd.h>
 
+#include <chrono>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include "client/request_text.h"
 #include "client_cli/backup/check.h"
 #include "client_cli/backup/rotation.h"
 #include "client_cli/commands/shell.h"
 #include "client_cli/output/progress_bar.h"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
@@ -57,13 +60,17 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
                     BackupRotation* rotation, Printer* out) {
   const absl::StatusOr<std::string> path = rotation->Publish(backup.covers);
   if (!path.ok()) return out->Fail("bad_backup", path.status());
-  const absl::StatusOr<uint64_t> pruned = rotation->Prune(command.keep);
-  if (!pruned.ok()) return out->Fail("cannot_write", pruned.status());
+  // Each retry would push one more old backup out.
+  const auto fail_after_backup = [out](const absl::Status& status) {
+    out->RaiseExitStatus(kFailedAfterBackup);
+    out->Fail("cannot_write", status);
+  };
+  if (const absl::Status pruned = rotation->Prune(); !pruned.ok()) return fail_after_backup(pruned);
   const OtherBackups& others = rotation->others();
-  const std::string text = Concat(BackupSummary(*path, backup), "; pruned ", *pruned);
+  const std::string text = Concat(BackupSummary(*path, backup), "; pruned ", rotation->pruned());
   Printer::Members members = BackupMembers(backup);
   members.push_back(TextMember("file", OneLine(*path)));
-  members.emplace_back("pruned", json::Json::Number(*pruned));
+  members.emplace_back("pruned", json::Json::Number(rotation->pruned()));
   members.emplace_back("foreign", json::Json::Number(uint64_t{others.foreign.size()}));
   members.emplace_back("damaged", json::Json::Number(uint64_t{others.damaged.size()}));
   const bool is_bare = out->format() == OutputFormat::kBare;
@@ -73,7 +80,7 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
   if (!command.metrics_file.empty()) {
     const absl::Status written =
         WriteFileAtomically(command.metrics_file, rotation->Metrics(backup.bytes));
-    if (!written.ok()) return out->Fail("cannot_write", written);
+    if (!written.ok()) return fail_after_backup(written);
   }
   if (command.fails_on_foreign && others.foreign.size() + others.damaged.size() > 0) {
     out->RaiseExitStatus(kForeignBackups);
@@ -82,7 +89,8 @@ void FinishRotation(const RotateBackups& command, const protocol::BackupOk& back
 
 }  // namespace
 
-std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path) {
+std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
+                                                        absl::Status* out_of_space) {
   // The request `backup` takes no session, so a read has it judged. Otherwise the backup of another
   // cluster, or of one that has lost data, would replace a good one.
   std::optional<uint32_t> cluster;
@@ -116,7 +124,8 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path)
       call.plan.attempt_timeout = options_.timeout;
       call.level = 2;  // passes over nodes of earlier releases
     }
-    const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
+    const client::AttemptsResult attempts =
+        source ? caller_->Run(std::move(call)).attempts : RunAtMember(std::move(call));
     const auto* const piece = ReplyAs<protocol::BackupOk>(attempts);
     if (piece == nullptr) {
       bar.reset();
@@ -150,11 +159,45 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path)
   }
   bar.reset();
   file.Complete();
+  if (out_of_space != nullptr && file.is_out_of_space()) {
+    *out_of_space = file.status();
+    return std::nullopt;
+  }
   if (!file.status().ok()) {
     out_.Fail("cannot_write", file.status());
     return std::nullopt;
   }
   return last;
+}
+
+bool Shell::ClusterContains(const protocol::Session& history) {
+  client::SessionState session;
+  session.TakeOver(history);
+  const client::Scan scan{
+      .limit = 1, .keys_only = true, .max_staleness = std::chrono::milliseconds(0)};
+  const client::AttemptsResult attempts =
+      caller_->Run(PlannedRead(client::CallOf(scan, &session), options_.timeout)).attempts;
+  return ReplyAs<protocol::ScanOk>(attempts) != nullptr;
+}
+
+std::optional<protocol::BackupOk> Shell::DownloadDraft(BackupRotation* rotation) {
+  absl::Status out_of_space;
+  std::optional<protocol::BackupOk> backup = DownloadBackup(rotation->draft(), &out_of_space);
+  if (out_of_space.ok()) return backup;
+  const absl::Status pruned = rotation->PruneEarly(
+      [this](const protocol::Session& history) { return ClusterContains(history); });
+  if (!pruned.ok()) out_.Hint(Concat("warning: ", MessageOf(pruned)));
+  if (rotation->pruned() > 0) {
+    out_.Hint(Concat("warning: the volume is full; pruned ", rotation->pruned(), " to make room"));
+    out_of_space = absl::OkStatus();
+    backup = DownloadBackup(rotation->draft(), &out_of_space);
+    if (out_of_space.ok()) return backup;
+  }
+  out_.Fail("cannot_write",
+            Concat(MessageOf(out_of_space), "; ", kNoBackup,
+                   ". The volume needs room for one more backup than it keeps: lower --keep, "
+                   "enlarge the volume, or move foreign and damaged backups away"));
+  return std::nullopt;
 }
 
 void Shell::Do(const TakeBackup& command) {
@@ -172,7 +215,7 @@ void Shell::Do(const TakeBackup& command) {
 }
 
 void Shell::Do(const RotateBackups& command) {
-  BackupRotation rotation(command.directory);
+  BackupRotation rotation(command.directory, command.keep, options_.node_program);
   if (const absl::Status opened = rotation.Open(); !opened.ok())
     return out_.Fail("cannot_write", opened);
   const Time deadline = caller_->Now() + options_.change_timeout.value_or(kSnapshotTimeout);
@@ -183,7 +226,7 @@ void Shell::Do(const RotateBackups& command) {
                        Concat("another backup still uses ", command.directory, "; ", kNoBackup));
     }
   }
-  const std::optional<protocol::BackupOk> backup = DownloadBackup(rotation.draft());
+  const std::optional<protocol::BackupOk> backup = DownloadDraft(&rotation);
   if (backup) FinishRotation(command, *backup, &rotation, &out_);
 }
 
@@ -191,7 +234,7 @@ void Shell::Do(const CheckBackup& command) {
   if (IsStdin(command.file) && options_.commands_from_stdin) {
     return out_.Fail("syntax", "the commands come from stdin, so backup check needs a file");
   }
-  RunBackupCheck(command, "", &out_);
+  RunBackupCheck(command, options_.node_program, &out_);
 }
 
 }  // namespace tidemark::cli

@@ -4,7 +4,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
-#include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/names.h"
@@ -14,15 +13,20 @@ namespace tidemark::cli {
 namespace {
 
 // Returns nullopt unless `text` is a whole number of milliseconds, with a unit.
-std::optional<std::chrono::milliseconds> ParseTime(std::string text) {
-  const bool days = text.ends_with('d') && text.find_first_not_of("0123456789.") + 1 == text.size();
-  if (days) text.back() = 'h';
-  absl::Duration time;
-  if (!absl::ParseDuration(text, &time) || time < absl::ZeroDuration()) return std::nullopt;
-  if (days) time *= 24;
-  const int64_t ms = absl::ToInt64Milliseconds(time);
-  if (absl::Milliseconds(ms) != time || ms > json::kMaxSafeInteger) return std::nullopt;
-  return std::chrono::milliseconds(ms);
+std::optional<std::chrono::milliseconds> ParseTime(const std::string& text) {
+  const std::optional<uint64_t> ms = ParseWithUnit(text, BaseUnit::kMilliseconds);
+  if (!ms || *ms > uint64_t{json::kMaxSafeInteger}) return std::nullopt;
+  return std::chrono::milliseconds(*ms);
+}
+
+// Recognizes URLs, the targets of scp and rclone, and Windows shares. A colon before a digit is
+// usually part of a time in a file's name.
+bool LooksRemote(std::string_view path) {
+  const std::string_view first = path.substr(0, path.find('/'));
+  const size_t colon = first.rfind(':');
+  if (colon == std::string_view::npos) return path.starts_with("\\\\");
+  const size_t after = first.find(':') + 1;
+  return colon + 1 == first.size() || first.find_first_of("0123456789", after) != after;
 }
 
 }  // namespace
@@ -77,10 +81,10 @@ std::optional<Word> Arguments::TakeJoinedOption(std::string_view name) {
 }
 
 std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::string_view what,
-                                                    uint64_t max) {
+                                                    uint64_t max, std::optional<BaseUnit> unit) {
   const std::optional<Word> word = TakeOption(name, "a number");
   if (!word) return std::nullopt;
-  return ToNumber(word->text, what, max);
+  return ToNumber(word->text, what, max, unit);
 }
 
 std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_view name) {
@@ -127,8 +131,9 @@ client::Json Arguments::Value(std::string_view what) {
   return "";
 }
 
-uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_t max) {
-  return ToNumber(Text(what), kind, max);
+uint64_t Arguments::Number(std::string_view what, std::string_view kind, uint64_t max,
+                           std::optional<BaseUnit> unit) {
+  return ToNumber(Text(what), kind, max, unit);
 }
 
 int64_t Arguments::Integer(std::string_view what) {
@@ -154,6 +159,15 @@ std::vector<std::string> Arguments::TakeProgram() {
   words_.erase(dashes, words_.end());
   if (program.empty()) ReportError("there must be a command after --");
   return program;
+}
+
+void Arguments::RefuseRemotePath(const std::string& path) {
+  if (!LooksRemote(path)) return;
+  ReportError(
+      Concat(path,
+             " seems to be on another machine, but only local paths work. Mount that "
+             "storage, or write to - and pipe the output to a program that uploads it. For a "
+             "local file with this name, put ./ before it"));
 }
 
 void Arguments::ReportError(std::string what) {
@@ -198,9 +212,13 @@ std::optional<std::chrono::milliseconds> Arguments::ToTime(const std::string& te
   return time;
 }
 
-uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max) {
+uint64_t Arguments::ToNumber(const std::string& text, std::string_view what, uint64_t max,
+                             std::optional<BaseUnit> unit) {
   uint64_t number = 0;
   std::string digits = text;
+  if (std::string problem = unit ? RemoveUnit(&digits, *unit) : ""; !problem.empty()) {
+    ReportError(std::move(problem));
+  }
   if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &number) ||
       number > max) {
     const std::string max_text = max == client::kMaxIndex ? "2^53-1" : Concat(max);

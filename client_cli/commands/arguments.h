@@ -18,6 +18,7 @@
 #include "client_cli/commands/commands.h"
 #include "client_cli/commands/help.h"
 #include "client_cli/commands/words.h"
+#include "common/process/units.h"
 
 namespace tidemark::cli {
 
@@ -40,19 +41,23 @@ class Arguments {
   bool TakeFlag(std::string_view name);
   // These take `name` and the word after it, or the word `name=VALUE`.
   std::optional<uint64_t> TakeNumberOption(std::string_view name, std::string_view what,
-                                           uint64_t max);
+                                           uint64_t max, std::optional<BaseUnit> unit = {});
   std::optional<std::chrono::milliseconds> TakeTimeOption(std::string_view name);  // 30s
   std::optional<client::Json> TakeKeyOption(std::string_view name);
   std::optional<std::string> TakeTextOption(std::string_view name, std::string_view what);
   // An argument that begins with -- and was not taken is a typing error, not a value.
   void RefuseOtherOptions();
+  // Otherwise an output such as s3://bucket would silently become a local folder.
+  void RefuseRemotePath(const std::string& path);
 
   // Takes a name or another text that cannot be empty. It may be in quotes.
   std::string Text(std::string_view what);
   // Takes the beginning of keys, which is a string even if it looks like a number.
   std::string Prefix();
   client::Json Value(std::string_view what);
-  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex);
+  // With a `unit`, the number is a size or a duration, and may be typed in other units too.
+  uint64_t Number(std::string_view what, std::string_view kind, uint64_t max = client::kMaxIndex,
+                  std::optional<BaseUnit> unit = {});
   int64_t Integer(std::string_view what);
   // Takes a time with its unit, which follows `name`.
   std::chrono::milliseconds Time(std::string_view name);
@@ -70,7 +75,8 @@ class Arguments {
   // Returns an empty string after an error.
   json::Json ToValue(const Word& word);
   std::optional<std::chrono::milliseconds> ToTime(const std::string& text, std::string_view name);
-  uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max);
+  uint64_t ToNumber(const std::string& text, std::string_view what, uint64_t max,
+                    std::optional<BaseUnit> unit);
 
   const CommandHelp& help_;
   std::vector<Word> words_;

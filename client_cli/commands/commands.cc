@@ -59,7 +59,8 @@ absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   read.prefer_follower = !arguments.TakeFlag("--leader");
   read.explain = arguments.TakeFlag("--explain");
   read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
-  const auto max_wait = arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs);
+  const auto max_wait =
+      arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs, BaseUnit::kMilliseconds);
   if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);
   read.meta = arguments.TakeFlag("--meta");
   read.max_staleness = arguments.TakeTimeOption("--max-staleness");
@@ -171,7 +172,8 @@ absl::StatusOr<Command> ParseTransfer(Arguments& arguments) {
 absl::StatusOr<Command> ParseLimit(Arguments& arguments) {
   if (arguments.empty()) return arguments.Finish(DataLimit{});
   if (arguments.TakeFlag("none")) return arguments.Finish(DataLimit{0});
-  const uint64_t bytes = arguments.Number("the limit", "a number of bytes");
+  const uint64_t bytes =
+      arguments.Number("the limit", "a number of bytes", client::kMaxIndex, BaseUnit::kBytes);
   if (bytes == 0) arguments.ReportError("the limit must be at least 1; `limit none` removes it");
   return arguments.Finish(DataLimit{bytes});
 }
@@ -246,7 +248,7 @@ absl::StatusOr<Command> ParseLag(Arguments& arguments) {
   Lag lag;
   arguments.RefuseOtherOptions();
   lag.node = arguments.Text("the node");
-  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs);
+  lag.ms = arguments.Number("the time in ms", "a lag in ms", kMaxLagMs, BaseUnit::kMilliseconds);
   return arguments.Finish(std::move(lag));
 }
 
@@ -274,17 +276,17 @@ absl::StatusOr<Command> ParseNewBackup(Arguments& arguments) {
   const auto metrics_file = arguments.TakeTextOption("--metrics-file", "a file");
   const bool fails_on_foreign = arguments.TakeFlag("--fail-on-foreign");
   arguments.RefuseOtherOptions();
+  const std::string path = arguments.Text(keep ? "the directory" : "the file");
+  arguments.RefuseRemotePath(path);
   if (!keep) {
     if (metrics_file || fails_on_foreign)
       arguments.ReportError("--metrics-file and --fail-on-foreign need --keep");
-    return arguments.Finish(TakeBackup{arguments.Text("the file")});
+    return arguments.Finish(TakeBackup{path});
   }
   if (*keep == 0) arguments.ReportError("--keep must be at least 1");
   if (metrics_file == "") arguments.ReportError("the name of the file must not be empty");
-  const std::string directory = arguments.Text("the directory");
-  if (directory == "-") arguments.ReportError("--keep needs a directory, not stdout");
-  return arguments.Finish(
-      RotateBackups{directory, *keep, metrics_file.value_or(""), fails_on_foreign});
+  if (path == "-") arguments.ReportError("--keep needs a directory, not stdout");
+  return arguments.Finish(RotateBackups{path, *keep, metrics_file.value_or(""), fails_on_foreign});
 }
 
 absl::StatusOr<Command> ParseBackup(Arguments& arguments) {

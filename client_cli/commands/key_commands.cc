@@ -127,6 +127,7 @@ absl::StatusOr<Command> ParseExport(Arguments& arguments) {
   Export command;
   command.prefix = arguments.TakeTextOption("--prefix", "a prefix");
   command.file = TakeFile(&arguments);
+  arguments.RefuseRemotePath(command.file);
   return arguments.Finish(std::move(command));
 }
 

@@ -32,6 +32,7 @@
 
 namespace tidemark::cli {
 
+class BackupRotation;
 class Importer;
 class ProgressBar;
 
@@ -50,6 +51,7 @@ struct ShellOptions {
   Duration timeout;          // how long to wait for an answer, and after a write for its fate
   std::optional<Duration> change_timeout;   // for the end of a change of the members; for health
   std::optional<Duration> request_timeout;  // within which nodes answer every request, if known
+  std::string node_program;                 // the value of --node
   // Called when the session has taken in an answer that came after its command had ended.
   std::function<void()> on_late_answer = [] {};
   // Called when the session has taken in the answer to a command, before that is printed.
@@ -152,8 +154,13 @@ class Shell final : public Host, private Reporter {
   void HintAtSemicolon() const;
   // Returns whether the write has taken effect.
   bool Deliver(const client::WriteRequest& request);
-  // These two report a failure, and return nullopt then.
-  std::optional<protocol::BackupOk> DownloadBackup(const std::string& path);
+  // Returns true only if a linearizable read has confirmed it.
+  bool ClusterContains(const protocol::Session& history);
+  // These three report a failure, and return nullopt then. If `out_of_space` is given, the error of
+  // a full volume goes there instead.
+  std::optional<protocol::BackupOk> DownloadBackup(const std::string& path,
+                                                   absl::Status* out_of_space = nullptr);
+  std::optional<protocol::BackupOk> DownloadDraft(BackupRotation* rotation);
   std::optional<protocol::MembersOk> CurrentMembers();
   void AwaitMembers(AwaitedMembers awaited);
   void ReportUnfinished(std::string_view reason, const MembersWait::Result& result);
@@ -219,6 +226,8 @@ class Shell final : public Host, private Reporter {
   std::string WhatItWaitsFor(size_t endpoint);
 
   bool IsReadReplica(size_t endpoint);
+  // For an administrative request. Passes over the read replicas, which refuse it.
+  client::AttemptsResult RunAtMember(client::Call call);
   NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
 
   const std::string& in_use() const { return nodes()[in_use_]; }

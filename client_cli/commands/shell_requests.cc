@@ -247,9 +247,20 @@ void Shell::Do(const DataLimit& limit) {
   const auto call = [this](std::string body) {
     return CallFor(std::move(body), EndpointsFrom(in_use_), options_.timeout);
   };
-  if (!limit.bytes) return Ask(call(R"({"type": "status", "meta": true})"), 0);
-  AskForChange(call(Concat(R"({"type": "set_limit", "max_data_bytes": )", *limit.bytes, "}")),
-               "the limit may still be set");
+  constexpr char kStatus[] = R"({"type": "status", "meta": true})";
+  if (!limit.bytes) return Ask(call(kStatus), 0);
+  const client::AttemptsResult set =
+      RunAtMember(call(Concat(R"({"type": "set_limit", "max_data_bytes": )", *limit.bytes, "}")));
+  ReportChange(set, "the limit may still be set");
+  if (*limit.bytes == 0 || ReplyAs<protocol::SetLimitOk>(set) == nullptr) return;
+  const client::AttemptsResult asked =
+      caller_->Run(CallFor(kStatus, {set.reply->endpoint}, options_.timeout)).attempts;
+  const auto* const status = ReplyAs<protocol::StatusOk>(asked);
+  if (status == nullptr || status->data_bytes.value_or(0) <= *limit.bytes) return;
+  out_.Hint(Concat(out_.Where(), "warning: the data already has ", *status->data_bytes,
+                   " bytes, and the limit is ", *limit.bytes,
+                   " bytes. Writes that add data fail until you delete keys or raise the limit, as "
+                   "in `limit 2GiB`"));
 }
 
 void Shell::Do(const client::ReadRequest& request) {
@@ -328,7 +339,26 @@ void Shell::Ask(client::Call call, uint64_t need) {
 }
 
 void Shell::AskForChange(client::Call call, const std::string& doubt) {
-  ReportChange(caller_->Run(std::move(call)).attempts, doubt);
+  ReportChange(RunAtMember(std::move(call)), doubt);
+}
+
+client::AttemptsResult Shell::RunAtMember(client::Call call) {
+  std::vector<size_t> replicas;
+  bool uncertain = false;
+  while (true) {
+    client::AttemptsResult attempts = caller_->Run(call).attempts;
+    attempts.uncertain = uncertain |= attempts.uncertain;
+    const auto* const error = ReplyAs<protocol::Error>(attempts);
+    if (chosen_ || error == nullptr || error->code != protocol::ErrorCode::kNotSupported ||
+        !IsReadReplica(attempts.reply->endpoint)) {
+      return attempts;
+    }
+    replicas.push_back(attempts.reply->endpoint);
+    call.plan.then_all = false;
+    call.plan.endpoints = Endpoints();
+    for (const size_t replica : replicas) std::erase(call.plan.endpoints, replica);
+    if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return attempts;
+  }
 }
 
 void Shell::ReportChange(const client::AttemptsResult& attempts, const std::string& doubt) {

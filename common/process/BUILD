@@ -18,6 +18,7 @@ bundled_library(
         "progress.cc",
         "standard_streams.cc",
         "typed_values.cc",
+        "units.cc",
         "workspace_path.cc",
     ],
     hdrs = [
@@ -30,6 +31,7 @@ bundled_library(
         "progress.h",
         "standard_streams.h",
         "typed_values.h",
+        "units.h",
         "workspace_path.h",
     ],
     copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers

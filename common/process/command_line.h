@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "CLI/CLI.hpp"
@@ -13,20 +14,24 @@
 #include "common/process/help_text.h"
 #include "common/process/program.h"
 #include "common/process/typed_values.h"
+#include "common/process/units.h"
 #include "common/text/one_line.h"
 
 namespace tidemark {
 
 using WarningHandler = std::function<void(const std::string&)>;
 
-// CLI11 reads 010 as 8, and -1 as the largest size.
+// CLI11 reads 010 as 8, and -1 as the largest size. It knows no units either.
 inline void ReadNumbersAsDecimal(CLI::App* app) {
   for (CLI::Option* option : app->get_options()) {
     const std::string type = Concat(":", option->get_type_name());  // ":MIN MAX:INT in [1 - 9]"
     const bool is_signed = type.find(":INT") != std::string::npos;
     if (!is_signed && type.find(":UINT") == std::string::npos && type != ":BYTES") continue;
     const bool may_wrap = option->check_lname("seed");  // any bits will do
+    const std::optional<BaseUnit> unit = UnitOfFlag(option->get_single_name());
     const auto rewrite = [=](std::string& text) {
+      if (std::string problem = unit ? RemoveUnit(&text, *unit) : ""; !problem.empty())
+        return problem;
       const bool wraps = may_wrap && text.starts_with('-');
       std::string problem = MakeDecimal(&text, is_signed || wraps);
       // CLI11 2.4 would refuse the sign.
@@ -78,8 +83,8 @@ inline void FormatHelp(CLI::App* app) {
 }
 
 // To be called when `app` has all its options and commands. Its parse then reads integers with
-// MakeDecimal, checks the flags whose type is FILE, DIR or PATH with WarningAbout, and has errors
-// that are safe to print. Its help is laid out by HelpFormatter.
+// RemoveUnit and MakeDecimal, checks the flags whose type is FILE, DIR or PATH with WarningAbout,
+// and has errors that are safe to print. Its help is laid out by HelpFormatter.
 inline void GuardValues(CLI::App* app, const WarningHandler& warn = WarnOnStderr) {
   ReadNumbersAsDecimal(app);
   FormatHelp(app);

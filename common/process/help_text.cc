@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/base/concat.h"
+#include "common/process/units.h"
 
 namespace tidemark {
 namespace {
@@ -48,6 +50,9 @@ std::string HelpEntry(const OptionHelp& option) {
     value = absl::StrReplaceAll(choices, {{",", "|"}});
   }
   if (value == "INT" || value == "UINT") value = "N";
+  if (const std::optional<BaseUnit> unit = UnitOfFlag(option.names); unit && value == "N") {
+    value = unit == BaseUnit::kBytes || unit == BaseUnit::kBytesPerSecond ? "SIZE" : "DURATION";
+  }
   if (value == "FLOAT") value = "NUMBER";
   std::string usual = option.default_value;
   if (usual.starts_with('['))

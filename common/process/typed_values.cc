@@ -39,6 +39,7 @@ bool HasVariable(std::string_view name) {
 std::string_view OddityOf(std::string_view name, bool first, bool last) {
   if (name.empty()) return "";
   if (first && name.front() == '~') return "a ~, which is not expanded";
+  if (first && !last && name.back() == ':') return "a scheme or a host, but only local paths work";
   if (HasVariable(name)) return "a variable, which is not expanded";
   if (const std::string_view pasted = PastedCharacterIn(name); !pasted.empty()) return pasted;
   if (OneLine(name) != name) return "a control character, or bytes that are not UTF-8";

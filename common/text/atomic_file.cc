@@ -24,6 +24,13 @@ bool SyncIfPossible(int fd) {
   return fsync(fd) == 0 || errno == EINVAL || errno == EROFS || errno == ENOTSUP;
 }
 
+// On SMB shares, FAT and many FUSE file systems, the mount fixes the modes. A refusal exposes
+// nothing, because the file was created for its owner alone.
+bool ChmodIfPossible(int fd, mode_t mode) {
+  return fchmod(fd, mode) == 0 || errno == EPERM || errno == EACCES || errno == ENOTSUP ||
+         errno == ENOSYS;
+}
+
 bool SyncNameOf(const std::string& file) {
   const std::filesystem::path folder = std::filesystem::path(file).parent_path() / ".";
   const int fd = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -108,12 +115,13 @@ void AtomicFile::CompleteWithoutSync() {
 void AtomicFile::SetPermissions() {
   if (!status_.ok() || temporary_.empty()) return;
   struct stat old = {};
-  if (stat(target_.c_str(), &old) != 0) return Check(errno == ENOENT && fchmod(fd_, mode_) == 0);
+  if (stat(target_.c_str(), &old) != 0)
+    return Check(errno == ENOENT && ChmodIfPossible(fd_, mode_));
   const bool has_group = fchown(fd_, static_cast<uid_t>(-1), old.st_gid) == 0;
   mode_t mode = old.st_mode & 0777;
   // Another group must not inherit the rights of the old one.
   if (!has_group || !CopyAccessList(target_, fd_)) mode &= ~mode_t{070} | ((mode & 07) << 3);
-  Check(fchmod(fd_, mode) == 0);
+  Check(ChmodIfPossible(fd_, mode));
   std::ignore = fchown(fd_, old.st_uid, static_cast<gid_t>(-1));  // only root may give a file away
 }
 
@@ -126,6 +134,7 @@ void AtomicFile::Rename() {
 void AtomicFile::Check(bool ok) {
   if (ok) return;
   const int error = errno;
+  is_out_of_space_ = error == ENOSPC || error == EDQUOT;
   status_ = absl::ErrnoToStatus(error, "cannot write " + (path_ == "-" ? "stdout" : path_));
 }
 

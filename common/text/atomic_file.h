@@ -25,6 +25,8 @@ class AtomicFile {
 
   // The first error, after which the other functions do nothing.
   const absl::Status& status() const { return status_; }
+  // Whether that error is a full disk or quota.
+  bool is_out_of_space() const { return is_out_of_space_; }
   // REQUIRES: status().ok().
   int fd() const { return fd_; }
   void Write(std::string_view text);
@@ -44,6 +46,7 @@ class AtomicFile {
   std::string temporary_;  // empty if there is none
   int fd_ = -1;
   absl::Status status_;
+  bool is_out_of_space_ = false;
 };
 
 // Writes an AtomicFile at once. All users can read a new one.

@@ -137,7 +137,8 @@ Settings::Settings(CLI::App* app, const logging::Options* log) : app_(app), log_
   app_->config_formatter(std::make_shared<ConfigFile>(&warnings_));
   app_->allow_config_extras(CLI::config_extras_mode::error);
   app_->add_flag("--print-config", prints_,
-                 "print all options, their values and where each was set, and exit")
+                 "print all options, their values and where each was set, and exit; with status 2 "
+                 "if a start would refuse them")
       ->configurable(false);
   GuardValues(app_, [this](const std::string& warning) { warnings_.push_back(warning); });
 }

@@ -7,10 +7,14 @@
 namespace tidemark::flags {
 
 std::optional<absl::Time> ParseTimestamp(const std::string& text) {
+  // RFC 3339 allows a blank in place of the T, and `date --rfc-3339` prints one.
+  constexpr size_t kDateLength = sizeof "2030-01-31" - 1;
+  std::string strict = text;
+  if (strict.find(' ') == kDateLength) strict[kDateLength] = 'T';
   absl::Time time;
   // Abseil also accepts "infinite-future", and years of any length.
   if (text.find_first_not_of("0123456789") != 4 ||
-      !absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) {
+      !absl::ParseTime(absl::RFC3339_full, strict, &time, nullptr)) {
     return std::nullopt;
   }
   return time;

@@ -72,9 +72,9 @@ class Numbers(InAFolder):
     def test_only_a_prefix_with_a_letter_changes_the_base(self):
         for typed in "100", "0100", "+0100", "0x64", "0X064", "1_00", "0o144", "0b1100100", "100 ":
             config = put("config", f"election-timeout-ms = [{typed}, 0900]\n")
-            status, out, _ = run(*PRINT, "--config", config, "--heartbeat-ms", typed, TIDEMARK_SNAPSHOT_SEND_BYTES_PER_S=typed)
+            status, out, _ = run(*PRINT, "--config", config, "--follower-wait-ms", typed, TIDEMARK_MAX_CONNECTIONS=typed)
             self.assertEqual(status, 0, typed)
-            for line in 'election-timeout-ms = ["100", "900"]', 'heartbeat-ms = "100"', 'snapshot-send-bytes-per-s = "100"':
+            for line in 'election-timeout-ms = ["100", "900"]', 'follower-wait-ms = "100"', 'max-connections = "100"':
                 self.assertIn(line, out)
 
     def test_so_it_is_in_the_node_and_the_client(self):
@@ -95,10 +95,75 @@ class Numbers(InAFolder):
             self.assertEqual(run(NODE, f"--seed={seed}"), (0, "", ""))
 
 
+class Units(InAFolder):
+    def test_flags_variables_and_files_take_them(self):
+        sizes = {"2GiB": 2 << 30, "1.5 gib": 3 << 29, "512Mi": 512 << 20, "500MB": 500_000_000, "70_000B": 70_000,
+                 "0.1GiB": 107_374_182, "0x1000B": 0x1000B}
+        durations = {"200ms": 200, "1.5s": 1_500, "1h30m": 5_400_000, "1d": 86_400_000, "5 m": 300_000}
+        for name, forms in ("max-open-bytes", sizes), ("request-timeout-ms", durations), ("snapshot-send-bytes-per-s", {"1MB/s": 10**6}):
+            for typed, number in forms.items():
+                for status, out, _ in (run(*PRINT, f"--{name}={typed}"), run(*PRINT, "--config", put("config", f'{name} = "{typed}"')),
+                                       run(*PRINT, **{"TIDEMARK_" + name.upper().replace("-", "_"): typed})):
+                    self.assertEqual(status, 0, typed)
+                    self.assertIn(f'{name} = "{number}"', out)
+
+    def test_every_size_and_duration_of_the_servers_takes_them(self):
+        for command in "serve", "replica":
+            flags = re.findall(r"^  (--\S+-(ms|bytes|guard)) (MIN)?", run(NODE, command, "--help")[1], re.MULTILINE)
+            self.assertGreater(len(flags), 5)
+            for flag, kind, is_range in flags:
+                values = ["1s", "2s"] if is_range else [{"ms": "0.1s", "bytes": "2MiB", "guard": "2GiB"}[kind]]
+                self.assertEqual(run(NODE, command, "--print-config", "--http-listen=127.0.0.1", flag, *values)[::2], (0, ""))
+
+    def test_a_wrong_or_inexact_one_is_refused(self):
+        for typed in "5s", "2G", "GiB", "-1GiB", "1.2.3MB", "1,5GiB", "0.5B", "0.0001kB", "99999999TiB":
+            self.assert_refused(run(*PRINT, f"--snapshot-send-bytes-per-s={typed}"), "such as 65536, 500MB or 2GiB")
+        for typed in "1MB", "5M", "0.5ms", "-1s", "inf", "1 5s", "9" * 18 + "h":
+            self.assert_refused(run(*PRINT, f"--follower-wait-ms={typed}"), "such as 200, 200ms")
+        self.assert_refused(run(*PRINT, "--follower-wait-ms=2d"), "not in range")
+        self.assert_refused(run(*PRINT, "--max-connections=1kB"), "not a whole number")
+
+    def test_the_client_takes_them_and_warns_of_a_limit_below_the_data(self):
+        with serving("--in-memory") as (client, _):
+            status, out, said = run(*client, "--timeout-ms=1m", "--stale-if-error-ms=1h", "-c", "write x 1; get x --max-wait 1s; limit 2GiB; limit")
+            self.assertEqual(status, 0)
+            self.assertIn(str(2 << 30), out)
+            self.assertNotIn("warning", said)
+            status, _, said = run(*client, "limit", "2")
+            self.assertEqual(status, 0)
+            self.assertRegex(said, r"warning: the data already has \d+ bytes, and the limit is 2 bytes")
+
+    def test_a_time_may_have_a_blank_but_needs_its_zone(self):
+        self.assertEqual(run(*PRINT, "--config", put("config", "bootstrap-until = 2020-01-31 12:00:00+01:00"))[::2], (0, ""))
+        self.assert_refused(run(*PRINT, "--bootstrap-until=2020-01-31 12:00:00"), "a zone")
+
+
+class PrintConfig(InAFolder):
+    def test_it_refuses_what_a_start_refuses_in_the_same_words(self):
+        node, dev = [*SERVE, "--in-memory"], [NODE, "serve", "--dev", "--in-memory"]
+        replica = [NODE, "replica", "--from=127.0.0.1:1", "--client-listen=127.0.0.1:0"]
+        for command in (SERVE, [NODE, "serve", "--id=n1"], [*node, "--heartbeat-ms=1s"], [*node, "--memory-guard=much"],
+                        [*node, "--client-cert=missing", "--client-key=missing"], [*dev, "--id=n1"],
+                        [*replica, "--ca=missing"], [*replica, "--tokens=missing", "--insecure-network"]):
+            started = run(*command)
+            self.assertEqual(started[0], 2, command)
+            self.assert_refused(run(*command, "--print-config"), started[2].partition("error: ")[2])
+        self.assert_refused(run(*dev, "--heartbeat-ms=1s", "--print-config"), "must be smaller")
+        for port in "client", "peer", "http":
+            self.assert_refused(run(*PRINT, f"--{port}-listen=0.0.0.0"), "unencrypted")
+
+    def test_it_needs_neither_the_ports_nor_the_data(self):
+        with serving("--data-dir=db") as (client, _):
+            for flags in ["--dev"], ["--id=n1", "--cluster=n1=127.0.0.1", "--data-dir=db"]:
+                self.assertEqual(run(*PRINT, *flags, "--client-listen", client[-1])[::2], (0, ""))
+        self.assertEqual(os.listdir(), ["db"])
+        self.assertIn("# A start also needs --id, --cluster and --data-dir.", run(*PRINT)[1])
+
+
 class Paths(InAFolder):
     ODD = (("~/db", "a ~"), ("~root", "a ~"), ("$HOME/db", "a variable"), ("db/${NAME}", "a variable"), ("$(pwd)", "a variable"),
            ("\u00a0/db", "no-break space"), ("“/db”", "curly quote"), ("\u200bdb", "invisible"), ("db\r", "control character"),
-           ('"/db"', "beginning"), (" /db", "beginning"), ("db ", "end"))
+           ('"/db"', "beginning"), (" /db", "beginning"), ("db ", "end"), ("s3://db", "only local paths"))
 
     def test_one_that_would_lead_elsewhere_is_refused_with_the_cause(self):
         for path, cause in self.ODD:
@@ -201,7 +266,7 @@ class Terminal(InAFolder):
 
 class SavedFiles(InAFolder):
     def test_the_configuration(self):
-        text = 'id = "n1"\ndata-dir = db\nrequest-timeout-ms = 10_001\n'
+        text = 'id = "n1"\ndata-dir = db\nrequest-timeout-ms = 10_001\ncluster = "n1=127.0.0.1"\n'
         status, clean, said = run(*PRINT, "--config", put("config", text))
         self.assertEqual(status, 0)
         self.assertIn('data-dir = "db"', clean)

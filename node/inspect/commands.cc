@@ -2,14 +2,19 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
+#include "common/text/seekable_input.h"
 #include "node/inspect/check.h"
+#include "node/inspect/dump_lines.h"
 #include "node/inspect/node_directories.h"
 
 namespace tidemark::inspect {
@@ -34,8 +39,29 @@ Verdict Check(storage::FileSystem* file_system, const std::string& directory) {
 }
 
 int ExitStatusOf(bool damaged, bool in_use) {
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return kExitOutputGone;
   if (damaged) return kExitDamaged;
   return in_use ? kExitInUse : kExitWell;
+}
+
+int RunExport(storage::FileSystem* file_system, const SeekableInput& input,
+              const ExportOptions& options) {
+  const absl::StatusOr<ExportCounts> counts =
+      input.status().ok() ? ExportBackup(file_system, input.path(), options, PrintJson)
+                          : input.status();
+  if (!counts.ok()) {
+    const std::string problem = input.WithName(std::string(counts.status().message()));
+    ReportError(problem);
+    // A pipeline has the exit status of `import`, which would succeed on empty input.
+    PrintJson(ProblemLine(problem));
+  } else if (counts->skipped > 0) {
+    Warn(Concat("skipped ", counts->skipped,
+                counts->skipped == 1 ? " key that expires" : " keys that expire"));
+  } else if (counts->printed == 0) {
+    Warn(Concat("the backup has no keys", options.prefix.empty() ? "" : " that begin with ",
+                options.prefix));
+  }
+  return ExitStatusOf(!counts.ok(), /*in_use=*/false);
 }
 
 }  // namespace
@@ -45,21 +71,52 @@ Commands::Commands(CLI::App* app)
           "check",
           "check the data of stopped nodes without changing it, and print a line for each that is "
           "intact; exit status 3 if one is damaged, 5 if one is running")),
-      dump_(app->add_subcommand("dump",
-                                "print the data of stopped nodes as lines of JSON: the node's "
-                                "identity, its snapshot, each record of its log")) {
+      dump_(app->add_subcommand(
+          "dump",
+          "print the data of stopped nodes as lines of JSON: the node's "
+          "identity, its snapshot, each record of its log. It also reads a backup")) {
   for (CLI::App* command : {check_, dump_}) {
-    command->add_option("DIR", dir_, "the value of --data-dir, or the directory of one node in it")
+    command
+        ->add_option("DIR", dir_,
+                     Concat("the value of --data-dir, or the directory of one node in it",
+                            command == dump_ ? ", or a backup; - is stdin" : ""))
         ->required()
         ->check([](const std::string& dir) {
           return std::string(dir.empty() ? "DIR is empty: say which directory" : "");
         });
   }
   dump_->add_flag("--keys", dump_options_.keys, "print the snapshot's keys and values as well");
+  dump_->add_flag("--export", exports_,
+                  "print only the keys of a backup, as the client's `import` reads them");
+  dump_
+      ->add_option("--prefix", export_options_.prefix,
+                   "with --export: only the keys that begin with this text")
+      ->needs("--export")
+      ->check([](const std::string& prefix) {
+        return std::string(prefix.empty() ? "it is empty: for all keys, leave the flag out" : "");
+      });
+  dump_
+      ->add_flag("--skip-expiring", export_options_.skip_expiring,
+                 "with --export: leave out the keys that expire, such as logins and locks")
+      ->needs("--export");
 }
 
 std::optional<int> Commands::Run(storage::FileSystem* file_system) const {
-  if (!check_->parsed() && !dump_->parsed()) return std::nullopt;
+  if (check_->parsed()) return RunOnDirectories(file_system);
+  if (!dump_->parsed()) return std::nullopt;
+  const SeekableInput input(dir_);
+  if (exports_) return RunExport(file_system, input, export_options_);
+  if (!input.status().ok()) {
+    ReportError(std::string(input.status().message()));
+    return kExitDamaged;
+  }
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(input.path(), error)) return RunOnDirectories(file_system);
+  const Verdict verdict = DumpBackup(file_system, input.path(), dump_options_, PrintJson);
+  return ExitStatusOf(verdict == Verdict::kDamaged, /*in_use=*/false);
+}
+
+int Commands::RunOnDirectories(storage::FileSystem* file_system) const {
   absl::StatusOr<FoundDirectories> directories = NodeDirectories(*file_system, dir_);
   if (!directories.ok()) {
     ReportError(std::string(directories.status().message()));
@@ -75,7 +132,6 @@ std::optional<int> Commands::Run(storage::FileSystem* file_system) const {
     damaged = damaged || verdict == Verdict::kDamaged;
     in_use = in_use || verdict == Verdict::kInUse;
   }
-  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return kExitOutputGone;
   return ExitStatusOf(damaged, in_use);
 }
 

@@ -7,6 +7,7 @@
 
 #include "CLI/CLI.hpp"
 #include "node/inspect/dump.h"
+#include "node/inspect/export.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::inspect {
@@ -28,10 +29,14 @@ class Commands {
   std::optional<int> Run(storage::FileSystem* file_system) const;
 
  private:
+  int RunOnDirectories(storage::FileSystem* file_system) const;
+
   CLI::App* check_;
   CLI::App* dump_;
   std::string dir_;
   DumpOptions dump_options_;
+  bool exports_ = false;
+  ExportOptions export_options_;
 };
 
 }  // namespace tidemark::inspect

@@ -6,12 +6,14 @@
 #include <variant>
 
 #include "absl/status/statusor.h"
+#include "common/base/concat.h"
 #include "node/inspect/check.h"
 #include "node/inspect/dump_lines.h"
 #include "node/inspect/node_directories.h"
 #include "node/inspect/node_reader.h"
 #include "node/kv/snapshot/state_part.h"
 #include "node/server/records.h"
+#include "node/storage/node_directory.h"
 #include "node/storage/snapshot/open_snapshots.h"
 #include "node/storage/snapshot/snapshot_load.h"
 #include "node/storage/wal/read_log.h"
@@ -22,17 +24,22 @@ namespace {
 
 class Dumper {
  public:
-  Dumper(storage::FileSystem* file_system, const std::string& directory, const DumpOptions& options,
+  Dumper(storage::FileSystem* file_system, const std::string& path, const DumpOptions& options,
          const std::function<void(std::string_view)>& print)
-      : file_system_(file_system), directory_(directory), options_(options), print_(print) {}
+      : file_system_(file_system), path_(path), options_(options), print_(print) {}
 
   Verdict Run() {
-    absl::StatusOr<NodeReader> reader = NodeReader::Open(file_system_, directory_);
+    absl::StatusOr<NodeReader> reader = NodeReader::Open(file_system_, path_);
     Note(reader.status());
     if (storage::IsInUse(reader.status())) return Verdict::kInUse;
     if (!reader.ok()) return verdict_;
     DumpAll(*reader);
-    for (const std::string& problem : CheckNode(file_system_, directory_).problems) Say(problem);
+    for (const std::string& problem : CheckNode(file_system_, path_).problems) Say(problem);
+    return verdict_;
+  }
+
+  Verdict RunOnBackup() {
+    Note(DumpSnapshot(path_));
     return verdict_;
   }
 
@@ -50,13 +57,17 @@ class Dumper {
     absl::StatusOr<std::optional<storage::Identity>> identity = reader.Identity();
     Note(identity.status());
     if (identity.ok() && identity->has_value()) {
-      print_(IdentityLine(directory_, **identity));
-      if (const auto note = NameNote(*file_system_, directory_, **identity))
-        print_(NoteLine(*note));
+      print_(IdentityLine(path_, **identity));
+      if (const auto note = NameNote(*file_system_, path_, **identity)) print_(NoteLine(*note));
     }
+    const std::string restored = Concat(path_, "/", storage::kRestoredName);
+    if (file_system_->Exists(restored)) Note(DumpSnapshot(restored));
     absl::StatusOr<std::optional<std::string>> snapshot = reader.SnapshotPath();
     Note(snapshot.status());
-    if (snapshot.ok() && snapshot->has_value()) Note(DumpSnapshot(**snapshot));
+    if (snapshot.ok() && snapshot->has_value()) {
+      const absl::Status damage = DumpSnapshot(**snapshot);
+      Note(absl::IsDataLoss(damage) ? storage::PreventsStart(damage) : damage);
+    }
     const auto position = reader.SnapshotPosition();
     const bool known = position.ok() && position->has_value();
     DumpLog(known ? (*position)->index : Index());
@@ -73,8 +84,7 @@ class Dumper {
           Show(path, whole, part);
           return absl::OkStatus();
         }).status();
-    const absl::Status damage = loaded.ok() ? read : loaded.status();
-    return absl::IsDataLoss(damage) ? storage::PreventsStart(damage) : damage;
+    return loaded.ok() ? read : loaded.status();
   }
 
   // `whole` is null if the snapshot is damaged.
@@ -89,7 +99,7 @@ class Dumper {
   // `contained` is the index of the snapshot.
   void DumpLog(Index contained) {
     storage::SalvageLog(
-        file_system_, directory_,
+        file_system_, path_,
         [&](const std::string& path, uint64_t offset, const server::Record& record) {
           const auto* entry = std::get_if<raft::EntryRef>(&record);
           const bool in_snapshot = entry != nullptr && (*entry)->at.index <= contained;
@@ -99,7 +109,7 @@ class Dumper {
   }
 
   storage::FileSystem* file_system_;
-  const std::string& directory_;
+  const std::string& path_;  // of the directory or the backup
   const DumpOptions& options_;
   const std::function<void(std::string_view)>& print_;
   Verdict verdict_ = Verdict::kWell;
@@ -112,6 +122,11 @@ class Dumper {
 Verdict DumpNode(storage::FileSystem* file_system, const std::string& directory,
                  const DumpOptions& options, const std::function<void(std::string_view)>& print) {
   return Dumper(file_system, directory, options, print).Run();
+}
+
+Verdict DumpBackup(storage::FileSystem* file_system, const std::string& path,
+                   const DumpOptions& options, const std::function<void(std::string_view)>& print) {
+  return Dumper(file_system, path, options, print).RunOnBackup();
 }
 
 }  // namespace tidemark::inspect

@@ -20,6 +20,8 @@ std::string SnapshotLine(std::string_view file, const raft::Snapshot& snapshot,
                          const kv::StateHead& head);
 // `versions_from` is kv::Versions::from, or 0 if the state has no versions.
 std::string KeyLine(const kv::KeyPart& key, protocol::LogIndex versions_from);
+// As the client's `export` writes it. `clock_ms` is that of the key's state.
+std::string ExportLine(const kv::KeyPart& key, uint64_t clock_ms);
 // `in_snapshot`: the record is an entry that the snapshot contains.
 std::string RecordLine(std::string_view file, uint64_t offset, bool in_snapshot,
                        const server::Record& record);

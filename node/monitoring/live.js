@@ -112,6 +112,13 @@ function size(bytes) {
   return `${number(bytes / 1024 ** power)} ${["bytes", "KiB", "MiB", "GiB"][power]}`;
 }
 
+/** @param {number} ms */
+function duration(ms) {
+  const seconds = Math.floor(ms / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${number(Math.floor(seconds / 3600))} h`;
+}
+
 /**
  * @param {string} selector
  * @param {ParentNode} within
@@ -134,6 +141,7 @@ function say(selector, text, within = document) {
 let nodes = new Map();
 /** @type {{reads: number, writes: number}[]} */
 const rates = [];
+let polls = 0;
 let token = "";
 /** @type {Fleet} */
 const NO_FLEET = { replicas: [], unlisted: { replicas: 0, reads_per_second: 0, forwarded_per_second: 0 }, unanswered: [] };
@@ -147,7 +155,7 @@ let awaitsFleet = false;
  * @param {Metrics | undefined} metrics
  */
 function whyNotReady(member, metrics) {
-  if (member.silent_ms >= SILENT_MS) return `No answer for ${Math.round(member.silent_ms / 1000)} s`;
+  if (member.silent_ms >= SILENT_MS) return `No answer for at least ${duration(member.silent_ms)}`;
   if (!metrics) return "";
   if (metrics.role === "replica") return member.not_ready ?? "";
   if (metrics.sum("removed")) return "It was removed from the cluster";
@@ -170,13 +178,25 @@ function troubleOf(member, metrics) {
 }
 
 /**
+ * @param {string} state
+ * @param {string} text
+ * @param {string} warning about the replicas, which does not change the cluster's state
+ */
+function sayVerdict(state, text, warning = "") {
+  find("#verdict").dataset.state = state;
+  find("#verdict").hidden = text === "";
+  say("#verdict span", text);
+  say("#verdict strong", warning);
+}
+
+/**
  * Uses the states of the command `health`.
  * @param {{member: Member, metrics: Metrics | undefined}[]} all
  */
 function drawVerdict(all) {
   // When the page opens, the other members have not been asked yet.
   const isPending = all.some(({ member, metrics }) => !metrics && member.silent_ms < SILENT_MS);
-  if (isPending && rates.length < STARTUP_POLLS) return say("#verdict", "");
+  if (isPending && polls < STARTUP_POLLS) return sayVerdict("", "");
   const notReady = all.filter(({ member, metrics }) => !metrics || whyNotReady(member, metrics)).map(({ member }) => member);
   const voters = all.filter(({ member }) => member.voter).length;
   const readyVoters = voters - notReady.filter(({ voter }) => voter).length;
@@ -187,8 +207,7 @@ function drawVerdict(all) {
     const { length } = fleet.replicas.filter((replica) => replica.state === trouble);
     return length ? `; ${number(length)} read ${length === 1 ? "replica is" : "replicas are"} ${trouble}` : [];
   });
-  find("#verdict").dataset.state = troubles.length ? "degraded" : state;
-  say("#verdict", `${state}: ${count}${names}${troubles.join("")}`);
+  sayVerdict(state, `${state}: ${count}${names}`, troubles.join(""));
 }
 
 /**
@@ -199,8 +218,8 @@ function drawVerdict(all) {
 function drawReplica(member, metrics) {
   const upstream = metrics.all("replica_upstream")[0]?.labels.upstream;
   const [age] = metrics.all("replica_age_seconds");
-  find("#verdict").dataset.state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
-  say("#verdict", `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
+  const state = member.not_ready ? "unavailable" : upstream ? "healthy" : "degraded";
+  sayVerdict(state, `${member.not_ready ? "not ready" : "ready"}: ${upstream ? `fed by ${upstream}` : "no upstream feeds this replica"}`);
   say("#age", age ? `${number(age.value)} s` : "unknown");
 }
 
@@ -246,7 +265,9 @@ function drawNode(member, { recent, card }, leader) {
   say(".name", member.node, card);
   say(".role", metrics?.role ?? "unknown", card);
   find(".role", card).dataset.role = metrics?.role;
-  say(".trouble", troubleOf(member, metrics), card);
+  // Only the leader knows since when a member hangs whose connection is still open.
+  const silenceAtLeader = member.silent_ms >= SILENT_MS ? 1000 * (ofPeer("peer_silence_seconds")?.value ?? 0) : 0;
+  say(".trouble", troubleOf({ ...member, silent_ms: Math.max(member.silent_ms, silenceAtLeader) }, metrics), card);
   say(".term", metrics ? number(metrics.sum("term")) : "–", card);
   say(".applied", metrics ? number(metrics.sum("applied_index")) : "–", card);
   say(".loads", number(metrics?.sum("replica_loads_total") ?? 0), card);
@@ -303,12 +324,17 @@ function drawTotals(all) {
   // A forwarded read is counted by the upstream.
   const ofReplicas = [...replicasBelow().filter(({ state }) => state !== "silent"), fleet.unlisted]
     .map((one) => Math.max(0, one.reads_per_second - one.forwarded_per_second));
-  rates.push({ reads: total([...all.map((one) => one.rate(READS)), ...ofReplicas]), writes: total(all.map((one) => one.rate(WRITES))) });
+  // A rate needs two samples. A curve that began before all are known would rise from a false zero.
+  const measured = all.filter(({ seen }) => seen.length > 1).length;
+  const isComplete = measured === all.length && (fleet !== NO_FLEET || whyNoFleet !== "");
+  if (isComplete || (measured > 0 && polls > STARTUP_POLLS)) {
+    rates.push({ reads: total([...all.map((one) => one.rate(READS)), ...ofReplicas]), writes: total(all.map((one) => one.rate(WRITES))) });
+  }
   if (rates.length > POINTS) rates.shift();
   for (const kind of /** @type {const} */ (["reads", "writes"])) {
     const values = rates.map((rate) => rate[kind]);
     const top = Math.max(1, ...values);
-    say(`#${kind}`, number(values[values.length - 1]));
+    say(`#${kind}`, values.length ? number(values[values.length - 1]) : "–");
     const points = values.map((value, i) => `${(60 * i) / Math.max(1, values.length - 1)},${20 - (20 * value) / top}`);
     find(`#${kind}-line`).setAttribute("points", points.join(" "));
   }
@@ -317,6 +343,7 @@ function drawTotals(all) {
 
 /** @param {{node: string, members: Member[]}} cluster */
 function draw({ node: self, members }) {
+  polls += 1;
   const before = nodes;
   nodes = new Map();
   const shown = members.map((member) => {
@@ -334,7 +361,7 @@ function draw({ node: self, members }) {
   if (JSON.stringify([...before.keys()]) !== JSON.stringify([...nodes.keys()])) {
     find("#nodes").replaceChildren(...shown.map(({ node }) => node.card));
   }
-  drawTotals(shown.map(({ node }) => node.recent));
+  drawTotals(shown.filter(({ member }) => member.silent_ms < SILENT_MS).map(({ node }) => node.recent));
   drawFleet(latest.some((metrics) => metrics.sum("subscribers") > 0));
   const own = nodes.get(self)?.recent.last;
   find("main").classList.toggle("replica", own?.role === "replica");
@@ -393,7 +420,7 @@ async function refresh() {
   find("main").hidden = false;
   find("main").classList.remove("old");
   // The first answer only makes the node ask the others.
-  return rates.length === 1 ? POLL_MS / 3 : POLL_MS;
+  return polls === 1 ? POLL_MS / 3 : POLL_MS;
 }
 
 async function run() {
@@ -404,7 +431,7 @@ async function run() {
       if (!document.hidden) pause = await refresh();
     } catch (error) {
       say("#problem", `This node does not answer (${error instanceof Error ? error.message : error}). The page keeps trying.`);
-      say("#verdict", "");
+      sayVerdict("", "");
       find("main").classList.add("old");
     }
     await new Promise((resolve) => setTimeout(resolve, pause));

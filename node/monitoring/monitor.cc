@@ -174,7 +174,9 @@ std::string Monitor::ClusterJson(Time now, const std::string& own) const {
       parts_.node->server().raft().log().configuration();
   std::string_view before;
   for (const auto& [node, heard] : all) {
-    const Duration silent = now - std::min(heard.asked_at, now);
+    // A member may have been down since before the page was opened.
+    const Duration silent = std::max(now - std::min(heard.asked_at, now),
+                                     parts_.peers->links().DisconnectedFor(now, node));
     const raft::ConfiguredMember* const member =
         configuration != nullptr ? configuration->Find(node) : nullptr;
     const bool votes = member != nullptr && member->votes();

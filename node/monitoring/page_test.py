@@ -90,6 +90,8 @@ class Page(unittest.TestCase):
         self.assertRegex(self.texts(".wait")[2], r"^Wait: .* median, .* p99$")
         self.assertGreater(min(self.numbers("#reads, #writes, #keys")), 0)
         wait_for(lambda: [reads > 0 for reads in self.numbers("td:nth-child(7)")] == [True, True])
+        for line in self.browser.find_elements("css selector", "polyline"):
+            self.assertNotEqual(line.get_dom_attribute("points").split()[0], "0,20", "the curve begins at zero")
         backgrounds = set()
         for name, scheme, width in ("light", "light", 1000), ("dark", "dark", 1000), ("phone", "dark", 320):
             self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
@@ -136,6 +138,16 @@ class Page(unittest.TestCase):
         second.process.kill()
         wait_for(lambda: self.texts("#verdict") == ["unavailable: 0 of 3 voters are ready; not ready: n1, n2, n3"])
 
+    def test_downtime_counts_from_before_the_page_was_opened(self):
+        leader, own, other = self.enterContext(Cluster(one_voter=True)).nodes
+        other.process.kill()
+        killed_at = own.metrics()["uptime_seconds"]
+        wait_for(lambda: own.metrics()["uptime_seconds"] > killed_at + 6)
+        leader.process.kill()
+        self.open(own)
+        wait_for(lambda: "".join(self.texts(".trouble")[2:]))
+        self.assertGreaterEqual(int(re.search(r"(\d+) s", self.texts(".trouble")[2])[1]), 5)
+
     def test_a_node_shows_its_subscribers_and_a_replica_shows_itself(self):
         cluster = self.enterContext(Cluster(["n1"]))
         (node,) = cluster.nodes
@@ -167,6 +179,9 @@ class Page(unittest.TestCase):
                 "healthy: 1 of 1 voter is ready; 1 read replica is silent", "300", name, "ok", "n2", f'"{name}"', "0", "5 ms", "400", "25 %"]
 
         wait_for(shows_the_reports)
+        plain, verdict, warning = (self.browser.find_element("css selector", one).value_of_css_property("color")
+                                   for one in ("h1", "#verdict", "#verdict strong"))
+        self.assertEqual((verdict == plain, warning == plain), (True, False))
         self.assertRegex(self.texts("td:nth-child(2)")[1], r"^silent for \d+ s$")
         self.assertEqual(self.texts("img"), [])
 

@@ -186,6 +186,7 @@ bundled_library(
         "command/client_flags.h",
         "command/dev_cluster.h",
         "command/open_files.h",
+        "command/probe_command.h",
         "command/serve_flags.h",
         "command/usage.h",
         "driver.h",

@@ -41,6 +41,20 @@ int RunNode(const ServeFlags& flags) {
   return NetworkDriver(std::move(options), &signals, &log).Run();
 }
 
+// Options that name no node can be printed too, so that users can look at the defaults.
+int PrintNodeConfig(ServeFlags flags, const flags::Settings& settings) {
+  if (!flags.id.empty() || !flags.cluster.empty() ||
+      !flags.clients.security.peers.certificate.empty()) {
+    return PrintConfig(settings, CheckWithoutStarting(flags));
+  }
+  const bool has_storage = flags.in_memory || !flags.node.data_dir.empty();
+  flags.id = "n1";
+  flags.cluster = {"n1=127.0.0.1"};
+  flags.in_memory |= !has_storage;
+  return PrintConfig(settings, CheckWithoutStarting(flags),
+                     has_storage ? "--id and --cluster" : "--id, --cluster and --data-dir");
+}
+
 }  // namespace
 
 int RunServe(std::vector<std::string> arguments) {
@@ -51,7 +65,8 @@ int RunServe(std::vector<std::string> arguments) {
   flags::Settings settings(&app, &flags.node.log);
   if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
     return *status;
-  return flags.dev ? RunDevCluster(flags, settings, RunNode) : RunNode(flags);
+  if (flags.dev) return RunDevCluster(flags, settings, RunNode);
+  return settings.prints() ? PrintNodeConfig(flags, settings) : RunNode(flags);
 }
 
 }  // namespace tidemark::net

@@ -1,11 +1,14 @@
 """`backup DIR --keep N`, and the restore that an init container repeats."""
 import concurrent.futures
 import fcntl
+import json
 import os
 import pathlib
 import shutil
+import subprocess
 import unittest
 
+import loopback
 from unattended import CLIENT, HOUR, NODE, Case, await_members, until
 
 
@@ -95,6 +98,97 @@ class Backups(Case):
         without_room = "sh", "-c", 'ulimit -f 0 && exec "$@"', "sh"
         self.exits(1, *without_room, CLIENT, "--connect", self.node.client, "backup", self.backups, "--keep=1")
         self.assert_files(*files)
+
+    def use_small_volume(self, backups):
+        """Mounts a volume with room for so many backups, in a namespace that /proc leads into."""
+        self.need_namespaces()
+        self.client(self.node, "write", "large", os.urandom(60_000).hex())
+        size = int(self.back_up(0).stat().st_size * (backups + 0.7))
+        holder = self.enterContext(subprocess.Popen(
+            ["unshare", "-rm", "sh", "-c", f'mount -t tmpfs -o size={size} none "$0" && echo && read -r _', self.backups],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        self.assertEqual(holder.stdout.readline(), b"\n")
+        self.backups = pathlib.Path(f"/proc/{holder.pid}/root{self.backups}")
+
+    def test_a_full_volume_is_pruned_first_but_only_beyond_the_verified_backups_to_keep(self):
+        self.use_small_volume(4)
+        files = [self.back_up(value) for value in range(4)]
+        os.truncate(files[3], files[3].stat().st_size - 1)
+        self.assertIn("lower --keep", self.client(self.node, "backup", self.backups, "--keep=3", status=1).stderr)
+        self.assert_files(*files)
+        self.assert_files(*files[2:], self.back_up(4, 2))
+
+    def test_a_full_volume_keeps_the_backups_whose_history_the_cluster_lacks(self):
+        self.use_small_volume(4)
+        files = [self.back_up(value) for value in range(4)]
+        self.replace_cluster()
+        self.client(self.node, "write", "large", os.urandom(60_000).hex())
+        self.back_up(4, 1, status=1)
+        self.assert_files(*files)
+        self.replace_cluster(files[1])
+        self.assert_files(*files[2:], self.back_up(5, 1))
+
+    def test_a_remote_target_is_refused_even_if_a_local_folder_has_its_name(self):
+        client = "env", "-C", self.dir, CLIENT, "--connect", self.node.client
+        (self.dir / "s3:/bucket").mkdir(parents=True)
+        for target in "s3://bucket/x", "nas:/backups", "me@10.0.0.1:backups", "[::1]:/x", "nas:", r"\\nas\backups":
+            for command in ["backup", target], ["backup", target, "--keep=1"], ["export", target]:
+                self.assertIn("only local paths", self.exits(2, *client, *command).stderr)
+        self.assertIn("not expanded", self.exits(1, *client, "backup", "~/backups", "--keep=1").stderr)
+        for target in "./s3://bucket/x", "2030-01-31T12:00:00+01:00.backup":
+            self.exits(0, *client, "backup", target)
+            self.assertTrue((self.dir / target).is_file())
+
+    @unittest.skipUnless(shutil.which("strace"), "strace is not installed")
+    def test_a_refused_chmod_is_no_failure_but_an_io_error_is(self):
+        file = self.dir / "file"
+        for error, status in ("EIO", 1), ("EPERM", 0), ("EOPNOTSUPP", 0):
+            self.exits(status, "strace", "-o", os.devnull, "-e", f"inject=fchmod:error={error}",
+                       CLIENT, "--connect", self.node.client, "backup", file, ASAN_OPTIONS="detect_leaks=0")
+        self.assertEqual(file.stat().st_mode & 0o777, 0o600)
+
+    def test_read_replicas_among_the_endpoints_are_passed_over(self):
+        replicas = [loopback.Node(self.stack, name) for name in ("r1", "r2")]
+        for replica in replicas:
+            self.stack.start([NODE, "replica", "--from", self.node.client, "--client-listen", replica.client,
+                              "--http-listen", replica.http], replica.http_port)
+        await_members(*replicas)
+        endpoints = ",".join(replica.client for replica in replicas)
+        for command in ["backup", self.backups, "--keep=1"], ["limit", "1GiB"]:
+            self.assertIn("is a read replica", self.exits(1, CLIENT, "--connect", endpoints, *command).stderr)
+            self.exits(0, CLIENT, "--connect", f"{endpoints},{self.node.client}", *command)
+
+    def test_the_program_of_the_node_flag_verifies_the_backup(self):
+        self.back_up(1, 1, "--node=/bin/false", status=1)
+        self.assert_files(self.back_up(1, 1, "--node", NODE))
+
+    def test_a_failure_after_the_backup_has_a_status_that_systemd_does_not_retry(self):
+        (self.dir / "metrics").mkdir()
+        self.assert_files(self.back_up(1, status=6))
+
+    def test_a_deleted_prefix_comes_back_without_its_expiring_keys(self):
+        self.client(self.node, "-c", 'write é/a [1,"x"]; write é/b 2; write é/login 3 --ttl 1h; write 7 7')
+        backup = self.back_up(1)
+        self.client(self.node, "-c", "delete-prefix é/; write k 2")
+        line = '"$0" dump - --export --prefix é/ --skip-expiring <"$1" | "$2" --connect "$3" import'
+        damaged = self.dir / "damaged"
+        damaged.write_bytes(backup.read_bytes()[:-1])
+        for file, status, keys in (damaged, 1, {}), (backup, 0, {"é/a": [1, "x"], "é/b": 2}):
+            self.exits(status, "sh", "-c", line, NODE, file, CLIENT, self.node.client)
+            found = map(json.loads, self.client(self.node, "export").stdout.splitlines())
+            self.assertEqual({one["key"]: one["value"] for one in found}, {7: 7, "k": 2, **keys})
+        login = json.loads(self.exits(0, NODE, "dump", backup, "--export", "--prefix=é/l").stdout)
+        self.assertAlmostEqual(login["ttl_ms"], 3_500_000, delta=100_000)
+
+    def test_dump_reads_a_backup_and_a_restored_directory_but_exports_no_directory_with_a_log(self):
+        backup = self.back_up(5)
+        self.restore(backup, name="other")
+        for source in backup, self.dir / "other", self.dir / "other/other":
+            head, key = map(json.loads, self.exits(0, NODE, "dump", source, "--keys").stdout.splitlines())
+            self.assertEqual((head["snapshot"]["bytes"], key["value"]), (backup.stat().st_size, 5))
+            self.assertEqual(self.exits(0, NODE, "dump", source, "--export").stdout, '{"key": "k", "value": 5}\n')
+        self.node.kill()
+        self.assertIn("needs the file of a backup", self.exits(3, NODE, "dump", self.dir / "n1", "--export").stderr)
 
     def test_a_waiting_backup_is_replaced_only_by_one_that_contains_it(self):
         older, newer = self.back_up(1), self.back_up(2)

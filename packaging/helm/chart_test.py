@@ -9,6 +9,7 @@ from helm import CHART, PAST, api_server, helm, in_hours, refusal, render
 
 RESTORE = "backup.claim=backups,backup.restore=latest"
 EVERYTHING = RESTORE + ",replicas.autoscaling.enabled=true,image.pullSecrets={pull}"
+REPLICAS = "Deployment/tidemark-replicas"
 SOON = f"bootstrapUntil={in_hours(1)}"
 
 
@@ -41,6 +42,11 @@ class WithoutACluster(unittest.TestCase):
             ("fullnameOverride=other", "fullnameOverride"),
             ("backup.restoreFrom=latest", "restoreFrom"),
             ("voters.memory=512m", "memory"),
+            ("replicas.memory=512m", "memory"),
+            ("maxConnectionAge=soon", "maxConnectionAge"),
+            ("voters.survivor=tidemark-1", "must name a voter"),
+            ("voters.survivor=tidemark-3:9f3a1c20", "must name a voter"),
+            (f"voters.survivor=tidemark-1:9f3a1c20,{RESTORE}", "not from both"),
             ("backup.keep=0", "keep"),
             ("voters.storage=8Mi", "storage"),
             ("image.repository=r/t:0.5", "image.repository=r/t --set-string image.tag=0.5"),
@@ -79,6 +85,20 @@ class WithoutACluster(unittest.TestCase):
         objects = render(EVERYTHING)
         target = objects["HorizontalPodAutoscaler/tidemark-replicas"]["spec"]["scaleTargetRef"]
         self.assertNotIn("replicas", objects[f"{target['kind']}/{target['name']}"]["spec"])
+
+    def test_replicas_get_the_memory_of_the_voters_unless_they_have_their_own(self):
+        for values, memory in ("voters.memory=3Gi", "3Gi"), ("voters.memory=3Gi,replicas.memory=2Gi", "2Gi"):
+            [container] = render(values)[REPLICAS]["spec"]["template"]["spec"]["containers"]
+            self.assertEqual([amounts["memory"] for amounts in container["resources"].values()], [memory] * 2)
+
+    def test_connections_have_a_maximum_age_even_with_the_values_of_an_older_chart(self):
+        objects = render("maxConnectionAge=null")
+        for name in "StatefulSet/tidemark", REPLICAS:
+            [container] = objects[name]["spec"]["template"]["spec"]["containers"]
+            self.assertIn({"name": "TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS", "value": "30s"}, container["env"])
+
+    def test_the_bootstrap_time_may_have_a_blank(self):
+        self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST.replace('T', ' ')}"), render(RESTORE))
 
 
 class WithACluster(unittest.TestCase):
@@ -135,6 +155,35 @@ class WithACluster(unittest.TestCase):
         self.assertIn("typo does not exist", refusal(f"{SOON},{RESTORE},backup.claim=typo", *self.install))
         self.objects["PersistentVolumeClaim/backups"]["spec"]["accessModes"] = ["ReadWriteOnce"]
         self.assertEqual(advice(refusal(f"{SOON},{RESTORE}", *self.install)), "voters.count=1")
+
+    def test_an_upgrade_with_autoscaling_keeps_the_number_of_replicas(self):
+        self.create("")
+        owner = {"labels": {"app.kubernetes.io/managed-by": "Helm"},
+                 "annotations": {f"meta.helm.sh/release-{field}": "tidemark" for field in ("name", "namespace")}}
+        for operation, owned, kept in ("Apply", {"f:replicas": {}}, 6), ("Update", {}, 6), ("Apply", {}, None):
+            owner["managedFields"] = [{"manager": "helm", "operation": operation, "fieldsV1": {"f:spec": owned}}]
+            self.objects[REPLICAS] = {"metadata": owner, "spec": {"replicas": 6}}
+            self.assertEqual(render("replicas.autoscaling.enabled=true", *self.upgrade)[REPLICAS]["spec"].get("replicas"), kept)
+
+    def test_an_upgrade_does_not_let_the_voters_outgrow_the_replicas(self):
+        self.create("voters.memory=1536Mi")
+        render("voters.memory=1.5Gi,replicas.memory=1Gi", *self.upgrade)
+        grown = "voters.memory=2Gi,replicas.memory=2G"
+        for remedy in advice(refusal(grown, *self.upgrade)), "voters.extraArgs={--memory-guard=2GB}", "replicas.count=0":
+            render(f"{grown},{remedy}", *self.upgrade)
+
+    def test_a_survivor_never_runs_beside_the_old_cluster(self):
+        survivor = "voters.survivor=tidemark-1:9f3a1c20"
+        self.create("")
+        self.assertIn("Stop all voters", refusal(survivor, *self.upgrade))
+        del self.objects["StatefulSet/tidemark"], self.objects["PersistentVolumeClaim/data-tidemark-0"]
+        self.assertIn("has no volume", refusal(survivor.replace("-1", "-0"), *self.upgrade))
+        self.objects["StatefulSet/tidemark"] = render(survivor, *self.upgrade)["StatefulSet/tidemark"] | {"status": {}}
+        render(survivor, *self.upgrade)
+        self.assertIn("Stop all voters", refusal(survivor.replace("-1", "-2"), *self.upgrade))
+        self.assertIn("data-tidemark-2 could bring the old cluster back", refusal("", *self.upgrade))
+        del self.objects["PersistentVolumeClaim/data-tidemark-2"]
+        render("", *self.upgrade)
 
 
 if __name__ == "__main__":

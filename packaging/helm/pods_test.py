@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, "packaging/helm/testing")
 from helm import in_hours, parse, refusal, render
-from pods import Namespace, Pod, enter_namespaces
+from pods import Namespace, Pod, enter_namespaces, wait_for
 
 SOON = f"bootstrapUntil={in_hours(1)}"
 VOTERS, REPLICAS = "StatefulSet/tidemark", "Deployment/tidemark-replicas"
@@ -40,8 +40,9 @@ class Pods(unittest.TestCase):
 
     def start(self, name, ordinals=None, *, wait=True):
         workload = self.objects[name]
+        first = workload["spec"].get("ordinals", {}).get("start", 0)
         pods = [Pod(self.namespace, f"{workload['metadata']['name']}-{i}", workload)
-                for i in ordinals or range(workload["spec"]["replicas"])]
+                for i in ordinals or range(first, first + workload["spec"]["replicas"])]
         for pod in pods:
             pod.start()
         for pod in pods if wait else []:
@@ -95,6 +96,31 @@ class Pods(unittest.TestCase):
             self.lose(voters[i])
             [voters[i]] = self.start(VOTERS, [i])
         self.assertEqual(voters[0].tidemark("read", "shop/cart"), "8")
+
+    def test_stale_reads_bridge_an_outage_and_one_volume_brings_the_cluster_back(self):
+        self.create_secrets()
+        self.apply(f"{SOON},replicas.count=1")
+        voters, [replica] = self.start(VOTERS), self.start(REPLICAS)
+        session = voters[1].tidemark("write", "shop/cart", "7")
+        read = "--session", session, "get", "shop/cart", "--if-behind=wait", "--max-wait=9s", "--max-staleness=1s"
+        for host in "tidemark-1.tidemark-peers.tidemark.svc", "tidemark-replicas":
+            self.assertEqual(voters[1].tidemark("--connect", host, *read), "7")
+        self.lose(voters[0], voters[2])
+        wait_for(lambda: not replica.passes("readinessProbe"))
+        replica.ready = False
+        self.namespace.publish()
+        self.assertEqual(voters[1].tidemark("--connect=tidemark-replicas,tidemark-stale", "--stale-if-error-ms=1h", *read), "7")
+
+        voters[1].kill()
+        self.apply(f"voters.survivor=tidemark-1:{session.partition(':')[0]}")
+        [survivor] = self.start(VOTERS)
+        for pod in "tidemark-0", "tidemark-2":
+            survivor.tidemark("members", "add", pod, f"{pod}.tidemark-peers.tidemark.svc", "--if-missing")
+        survivor.kill()
+        self.apply("")
+        voters = self.start(VOTERS)
+        self.lose(voters[1])
+        self.assertEqual(voters[0].tidemark("read", "shop/cart"), "7")
 
     def test_an_empty_voter_bootstraps_nothing_after_the_time(self):
         self.apply("insecure=true,voters.count=1")

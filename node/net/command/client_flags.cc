@@ -1,10 +1,12 @@
 #include "node/net/command/client_flags.h"
 
-#include <charconv>
 #include <utility>
 
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/net/endpoint.h"
+#include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
 
@@ -33,13 +35,12 @@ Problem ProblemWithClientSecurity(const SecurityOptions& security) {
 Problem ParseStaleIfError(const std::string& text, std::optional<Duration>* age) {
   if (text == "any") *age = protocol::kAnyAge;
   if (text.empty() || text == "any") return "";
-  uint64_t ms = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
-  if (error != std::errc() || end != text.data() + text.size() || ms > protocol::kMaxTtlMs) {
+  const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
+  if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
     return Concat("--stale-if-error-ms: \"", OneLine(text, 100),
-                  "\" is neither a number of milliseconds up to ten years nor any");
+                  "\" is neither a duration up to ten years, such as 5000 or 1h, nor any");
   }
-  if (ms > 0) *age = Duration::Millis(static_cast<int64_t>(ms));
+  if (*ms > 0) *age = Duration::Millis(static_cast<int64_t>(*ms));
   return "";
 }
 
@@ -104,6 +105,12 @@ void DescribeClientConnections(CLI::App* app, ClientFlags* flags) {
                   "bound; 0 makes these reads linearizable")
       ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
       ->capture_default_str();
+  app->add_option(
+         "--http-max-connection-age-ms", flags->http_max_connection_age_ms,
+         "ask HTTP clients to reconnect after half to all of this time, so that a TCP load "
+         "balancer can move them to new servers. No request is cut off; 0 means never")
+      ->check(CLI::Range(int64_t{0}, int64_t{86'400'000}))
+      ->capture_default_str();
   app->add_option("--stale-if-error-ms", flags->stale_if_error_ms,
                   "while there is no majority, answer these reads from data that is up to this "
                   "old, and stay ready. A session still sees all that it has seen. Off by default, "
@@ -146,6 +153,7 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   side->http.node = name;
   side->http.hosts = own_hosts;
   side->http.max_staleness = Duration::Millis(flags.http_max_staleness_ms);
+  side->http.max_connection_age = Duration::Millis(flags.http_max_connection_age_ms);
   side->io_threads = flags.io_threads;
   side->clients.node = name;
   side->clients.max_connections = flags.max_connections;
@@ -165,6 +173,25 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
   }
   side->clients.ports.clients = side->client_listen.port;
   if (side->http_listen) side->clients.ports.http = side->http_listen->port;
+  return problem;
+}
+
+Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
+  const auto security = Security::Load(side.id, side.security);
+  if (!security.ok()) return MessageOf(security.status());
+  Problem problem;
+  const auto look_up = [&problem](const Address& address) {
+    const absl::StatusOr<std::vector<Endpoint>> found = LookUp(address);
+    if (found.ok()) return found->front();
+    problem = Concat("cannot listen on ", ToString(address), ": ", MessageOf(found.status()));
+    return Endpoint();
+  };
+  const Endpoint clients = look_up(side.client_listen);
+  const Endpoint http = side.http_listen ? look_up(*side.http_listen) : clients;
+  const Endpoint peers = peer_listen != nullptr ? look_up(*peer_listen) : Endpoint();
+  if (side.monitor_listen) look_up(*side.monitor_listen);
+  if (problem.empty()) problem = MessageOf((*security)->CheckExposure(clients, peers));
+  if (problem.empty()) problem = MessageOf((*security)->CheckExposure(http, peers));
   return problem;
 }
 

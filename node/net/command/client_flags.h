@@ -28,7 +28,8 @@ struct ClientFlags {
   std::string monitor_listen;
   std::vector<std::string> http_hosts;
   int64_t http_max_staleness_ms = 1'000;
-  std::string stale_if_error_ms;  // a number, "any", or empty
+  int64_t http_max_connection_age_ms = 0;
+  std::string stale_if_error_ms;  // a duration, "any", or empty
   // The core and the disk need processors too, and within one thread a request costs least.
   size_t io_threads = std::min<size_t>((UsableProcessors() + 1) / 2, 16);
   size_t max_connections = ClientOptions().max_connections;
@@ -44,6 +45,10 @@ void DescribeClientSecurity(CLI::App* app, ClientFlags* flags);
 // it over HTTP.
 Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
                      const std::vector<std::string>& own_hosts, ClientSide* side);
+
+// Finds what a start would refuse in the certificates, the access tokens and the addresses, without
+// opening a port. `peer_listen` is null for a read replica.
+Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
 // Parses the value of `flag`, in which `port` is the default.
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address);

@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -13,10 +15,12 @@
 
 #include "absl/strings/str_format.h"
 #include "common/base/concat.h"
+#include "common/net/clock.h"
 #include "common/process/names.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "common/text/shell_word.h"
+#include "node/net/command/probe_command.h"
 #include "node/net/command/usage.h"
 #include "node/net/dev/dev_directory.h"
 #include "node/net/dev/dev_ports.h"
@@ -111,6 +115,12 @@ std::vector<ServeFlags> FlagsOfNodes(ServeFlags flags, const std::vector<DevAddr
   return nodes;
 }
 
+Problem CheckDevWithoutStarting(ServeFlags flags, const DevAddresses& first) {
+  if (!flags.in_memory) flags.node.data_dir = DevDataDirectory(flags);
+  const std::vector<DevAddresses> addresses(std::max<size_t>(flags.nodes, 1), first);
+  return CheckWithoutStarting(FlagsOfNodes(flags, addresses).front());
+}
+
 // Returns where this machine reaches a listener, which may have a wildcard.
 std::string LocalAddress(const Address& listen) {
   return ToString(ReachableAddress(listen, "127.0.0.1"));
@@ -121,7 +131,23 @@ std::string LocalAddress(const std::string& listen) {
 
 std::string ReplicaName(size_t place) { return Concat("r", place + 1); }
 
+// A replica would warn of each node that has no data yet. If the cluster takes long, the replica
+// starts anyway and says why. Returns false if the process is told to stop.
+bool AwaitUpstream(const ServeFlags& node) {
+  constexpr timespec kPause = {.tv_nsec = 10'000'000};
+  const Time deadline = Now() + Duration::Millis(10'000);
+  const Address http = ReachableAddress(*ParseAddress(node.clients.http_listen, 0), "127.0.0.1");
+  sigset_t stop;
+  sigemptyset(&stop);
+  for (const int signal : {SIGTERM, SIGINT}) sigaddset(&stop, signal);
+  while (Now() < deadline && !PassesReadinessProbe(http)) {
+    if (sigtimedwait(&stop, nullptr, &kPause) > 0) return false;
+  }
+  return true;
+}
+
 int RunDevReplica(const std::vector<ServeFlags>& nodes, size_t place, const DevAddresses& own) {
+  if (!AwaitUpstream(nodes.front())) return host::kExitOk;
   // The variables and their configuration file are those of the nodes.
   std::vector<std::string> variables;
   for (char** at = environ; *at != nullptr; ++at) variables.emplace_back(*at);
@@ -192,6 +218,7 @@ int RunDevCluster(ServeFlags flags, const flags::Settings& settings,
     return FailToStart(
         "--lazy-replicas serve old data on purpose, and are for tests only: listen on 127.0.0.1");
   }
+  if (settings.prints()) return PrintConfig(settings, CheckDevWithoutStarting(flags, first));
   std::optional<DevDirectory> directory;
   if (!flags.in_memory) {
     ReturnToTypingFolder();

@@ -1,4 +1,6 @@
 // `node probe`: a health check for an image that has neither a shell nor curl.
+#include "node/net/command/probe_command.h"
+
 #include <poll.h>
 #include <unistd.h>
 
@@ -165,6 +167,10 @@ int ReportProbe(const ProbeTarget& target, const std::string& response) {
 }
 
 }  // namespace
+
+bool PassesReadinessProbe(const Address& http) {
+  return Fetch({.address = http, .path = "/readyz"}).value_or("").starts_with("HTTP/1.1 200");
+}
 
 int RunProbe(std::vector<std::string> arguments) {
   CLI::App app(

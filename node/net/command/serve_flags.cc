@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "CLI/CLI.hpp"
-#include "absl/strings/numbers.h"
 #include "common/base/concat.h"
 #include "common/net/address.h"
 #include "common/process/memory.h"
 #include "common/process/names.h"
+#include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
 #include "node/flags/timestamp.h"
@@ -221,12 +221,11 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 
 Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
   if (flags.memory_guard == "off") return "";
-  uint64_t named = 0;
-  if (flags.memory_guard != "auto" &&
-      (!absl::SimpleAtoi(flags.memory_guard, &named) || named < kLeastGuardedMemory)) {
+  const uint64_t named = ParseQuantity(flags.memory_guard, BaseUnit::kBytes).value_or(0);
+  if (flags.memory_guard != "auto" && named < kLeastGuardedMemory) {
     return Concat("--memory-guard is \"", OneLine(flags.memory_guard, 100),
-                  "\": give auto, off, or this node's memory in bytes, at least ",
-                  kLeastGuardedMemory);
+                  "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
+                  kLeastGuardedMemory >> 20, "MiB");
   }
   // The nodes of --dev share one machine.
   options->data_capacity = [named, threads = options->io_threads + kThreadsBesideIo,
@@ -309,6 +308,12 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->start = flags::StartOptionsOf(flags.node);
   options->start.compares_backups = true;
   return ProblemWithLearners(*options);
+}
+
+Problem CheckWithoutStarting(const ServeFlags& flags) {
+  NetworkOptions options;
+  const Problem problem = ToOptions(flags, &options);
+  return problem.empty() ? CheckSecurity(options, &options.peer_listen) : problem;
 }
 
 std::string Advertise(const ServeFlags& flags, NetworkOptions* options) {

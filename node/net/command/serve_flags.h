@@ -40,6 +40,8 @@ struct ServeFlags {
 void DescribeServe(CLI::App* app, ServeFlags* flags);
 
 Problem ToOptions(const ServeFlags& flags, NetworkOptions* options);
+// Leaves the ports and the data alone, because the node may be running.
+Problem CheckWithoutStarting(const ServeFlags& flags);
 
 // Sets the addresses that the cluster stores for this node: the first of those that could be meant
 // which is no wildcard. Returns a warning, or an empty string.

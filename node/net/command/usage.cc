@@ -36,9 +36,15 @@ std::optional<int> ParseFlags(CLI::App* app, flags::Settings* settings,
     PrintError(message.str());
     return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }
-  if (!settings->prints()) return std::nullopt;
-  std::fputs(settings->Text().c_str(), stdout);
-  return FinishStdout(NodePrefix(), host::kExitOk);
+  return std::nullopt;
+}
+
+int PrintConfig(const flags::Settings& settings, const Problem& problem,
+                const std::string& missing) {
+  std::fputs(settings.Text().c_str(), stdout);
+  if (!missing.empty()) std::puts(Concat("# A start also needs ", missing, ".").c_str());
+  const int status = FinishStdout(NodePrefix(), host::kExitOk);
+  return problem.empty() ? status : FailToStart(problem);
 }
 
 int FailToStart(const Problem& problem, host::ExitStatus status) {

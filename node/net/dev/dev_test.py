@@ -83,6 +83,11 @@ class Dev(unittest.TestCase):
         self.assertEqual((self.dir / "tidemark-dev/.gitignore").read_text(), "*\n")
         self.stop(process)
 
+    def test_replicas_of_a_new_cluster_start_without_a_warning(self):
+        self.start("--nodes=3", "--replicas=2", "--lazy-replicas=1")
+        wait_for(lambda: self.log.read_text().count("has loaded") >= 3)
+        self.assertNotIn("does not feed", self.log.read_text())
+
     def test_the_data_stays_in_the_stated_directory_and_other_ports_do_no_harm(self):
         for flags, name in ([], "tidemark-dev"), (["--nodes=3"], "tidemark-dev-3"):
             process = self.start(*flags)

@@ -52,6 +52,29 @@ class WithCluster(unittest.TestCase):
         return stream
 
 
+class MaximumAge(WithCluster):
+    def test_only_a_server_with_the_flag_asks_its_clients_to_reconnect(self):
+        self.start()
+        replica = self.cluster.replica("--http-max-connection-age-ms=400ms")
+        kept, renewed = self.node.connect(), replica.connect()
+        self.addCleanup(kept.close)
+        self.node.ask("GET", "/livez", over=kept)
+        begun_at = time.monotonic()
+        wait_for(lambda: replica.ask("GET", "/livez", over=renewed).headers["Connection"] == "close")
+        self.assertGreaterEqual(time.monotonic() - begun_at, 0.2)
+        self.assertIsNone(self.node.ask("GET", "/livez", over=kept).headers["Connection"])
+
+    def test_no_request_or_stream_is_cut_off(self):
+        self.start("--http-max-connection-age-ms=1")
+        stream = self.events("key=never")
+        connection = self.send(PUT + b"Content-Length: 1\r\n\r\n")
+        self.node.get("/v1/changes?key=other&max_wait_ms=200")  # both connections are too old after this
+        connection.sendall(b"7" + 2 * (b"GET /v1/keys/never" + HOST + b"\r\n"))
+        responses = rest(connection)
+        self.assertEqual((statuses(responses), responses.count(b"Connection: close")), ([200] * 3, 1))
+        self.assertIsNotNone(stream.next_but_keep_alives())
+
+
 class Framing(WithCluster):
     def setUp(self):
         self.start("--http-hosts", "Store.example,other.example:80")

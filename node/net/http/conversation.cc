@@ -227,6 +227,8 @@ void Conversation::HandleHead() {
 
 void Conversation::HandleRequest() {
   exchange_.Begin();
+  // Pipelined requests that have arrived are still served.
+  exchange_.closes_ |= is_retired_ && unread().empty();
   if (const Route* const route = Admit()) route->start(&exchange_);
   Empty(&parser_.request().body);
 }

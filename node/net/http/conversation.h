@@ -38,6 +38,8 @@ class Conversation {
   // The connection ends after the open request. If that may wait for long, or has not arrived
   // whole, it gets `why`.
   void Finish(Problem why);
+  // The connection ends with the response to a later request, which says so. Nothing is refused.
+  void Retire() { is_retired_ = true; }
   // For a spare connection: it ends after one request, which gets `why` unless it is for
   // monitoring.
   void ServeOnlyMonitoring(Problem why);
@@ -92,6 +94,7 @@ class Conversation {
   bool input_ended_ = false;
   std::optional<Problem> finish_;
   std::optional<Problem> only_monitoring_;
+  bool is_retired_ = false;
   bool revoked_ = false;
   bool over_ = false;
   bool ended_within_request_ = false;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/base/random.h"
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "node/net/clients/client_connections.h"
@@ -52,10 +53,19 @@ std::string_view CurrentDate() {
   return text;
 }
 
+// The jitter keeps connections that were opened together from being renewed together.
+Time RetirementTime(Time opened_at, Duration max_age) {
+  if (max_age == Duration()) return Time::Never();
+  Random random(static_cast<uint64_t>(opened_at.us));
+  return opened_at + Duration{random.Between(max_age.us / 2, max_age.us)};
+}
+
 class HttpConnection final : public net::ServedConnection, private Channel {
  public:
   HttpConnection(net::NewConnection accepted, const Site* site)
-      : ServedConnection(std::move(accepted)), conversation_(site, this) {
+      : ServedConnection(std::move(accepted)),
+        conversation_(site, this),
+        retires_at_(RetirementTime(opened_at(), site->max_connection_age)) {
     if (is_spare()) conversation_.ServeOnlyMonitoring(ProblemOf(owner()->TooManyConnections()));
   }
 
@@ -143,6 +153,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
       const auto wrong = net::WrongAtHttpPort(bytes, owner()->options().ports);
       if (wrong) return TurnAway(*wrong);
     }
+    if (retires_at_ != Time::Never() && net::Now() >= retires_at_) conversation_.Retire();
     conversation_.Receive(bytes);
     Continue();
   }
@@ -209,6 +220,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
   void Report(const std::string& problem) override { LogRefused(problem); }
 
   Conversation conversation_;
+  const Time retires_at_;
   net::Access own_access_ = net::Access::kNone;
   // Of the last request, so that its token is not hashed again and again.
   std::optional<net::Tokens::Holder> holder_;

@@ -10,11 +10,13 @@
 
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
+#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/net/clock.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "common/tls/tls.h"
 #include "node/flags/node_flags.h"
 #include "node/flags/settings.h"
 #include "node/net/command/client_flags.h"
@@ -195,6 +197,18 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   return problem;
 }
 
+int PrintReplicaConfig(ReplicaFlags flags, const flags::Settings& settings) {
+  const bool has_upstreams = !flags.from.empty();
+  if (!has_upstreams) flags.from = {"127.0.0.1"};
+  ReplicaOptions options;
+  Problem problem = ToOptions(flags, &options);
+  if (problem.empty()) problem = CheckSecurity(options, /*peer_listen=*/nullptr);
+  if (problem.empty() && !options.upstreams.tls.ca.empty()) {
+    problem = MessageOf(Tls::Load(options.upstreams.tls).status());
+  }
+  return PrintConfig(settings, problem, has_upstreams ? "" : "--from");
+}
+
 }  // namespace
 
 int RunReplica(std::vector<std::string> arguments) {
@@ -207,6 +221,7 @@ int RunReplica(std::vector<std::string> arguments) {
   flags::Settings settings(&app, &flags.log);
   if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
     return *status;
+  if (settings.prints()) return PrintReplicaConfig(flags, settings);
   ReplicaOptions options;
   if (const Problem problem = ToOptions(flags, &options); !problem.empty())
     return FailToStart(problem);

@@ -67,12 +67,14 @@ def refusal(*arguments, **options):
 def api_server(objects):
     """Yields the flags with which the chart's `lookup` finds these objects, which are given by KIND/NAME."""
     kinds = {"": "ConfigMap Namespace PersistentVolumeClaim Secret Service", "apps": "Deployment StatefulSet",
-             "batch": "CronJob", "policy": "PodDisruptionBudget"}
-    groups = [{"name": group, "versions": [{"groupVersion": f"{group}/v1", "version": "v1"}]} for group in kinds if group]
+             "batch": "CronJob", "policy": "PodDisruptionBudget", "autoscaling": "HorizontalPodAutoscaler"}
+    versions = dict.fromkeys(kinds, "v1") | {"autoscaling": "v2"}
+    groups = [{"name": group, "versions": [{"groupVersion": f"{group}/{version}", "version": version}]}
+              for group, version in versions.items() if group]
     discovery = {"/version": {"gitVersion": "v1.30.0"}, "/api": {"versions": ["v1"]}, "/apis": {"groups": groups}}
     for group, names in kinds.items():
         resources = [{"name": kind.lower(), "kind": kind, "namespaced": kind != "Namespace"} for kind in names.split()]
-        discovery[f"/apis/{group}/v1" if group else "/api/v1"] = {"resources": resources}
+        discovery[f"/apis/{group}/{versions[group]}" if group else "/api/v1"] = {"resources": resources}
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

@@ -11,6 +11,10 @@ checkSecrets: true
 # Turns off TLS and access tokens, and needs no Secrets. Whoever can reach the pods may then do everything.
 insecure: false
 
+# A Service balances only new connections. So HTTP clients are asked to reconnect after at most this time, and added
+# pods get their share of the requests. 0s turns this off.
+maxConnectionAge: 30s
+
 image:
   repository: localhost/tidemark
   tag: ""  # by default, the chart's appVersion
@@ -32,11 +36,13 @@ voters:
   storageClass: ""
   antiAffinity: required  # "preferred" lets voters share a machine, which suits only a trial
   cpu: 500m  # the request; there is no limit
-  memory: 1Gi  # the request and the limit: three times the data, plus 250 MiB
+  memory: 1Gi  # the request and the limit: three times the data, plus 160 MiB (docs/limits.md)
   extraArgs: []  # for `tidemark-node serve`, such as --log-format=json
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
+  # POD:CLUSTER_ID, only while you follow "Recover from one surviving volume" in the manual.
+  survivor: ""
 
 # Read replicas, which have no vote and no volume.
 replicas:
@@ -46,7 +52,7 @@ replicas:
     max: 8
     cpuPercent: 70
   cpu: 250m
-  memory: 1Gi
+  memory: ""  # by default voters.memory, because a replica holds all data that the voters admit
   extraArgs: []  # for `tidemark-node replica`
   podAnnotations: {}
   nodeSelector: {}

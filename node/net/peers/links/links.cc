@@ -55,6 +55,10 @@ LinkOutput* Links::output() { return &context_->output; }
 
 std::string Links::DescribeMissing(Time now) const { return context_->missing.Describe(now); }
 
+Duration Links::DisconnectedFor(Time now, const NodeId& peer) const {
+  return context_->missing.DisconnectedFor(now, peer);
+}
+
 bool Links::IsUnlisted() const {
   bool found_cluster = false;
   for (const auto& [name, peer] : peers_) {

@@ -68,6 +68,8 @@ class Links {
 
   // Says which nodes of --cluster a bootstrap lacks, and why; empty if there are none.
   std::string DescribeMissing(Time now) const;
+  // Returns zero if `peer` is connected, or is not in --cluster.
+  Duration DisconnectedFor(Time now, const NodeId& peer) const;
   // Whether members of a cluster have answered, and none has named this node as another member.
   bool IsUnlisted() const;
 

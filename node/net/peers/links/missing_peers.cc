@@ -22,6 +22,12 @@ void MissingPeers::Disconnected(Time now, const NodeId& peer, std::string reason
   found->second.reason = std::move(reason);
 }
 
+Duration MissingPeers::DisconnectedFor(Time now, const NodeId& peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || found->second.connected) return Duration();
+  return now - found->second.disconnected_at;
+}
+
 std::string MissingPeers::Describe(Time now) const {
   std::string text;
   for (const auto& [id, peer] : peers_) {

@@ -26,6 +26,8 @@ class MissingPeers {
   // Returns, for example, "n2 (no connection for 12 s: Connection refused), n3 (it does not
   // bootstrap a cluster)". Returns an empty string if no peer is missing.
   std::string Describe(Time now) const;
+  // Returns zero if `peer` is connected or unknown.
+  Duration DisconnectedFor(Time now, const NodeId& peer) const;
 
  private:
   struct Peer {

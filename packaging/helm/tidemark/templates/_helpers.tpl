@@ -15,7 +15,7 @@ leaves 45. The hash keeps long names apart. The alerts find the CronJob by the w
 {{/* The names by which clients call the Services. */}}
 {{- define "tidemark.hosts" -}}
 {{- $name := include "tidemark.name" . -}}
-{{- range list $name (print $name "-replicas") -}}
+{{- range list $name (print $name "-replicas") (print $name "-stale") -}}
 {{- $host := print . "." $.Release.Namespace -}}
 {{ . }},{{ $host }},{{ $host }}.svc,{{ $host }}.svc.cluster.local,
 {{- end -}}
@@ -57,13 +57,34 @@ imagePullSecrets:
 {{/* Takes the same. */}}
 {{- define "tidemark.container" -}}
 {{- $image := (first .).Values.image -}}
+{{- $memory := (last .).memory | default (first .).Values.voters.memory -}}
 image: {{ print $image.repository ":" ($image.tag | default (first .).Chart.AppVersion) | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 resources:
-  requests: {cpu: {{ quote (last .).cpu }}, memory: {{ (last .).memory }}}
-  limits: {memory: {{ (last .).memory }}}
+  requests: {cpu: {{ quote (last .).cpu }}, memory: {{ $memory }}}
+  limits: {memory: {{ $memory }}}
+{{- end }}
+
+{{/* Takes a quantity such as 1.5Gi. */}}
+{{- define "tidemark.bytes" -}}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
+{{ mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .)) | int64 }}
+{{- end }}
+
+{{/* Is not empty if the voters' memory guard admits more data than the replicas can hold. */}}
+{{- define "tidemark.outgrowsReplicas" -}}
+{{- with .Values -}}
+{{- $limited := or (toJson .voters.extraArgs | contains "--memory-guard") (toJson .replicas.extraArgs | contains "--prefix") -}}
+{{- if and .replicas.count .replicas.memory (not $limited) -}}
+{{- if lt (include "tidemark.bytes" .replicas.memory | int64) (include "tidemark.bytes" .voters.memory | int64) -}}
+The voters ({{ .voters.memory }}) admit more data than fits into replicas.memory ({{ .replicas.memory }}).
+Put --memory-guard={{ .replicas.memory }}B into voters.extraArgs, or give the replicas the voters' memory:
+  --set replicas.memory=
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end }}
 
 {{/* Takes the root and the path for readiness. */}}
@@ -97,6 +118,15 @@ lifecycle: {preStop: {sleep: {seconds: 5}}}
 - --client-key=/etc/tidemark/client/tls.key
 - --tokens=/etc/tidemark/tokens/tokens
 {{- end }}
+{{- end }}
+
+{{/*
+The age is a variable, so that extraArgs can override it, and an older image still starts. It needs a default here too,
+because --reuse-values ignores new values.
+*/}}
+{{- define "tidemark.serverEnv" -}}
+- {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS, value: {{ .Values.maxConnectionAge | default "30s" | quote }}}
 {{- end }}
 
 {{/* Lets the program `tidemark` reach the voters without any flag. */}}
@@ -151,8 +181,12 @@ backup: {ca: [client-ca.pem], tokens: [admin.token]}
   {{ $create }} generic {{ $prefix }}-tokens --from-file=tokens,admin.token,replica.token
 {{- end }}
 
+{{- define "tidemark.bootstrapUntil" -}}
+{{ .Values.bootstrapUntil | default "" | replace " " "T" }}
+{{- end }}
+
 {{- define "tidemark.fixedValues" -}}
-tidemark/bootstrapUntil: {{ .Values.bootstrapUntil | default "" | quote }}
+tidemark/bootstrapUntil: {{ include "tidemark.bootstrapUntil" . | quote }}
 tidemark/voters.count: {{ quote .Values.voters.count }}
 tidemark/voters.storage: {{ quote .Values.voters.storage }}
 tidemark/voters.storageClass: {{ quote .Values.voters.storageClass }}

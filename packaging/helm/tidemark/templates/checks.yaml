@@ -4,7 +4,7 @@
 {{- $kubectl := print "kubectl -n " $namespace }}
 {{- $count := int .Values.voters.count }}
 {{- $backup := .Values.backup }}
-{{- $time := .Values.bootstrapUntil | default "" }}
+{{- $time := include "tidemark.bootstrapUntil" . }}
 {{- $until := toDate "2006-01-02T15:04:05Z07:00" $time }}
 {{- $setTime := print "\n  --set bootstrapUntil=" (dateInZone "2006-01-02T15:04:05Z" (dateModify "15m" now) "UTC") }}
 {{- $problems := list }}
@@ -57,6 +57,13 @@
             "cannot change\" in docs/containers.md, or keep it:\n  --set " (base $key) "=" (get $fixed $key)) }}
     {{- end }}
   {{- end }}
+  {{- /* --reuse-values keeps a replicas.memory that the user may never have chosen. */}}
+  {{- $memory := (first $installed.spec.template.spec.containers).resources.limits.memory | toString }}
+  {{- if gt (include "tidemark.bytes" .Values.voters.memory | int64) (include "tidemark.bytes" $memory | int64) }}
+    {{- with include "tidemark.outgrowsReplicas" . }}
+      {{- $problems = append $problems . }}
+    {{- end }}
+  {{- end }}
   {{- $restoring := and $installed.spec.template.spec.initContainers (not $installed.status.readyReplicas) }}
   {{- if and $restoring (not $backup.restore) ($until.After now) }}
     {{- $problems = append $problems (print "Keep backup.restore until the voters are ready, or they could bootstrap "
@@ -101,6 +108,31 @@
   {{- else if and (gt $count 1) (eq .Values.voters.antiAffinity "required") (not (join "," $modes | contains "Many")) }}
     {{- $problems = append $problems (print "Only one machine at a time can mount " $backup.claim ". Restore one "
           "voter, and add the others after you have cleared backup.restore:\n  --set voters.count=1") }}
+  {{- end }}
+{{- end }}
+
+{{- $recovering := toJson $installed.spec | contains "--force-new-cluster=" }}
+{{- $survivor := print $name "-" (dig "spec" "ordinals" "start" 0 $installed) }}
+{{- with .Values.voters.survivor }}
+  {{- $pod := splitList ":" . | first }}
+  {{- if not (regexMatch (print "^" $name "-[0-" (sub $count 1) "]:[0-9a-f]{8}$") .) }}
+    {{- $problems = append $problems (print "voters.survivor must name a voter and the id of its cluster, as in "
+          $name "-0:9f3a1c20.") }}
+  {{- else if $backup.restore }}
+    {{- $problems = append $problems "Recover either from voters.survivor or from backup.restore, not from both." }}
+  {{- else if and $installed (not (and $recovering (eq $pod $survivor))) }}
+    {{- $problems = append $problems (print "Stop all voters before you set voters.survivor. See \"Recover from one "
+          "surviving volume\" in docs/containers.md.") }}
+  {{- else if and $connected (not (lookup "v1" "PersistentVolumeClaim" $namespace (print "data-" $pod))) }}
+    {{- $problems = append $problems (print $pod " has no volume. To list the volumes:\n  " $kubectl " get pvc") }}
+  {{- end }}
+{{- else }}
+  {{- range $i := until ($recovering | ternary $count 0) }}
+    {{- $claim := print "data-" $name "-" $i }}
+    {{- if and (ne $claim (print "data-" $survivor)) (lookup "v1" "PersistentVolumeClaim" $namespace $claim) }}
+      {{- $problems = append $problems (print "The volume " $claim " could bring the old cluster back beside the new "
+            "one. Keep voters.survivor until " $survivor " is ready and you have deleted that volume.") }}
+    {{- end }}
   {{- end }}
 {{- end }}
 

@@ -6,6 +6,22 @@ kind: Deployment
 spec:
   {{- if not $replicas.autoscaling.enabled }}
   replicas: {{ $replicas.count }}
+  {{- else }}
+  {{- with lookup "apps/v1" "Deployment" .Release.Namespace (print (include "tidemark.name" .) "-replicas") }}
+  {{- /*
+  An upgrade that drops this field resets it to one, unless Helm uses server-side apply and no longer owns the field.
+  From then on it is left out, because a rollback would conflict with the autoscaler.
+  */}}
+  {{- $handedOver := false }}
+  {{- range .metadata.managedFields }}
+    {{- if and (eq .manager "helm") (eq .operation "Apply") }}
+      {{- $handedOver = not (hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas") }}
+    {{- end }}
+  {{- end }}
+  {{- if not $handedOver }}
+  replicas: {{ .spec.replicas | default $replicas.count }}
+  {{- end }}
+  {{- end }}
   {{- end }}
   minReadySeconds: 5
   strategy: {rollingUpdate: {maxUnavailable: 0}}
@@ -37,7 +53,7 @@ spec:
             - {{ quote . }}
             {{- end }}
           env:
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- include "tidemark.serverEnv" . | nindent 12 }}
           ports:
             - {name: http, containerPort: 7410}
             - {name: client, containerPort: 7411}

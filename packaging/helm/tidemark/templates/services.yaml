@@ -9,6 +9,18 @@ spec:
   ports:
     - {name: client, port: 7411}
     - {name: peer, port: 7412}
+{{- $readers := empty .Values.replicas.count | ternary "voter" "replica" }}
+---
+apiVersion: v1
+kind: Service
+{{ include "tidemark.metadata" (list . $readers "-stale") }}
+spec:
+  # Without a majority no pod is ready, but each can still serve the reads that allow stale_if_error.
+  publishNotReadyAddresses: true
+  selector: {{ include "tidemark.labels" (list . $readers) }}
+  ports:
+    - {name: http, port: 7410, appProtocol: {{ empty .Values.insecure | ternary "https" "http" }}}
+    - {name: client, port: 7411}
 {{- range $component, $suffix := dict "voter" "" "replica" "-replicas" }}
 ---
 apiVersion: v1

@@ -10,7 +10,13 @@ apiVersion: apps/v1
 kind: StatefulSet
 {{ include "tidemark.metadata" (list . "voter" "") }}
 spec:
+  {{- with $voters.survivor }}
+  # The survivor runs alone, because each voter with old data would force a cluster of its own.
+  replicas: 1
+  ordinals: {start: {{ splitList ":" . | first | splitList "-" | last | atoi }}}
+  {{- else }}
   replicas: {{ $voters.count }}
+  {{- end }}
   serviceName: {{ $name }}-peers
   # No voter is ready without a quorum, so none may wait for another.
   podManagementPolicy: Parallel
@@ -44,7 +50,7 @@ spec:
             - --id=$(POD_NAME)
             - --data-dir=/data
             - --if-empty
-            - --bootstrap-until={{ $.Values.bootstrapUntil }}
+            - --bootstrap-until={{ include "tidemark.bootstrapUntil" $ }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           volumeMounts:
@@ -59,7 +65,10 @@ spec:
             - --id=$(POD_NAME)
             - --data-dir=/data
             - --cluster={{ join "," $cluster }}
-            - --bootstrap-until={{ .Values.bootstrapUntil }}
+            - --bootstrap-until={{ include "tidemark.bootstrapUntil" . }}
+            {{- with $voters.survivor }}
+            - --force-new-cluster={{ splitList ":" . | last }}
+            {{- end }}
             - --advertise-client=$(POD_NAME).{{ $peers }}:7411
             - --peer-listen=0.0.0.0:7412
             {{- include "tidemark.listenArgs" . | nindent 12 }}
@@ -73,7 +82,7 @@ spec:
             - {{ quote . }}
             {{- end }}
           env:
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            {{- include "tidemark.serverEnv" . | nindent 12 }}
             {{- include "tidemark.adminEnv" . | nindent 12 }}
           ports:
             - {name: http, containerPort: 7410}

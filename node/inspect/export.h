@@ -1,0 +1,33 @@
+// Prints the keys of a backup in the form that the client's `import` reads.
+#ifndef TIDEMARK_NODE_INSPECT_EXPORT_H_
+#define TIDEMARK_NODE_INSPECT_EXPORT_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "node/storage/files/file_system.h"
+
+namespace tidemark::inspect {
+
+struct ExportOptions {
+  std::string prefix;  // empty: all keys
+  bool skip_expiring = false;
+};
+
+struct ExportCounts {
+  uint64_t printed = 0;
+  uint64_t skipped = 0;  // because they expire
+};
+
+// `path` is a backup, or a directory in which one waits for the bootstrap. Verifies the whole file
+// before it prints a key.
+absl::StatusOr<ExportCounts> ExportBackup(storage::FileSystem* file_system, const std::string& path,
+                                          const ExportOptions& options,
+                                          const std::function<void(std::string_view)>& print);
+
+}  // namespace tidemark::inspect
+
+#endif  // TIDEMARK_NODE_INSPECT_EXPORT_H_
