@@ -144,7 +144,7 @@ class Outage(Served):
         for words, shown in (["get", "x"], "1\n"), (["mget", "x"], '"x"\t1\n'), (["count"], "1\n"), (["get", "none"], ""):
             self.assertEqual(self.client("--stale-if-error-ms=3600000", *words, "--max-staleness", "1ms"), shown)
             self.assertRegex(self.errors, r"this answer is stale.* at most \d+ ms old")
-        self.client("--stale-if-error-ms=1h", "get", "x", status=2)
+        self.client("--stale-if-error-ms=1GB", "get", "x", status=2)
 
 
 if __name__ == "__main__":

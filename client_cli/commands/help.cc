@@ -223,7 +223,9 @@ const std::vector<CommandHelp>& AllCommands() {
        "Damaged\n"
        "                         backups and those of another history (foreign ones) always stay\n"
        "    --metrics-file FILE  with --keep: write metrics for Prometheus' textfile collector\n"
-       "    --fail-on-foreign    with --keep: exit with status 5 if any are foreign or damaged\n"},
+       "    --fail-on-foreign    with --keep: exit with status 5 if any are foreign or damaged\n"
+       "  Exit status 6 means that --keep made the backup, but could not prune or write "
+       "metrics.\n"},
       {"export",
        {},
        "export [FILE] [--prefix PREFIX]",
@@ -294,7 +296,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "limit [BYTES|none]",
        "Show, set or remove the limit for the cluster's data",
        "  Each key counts with its text, its value and 100 bytes. A write that would let the data\n"
-       "  grow beyond the limit is refused. Deletions and all other writes go on.\n"},
+       "  grow beyond the limit is refused. Deletions and all other writes go on.\n"
+       "  BYTES may have a unit, such as 500MB or 2GiB.\n"},
       {"session",
        {},
        "session [TOKEN|INDEX|reset]",
@@ -333,7 +336,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "lag NODE MS",
        "Make a node's messages late until heal",
        "  Messages between this node and the others take MS ms longer, in each direction: at\n"
-       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n",
+       "  most 5000, and 0 ends it. Those between the client and the node are not late.\n"
+       "  MS may have a unit, such as 2s.\n",
        Needs::kOwnCluster},
       {"hold",
        {},

@@ -19,7 +19,7 @@ from loopback import TIMEOUT, wait_for
 
 CLIENT = os.path.abspath(os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli"))
 NODE = os.path.abspath(loopback.NODE)
-TAKE, PIPED, OVER_HTTP, CHECK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
+TAKE, PIPED, OVER_HTTP, CHECK, BRING_BACK, RESTORE, SERVICE = re.findall(r"^```sh\n(.*?)^```", pathlib.Path("docs/backup.md").read_text(), re.MULTILINE | re.DOTALL)
 # A busy machine is not to change the leader, or to fail a request.
 CALM = ["--election-timeout-ms", "1000", "2000", "--request-timeout-ms", "60000"]
 
@@ -75,6 +75,12 @@ class Manual(unittest.TestCase):
     def fill(self, node, megabytes):
         for key in range(2 * megabytes):
             self.assertEqual(node.ask(type="write", key=key, value=os.urandom(500_000).hex())["type"], "write_ok")
+
+    def test_a_deleted_prefix_comes_back(self):
+        (node,) = self.serve("n1")
+        self.sh(f"tidemark --connect {node.client} -c 'write shop/a 1; write shop/b 2 --ttl 1h; backup {self.file}; delete-prefix shop/'")
+        self.sh(BRING_BACK.replace("db1:7411", node.client))
+        self.assertEqual(self.sh(f"tidemark --connect {node.client} export"), '{"key": "shop/a", "value": 1}')
 
     def test_back_up_check_restore(self):
         old = self.serve("n1", "n2", "n3")

@@ -265,10 +265,9 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeTimes(app, &flags->node);
   group("Limits");
   flags::DescribeLimits(app, &flags->node);
-  app->add_option(
-         "--memory-guard", flags->memory_guard,
-         "if the cluster has no data limit, the leader sets one before its memory runs out. "
-         "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
+  app->add_option("--memory-guard", flags->memory_guard,
+                  "the leader sets a data limit before its memory runs out. "
+                  "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
       ->type_name("auto|off|BYTES")
       ->capture_default_str();
   group("Logging and recording");

@@ -58,7 +58,7 @@ class Options(FleetTest):
         for flag, message in [("--from=127.0.0.1:99999", "--from: "), ("--from=http://127.0.0.1", "--from: "),
                               ("--from=n1=127.0.0.1", "without a name"), ("--stale-if-error-ms=any", "needs --http-listen"),
                               (b"--prefix=\xff", "--prefix is not valid UTF-8"),
-                              ("--id=a\nb", "--id must"), ("--stale-if-error-ms=1h", "--stale-if-error-ms: "),
+                              ("--id=a\nb", "--id must"), ("--stale-if-error-ms=1GB", "--stale-if-error-ms: "),
                               (f"--token-file={self.dir}/none", "--token-file: "), (f"--token-file={self.dir}/two", "one line"),
                               (f"--ca={self.dir}/two", f"{self.dir}/two"), (f"--cert={self.dir}/two", "--cert and --key"),
                               (f"--tokens={self.dir}/two", "without TLS"), (f"--config={self.dir}/node.toml", "data-dir"),
