@@ -28,10 +28,35 @@ void Network::Heal() {
   dropped_.clear();
 }
 
+void Network::Release(const Link& link) {
+  holding_.erase(link);
+  if (auto held = held_.extract(link)) in_flight_.merge(held.mapped());
+}
+
+void Network::ReleaseAll() {
+  holding_.clear();
+  for (auto& [link, messages] : std::exchange(held_, {})) in_flight_.merge(messages);
+}
+
+void Network::LoseHeld(Time now) {
+  for (const auto& [link, messages] : std::exchange(held_, {})) {
+    for (const auto& [key, message] : messages) {
+      if (observer_ != nullptr) observer_->Lost(key.second, message.delivery, now);
+    }
+  }
+}
+
+bool Network::Intercepted(const Link& link) const {
+  return holding_.contains(link) && !IsCut(link) ? held_.contains(link) : intercepts_ != link;
+}
+
 void Network::Send(std::string_view from, std::string_view to, std::string_view line, Time now) {
   Link link{from, to};
   if (observer_ != nullptr) observer_->Sent(sent_, now);
-  if (IsCut(link)) {
+  if (tap_) tap_(link, line);
+  if (intercepts_ == link) {
+    intercepts_.reset();
+  } else if (IsCut(link)) {
     if (observer_ != nullptr) {
       observer_->Lost(sent_, {link.first, link.second, std::string(line)}, now);
     }
@@ -41,7 +66,7 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
   last_arrival = std::max(last_arrival, now + DelayOf(link));
   in_flight_.try_emplace(
       {last_arrival, sent_++},
-      Delivery{std::move(link.first), std::move(link.second), std::string(line)});
+      Message{{std::move(link.first), std::move(link.second), std::string(line)}});
 }
 
 Time Network::NextDelivery() const {
@@ -49,14 +74,22 @@ Time Network::NextDelivery() const {
 }
 
 std::optional<Network::Delivery> Network::TakeDue(Time now) {
+  constexpr size_t kMaxHeld = 100'000;  // on one link
   while (!in_flight_.empty() && in_flight_.begin()->first.first <= now) {
-    const uint64_t number = in_flight_.begin()->first.second;
-    Delivery delivery = std::move(in_flight_.extract(in_flight_.begin()).mapped());
-    if (!IsCut({delivery.from, delivery.to})) {
+    auto due = in_flight_.extract(in_flight_.begin());
+    const uint64_t number = due.key().second;
+    Delivery& delivery = due.mapped().delivery;
+    const Link link = {delivery.from, delivery.to};
+    const bool holds = holding_.contains(link) && !due.mapped().was_held;
+    if (IsCut(link) || (holds && held_[link].size() >= kMaxHeld)) {
+      if (observer_ != nullptr) observer_->Lost(number, delivery, now);
+    } else if (holds) {
+      due.mapped().was_held = true;
+      held_[link].insert(std::move(due));
+    } else {
       if (observer_ != nullptr) observer_->Arrived(number, delivery, now);
-      return delivery;
+      return std::move(delivery);
     }
-    if (observer_ != nullptr) observer_->Lost(number, delivery, now);
   }
   return std::nullopt;
 }

@@ -1,13 +1,15 @@
 // The network between the nodes, with delays, partitions and losses. It holds the messages and has
 // neither a clock nor processes of its own, so virtual and real worlds use the same class.
 //
-// - Each directed link delivers in the order of sending, even if its delay changes.
+// - Each directed link delivers in the order of sending, even if its delay changes. Only held
+//   messages can be overtaken.
 // - A message is lost if its link is cut when it is sent or when it would arrive. A message that is
 //   sent before a partition and would arrive after it has healed does arrive.
 #ifndef TIDEMARK_CLUSTER_NETWORK_H_
 #define TIDEMARK_CLUSTER_NETWORK_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -22,6 +24,8 @@ namespace tidemark::cluster {
 
 class Network {
  public:
+  using Link = std::pair<std::string, std::string>;  // from, to
+
   struct Delivery {
     std::string from;
     std::string to;
@@ -41,6 +45,10 @@ class Network {
 
   // May be null; otherwise it must outlive this object.
   void set_observer(Observer* observer) { observer_ = observer; }
+  // `tap` sees each message when it is sent, whatever becomes of it. May be null.
+  void set_tap(std::function<void(const Link&, std::string_view line)> tap) {
+    tap_ = std::move(tap);
+  }
 
   // Sets the delay of messages sent from now on, either on every link (which overrides earlier
   // delays of single links) or on one.
@@ -54,8 +62,23 @@ class Network {
   void KeepReachable(const std::string& name) { reachable_.insert(name); }
   // Loses every message in this direction.
   void Drop(const std::string& from, const std::string& to);
-  // Ends partitions and drops; delays stay as they are.
+  // Ends partitions and drops; delays and holds stay as they are.
   void Heal();
+
+  // Keeps the messages of this link when they would arrive.
+  void Hold(const Link& link) { holding_.insert(link); }
+  // Lets later messages pass, and keeps those that are held.
+  void LetOvertake(const Link& link) { holding_.erase(link); }
+  // Ends the hold. The held messages are due at once, in their order.
+  void Release(const Link& link);
+  void ReleaseAll();
+  void LoseHeld(Time now);
+
+  // The next message of this link gets under way even if the link is cut, so that the caller can
+  // still decide its fate.
+  void Intercept(std::optional<Link> link) { intercepts_ = std::move(link); }
+  // Returns whether that message is under way. On a link that is held: whether any has been kept.
+  bool Intercepted(const Link& link) const;
 
   // Sends a line at the time `now`.
   void Send(std::string_view from, std::string_view to, std::string_view line, Time now);
@@ -67,7 +90,11 @@ class Network {
   std::optional<Delivery> TakeDue(Time now);
 
  private:
-  using Link = std::pair<std::string, std::string>;  // from, to
+  struct Message {
+    Delivery delivery;
+    bool was_held = false;  // once released, a later hold does not keep it again
+  };
+  using Messages = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and number
 
   bool IsCut(const Link& link) const;
   size_t GroupOf(const std::string& name) const;
@@ -81,7 +108,11 @@ class Network {
   std::map<Link, Time> last_arrival_;
   Observer* observer_ = nullptr;
   uint64_t sent_ = 0;
-  std::map<std::pair<Time, uint64_t>, Delivery> in_flight_;
+  Messages in_flight_;
+  std::set<Link> holding_;
+  std::map<Link, Messages> held_;
+  std::optional<Link> intercepts_;
+  std::function<void(const Link&, std::string_view)> tap_;
 };
 
 }  // namespace tidemark::cluster

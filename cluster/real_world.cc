@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/json.h"
 
 namespace tidemark::cluster {
 namespace {
@@ -31,10 +33,19 @@ Time RealWorld::Now() const { return Time{(SteadyNow() - epoch_).us}; }
 
 std::vector<std::string> RealWorld::ClockArguments(const Node& /*node*/) const { return {}; }
 
+// By these numbers, `harness merge` tells a restart from another test.
+std::string RealWorld::Numbered(std::string_view line) {
+  const std::optional<Envelope> message = ParseEnvelope(line);
+  if (!message) return std::string(line);
+  return Concat(R"({"id": )", next_id_++, R"(, "src": )", json::Json::String(message->src).Spaced(),
+                R"(, "dest": )", json::Json::String(message->dest).Spaced(), R"(, "body": )",
+                message->body, "}");
+}
+
 absl::Status RealWorld::Send(const std::string& name, std::string_view line) {
+  std::string bytes = options_.numbers_messages ? Numbered(line) : std::string(line);
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
-  std::string bytes(line);
   bytes.push_back('\n');
   (*node)->process->Write(bytes);
   return absl::OkStatus();
@@ -47,17 +58,8 @@ absl::Status RealWorld::CloseStdin(const std::string& name) {
   return absl::OkStatus();
 }
 
-absl::Status RealWorld::Pause(const std::string& name) {
-  absl::StatusOr<Node*> node = FindRunning(name);
-  if (!node.ok()) return node.status();
-  (*node)->process->Pause();
-  return absl::OkStatus();
-}
-
-absl::Status RealWorld::Resume(const std::string& name) {
-  absl::StatusOr<Node*> node = FindRunning(name);
-  if (!node.ok()) return node.status();
-  (*node)->process->Resume();
+absl::Status RealWorld::ApplyPause(Node& node) {
+  node.paused ? node.process->Pause() : node.process->Resume();
   return absl::OkStatus();
 }
 
@@ -81,8 +83,7 @@ void RealWorld::DeliverDue() {
   while (std::optional<Network::Delivery> delivery = network_.TakeDue(now)) {
     if (Serve(*delivery)) continue;
     if (filter_ && !filter_(&*delivery)) continue;
-    delivery->line.push_back('\n');
-    if (Running(delivery->to)) nodes_.at(delivery->to).process->Write(delivery->line);
+    Send(delivery->to, delivery->line).IgnoreError();  // lost if the node is dead
   }
 }
 
@@ -96,6 +97,7 @@ void RealWorld::Collect(Node& node) {
   node.process->DoIo();
   while (std::optional<std::string_view> line = node.process->NextLine()) {
     std::optional<Envelope> envelope = ParseEnvelope(*line);
+    if (envelope && !Owns(envelope->dest)) ++next_id_;  // replies have numbers too
     Route(node, envelope ? envelope->dest : "", *line);
   }
   if (node.process->output_ended()) NoteExit(node);

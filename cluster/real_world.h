@@ -22,11 +22,6 @@ class RealWorld final : public World {
   absl::Status Send(const std::string& name, std::string_view line) override;
   Time Now() const override;
 
-  // Send SIGSTOP and SIGCONT: a paused node is alive but silent. Errors: FailedPrecondition if the
-  // node does not run.
-  absl::Status Pause(const std::string& name);
-  absl::Status Resume(const std::string& name);
-
   // For callers that also wait for other things, such as a terminal: poll these descriptors, no
   // longer than until NextDelivery(), then call Poll(0).
   void AddTo(std::vector<pollfd>* fds) const;
@@ -38,13 +33,16 @@ class RealWorld final : public World {
 
  private:
   absl::StatusOr<bool> Step(Time limit) override;
+  absl::Status ApplyPause(Node& node) override;
   std::vector<std::string> ClockArguments(const Node& node) const override;
 
+  std::string Numbered(std::string_view line);
   void DeliverDue();
   void WaitForIo(Time limit);
   void Collect(Node& node);
 
   const Time epoch_;
+  uint64_t next_id_ = 0;
   std::function<bool(Network::Delivery*)> filter_;
 };
 

@@ -9,6 +9,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <string_view>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
@@ -54,18 +55,28 @@ struct Pipe {
 // it is until it executes the program.
 struct ChildPlan {
   std::vector<char*> argv;
+  std::vector<char*> environment;
   const char* stderr_file = nullptr;
+  const char* folder = nullptr;
   pid_t parent = 0;
   sigset_t no_signals;
 };
 
-ChildPlan MakePlan(const SpawnOptions& options) {
+ChildPlan MakePlan(const SpawnOptions& options, std::string* tmpdir_variable) {
   ChildPlan plan;
   for (const std::string& word : options.command) {
     plan.argv.push_back(const_cast<char*>(word.c_str()));
   }
   plan.argv.push_back(nullptr);
   if (!options.stderr_file.empty()) plan.stderr_file = options.stderr_file.c_str();
+  if (!options.folder.empty()) plan.folder = options.folder.c_str();
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    const bool replaced =
+        !options.tmpdir.empty() && std::string_view(*variable).starts_with("TMPDIR=");
+    if (!replaced) plan.environment.push_back(*variable);
+  }
+  if (!options.tmpdir.empty()) plan.environment.push_back(tmpdir_variable->data());
+  plan.environment.push_back(nullptr);
   plan.parent = getpid();
   sigemptyset(&plan.no_signals);
   return plan;
@@ -83,8 +94,8 @@ bool RedirectStderr(const char* file) {
   signal(SIGPIPE, SIG_DFL);
   sigprocmask(SIG_SETMASK, &plan.no_signals, nullptr);
   if (dup2(stdin_fd, STDIN_FILENO) >= 0 && dup2(stdout_fd, STDOUT_FILENO) >= 0 &&
-      RedirectStderr(plan.stderr_file)) {
-    execvp(plan.argv[0], plan.argv.data());
+      RedirectStderr(plan.stderr_file) && (plan.folder == nullptr || chdir(plan.folder) == 0)) {
+    execvpe(plan.argv[0], plan.argv.data(), plan.environment.data());
   }
   int error = errno;
   [[maybe_unused]] ssize_t written = write(error_fd, &error, sizeof error);
@@ -135,7 +146,8 @@ absl::StatusOr<Child> SpawnChild(const SpawnOptions& options) {
   for (Pipe* pipe : {&input, &output, &errors}) {
     if (absl::Status opened = pipe->Open(); !opened.ok()) return opened;
   }
-  const ChildPlan plan = MakePlan(options);
+  std::string tmpdir_variable = "TMPDIR=" + options.tmpdir;
+  const ChildPlan plan = MakePlan(options, &tmpdir_variable);
   // A fork would copy the tables of all our memory. Instead, the child uses the memory itself, and
   // this thread waits until it has executed the program or ended.
   const pid_t pid = vfork();

@@ -14,6 +14,8 @@ namespace tidemark::cluster {
 struct SpawnOptions {
   std::vector<std::string> command;  // the program, looked up in PATH if it has no '/'; arguments
   std::string stderr_file;           // appended to; empty: our own stderr; "/dev/null": discarded
+  std::string folder = {};           // the working directory; empty: ours
+  std::string tmpdir = {};           // its TMPDIR; empty: ours
 };
 
 // A running child. The descriptors belong to the caller, and are non-blocking and closed on exec.

@@ -62,8 +62,16 @@ absl::Status VirtualWorld::CloseStdin(const std::string& name) {
   return absl::OkStatus();
 }
 
+absl::Status VirtualWorld::ApplyPause(Node& node) {
+  for (const std::string_view line : std::exchange(node.unread, {})) {
+    if (node.process == nullptr) break;
+    if (absl::Status status = Deliver(node, &line); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 Time VirtualWorld::DeadlineOf(const Node& node) const {
-  if (node.process == nullptr || node.next_ms < 0) return Time::Never();
+  if (node.process == nullptr || node.paused || node.next_ms < 0) return Time::Never();
   return node.started_at + Duration::Millis(node.next_ms);
 }
 
@@ -101,6 +109,10 @@ absl::Status VirtualWorld::AdvanceDueNode() {
 }
 
 absl::Status VirtualWorld::Deliver(Node& node, const std::string_view* line) {
+  if (node.paused) {
+    if (line != nullptr) node.unread.emplace_back(*line);
+    return absl::OkStatus();
+  }
   batch_.clear();
   const int64_t behind_ms = LocalMs(node.started_at, now_) - node.now_ms;
   if (behind_ms > 0) AppendAdvance(node.name, ++node.last_msg_id, behind_ms, &batch_);

@@ -34,6 +34,7 @@ class VirtualWorld final : public World {
 
  private:
   absl::StatusOr<bool> Step(Time limit) override;
+  absl::Status ApplyPause(Node& node) override;
   std::vector<std::string> ClockArguments(const Node& node) const override;
 
   Time DeadlineOf(const Node& node) const;

@@ -33,6 +33,8 @@ std::string InitLine(const std::string& name, const std::vector<std::string>& na
       .Spaced();
 }
 
+std::string TempFolder(const std::string& scratch) { return scratch + "/tmp"; }
+
 absl::Status NotRunning(std::string_view name) {
   return absl::FailedPreconditionError(Concat(name, " is not running"));
 }
@@ -67,7 +69,14 @@ absl::Status CheckNodeName(const std::string& name) {
 }
 
 World::World(WorldOptions options, Duration init_timeout)
-    : options_(std::move(options)), network_(options_.delay), init_timeout_(init_timeout) {}
+    : options_(std::move(options)), network_(options_.delay), init_timeout_(init_timeout) {
+  if (options_.scratch.empty()) return;
+  for (const std::string& folder : {WorkFolder(options_.scratch), TempFolder(options_.scratch)}) {
+    std::error_code error;  // a missing folder fails the first Start
+    std::filesystem::remove_all(folder, error);
+    std::filesystem::create_directory(folder, error);
+  }
+}
 
 absl::Status World::Start(const std::string& name, const std::vector<std::string>& args) {
   if (absl::Status valid = CheckNodeName(name); !valid.ok()) return valid;
@@ -88,6 +97,8 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   node.started_at = Now();
   node.now_ms = 0;
   node.next_ms = -1;
+  node.paused = false;
+  node.unread.clear();
   return absl::OkStatus();
 }
 
@@ -108,6 +119,10 @@ SpawnOptions World::HowToSpawn(const Node& node) const {
   spawn.stderr_file = options_.stderr_dir.empty()
                           ? "/dev/null"
                           : Concat(options_.stderr_dir, "/", node.name, ".stderr");
+  if (!options_.scratch.empty()) {
+    spawn.folder = WorkFolder(options_.scratch);
+    spawn.tmpdir = TempFolder(options_.scratch);
+  }
   return spawn;
 }
 
@@ -184,6 +199,13 @@ absl::Status World::Restart(const std::string& name, Data data) {
   return Start(name, std::vector<std::string>(node.args));
 }
 
+absl::Status World::SetPaused(const std::string& name, bool paused) {
+  absl::StatusOr<Node*> node = FindRunning(name);
+  if (!node.ok()) return node.status();
+  (*node)->paused = paused;
+  return ApplyPause(**node);
+}
+
 bool World::Running(const std::string& name) const {
   auto node = nodes_.find(name);
   return node != nodes_.end() && node->second.process != nullptr;
@@ -232,6 +254,10 @@ void World::AddService(const std::string& name) {
   network_.KeepReachable(name);
 }
 
+void World::AddAllServices() {
+  for (const char* name : {"lin-kv", "seq-kv", "lww-kv", "lin-tso"}) AddService(name);
+}
+
 bool World::Serve(const Network::Delivery& delivery) {
   const auto service = services_.find(delivery.to);
   if (service == services_.end()) return false;
@@ -241,6 +267,7 @@ bool World::Serve(const Network::Delivery& delivery) {
 }
 
 void World::Route(const Node& node, std::string_view to, std::string_view line) {
+  if (options_.ignores_blank_lines && line.find_first_not_of(" \t\r") == line.npos) return;
   const bool to_peer = Owns(to) || services_.contains(std::string(to));
   const auto& names = options_.names;
   const bool early = !to_peer && std::find(names.begin(), names.end(), to) != names.end();

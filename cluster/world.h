@@ -52,7 +52,15 @@ struct WorldOptions {
   // As Maelstrom does: if a node sends a message to a node that was not started yet, that message
   // and all its later ones are lost.
   bool mutes_early_words = false;
+  // As Maelstrom does: each message to a node gets an `id` (real time only).
+  bool numbers_messages = false;
+  bool ignores_blank_lines = false;
+  // If not empty: the nodes run in WorkFolder(scratch), and have a TMPDIR beside it. Both begin
+  // empty.
+  std::string scratch;
 };
+
+inline std::string WorkFolder(const std::string& scratch) { return scratch + "/work"; }
 
 // A node's name is part of paths that are written and wiped, so it must not lead out of their
 // folder. Errors: InvalidArgument.
@@ -87,6 +95,7 @@ class World {
   void AddName(const std::string& name) { joining_.insert(name); }
   // From now on, what nodes send to `name` is answered as Maelstrom's service of that name does it.
   void AddService(const std::string& name);
+  void AddAllServices();
   // Starts a node that does not run, with `args` after the command's own. Errors: InvalidArgument
   // if the name is not in the cluster, FailedPrecondition if the node runs already, and those of
   // SpawnChild.
@@ -107,6 +116,11 @@ class World {
   // Ends the node's input. What it still prints, and its Exit, are seen as they come. Errors:
   // FailedPrecondition if the node does not run.
   virtual absl::Status CloseStdin(const std::string& name) = 0;
+  // A paused node is alive but silent, and gets its input when it is resumed. Errors:
+  // FailedPrecondition if the node does not run.
+  absl::Status Pause(const std::string& name) { return SetPaused(name, true); }
+  absl::Status Resume(const std::string& name) { return SetPaused(name, false); }
+  bool Paused(const std::string& name) const { return Running(name) && nodes_.at(name).paused; }
   bool Running(const std::string& name) const;
   bool AnyRuns() const;
   // Returns what the node has printed since its last newline; valid until time passes.
@@ -127,6 +141,9 @@ class World {
   absl::Status Poll(Duration span);
   // Lets all of `span` pass.
   absl::Status Pass(Duration span);
+  // Carries out the next event and returns true. If that is due after `limit`, lets time pass until
+  // `limit` and returns false.
+  virtual absl::StatusOr<bool> Step(Time limit) = 0;
   // World time, from 0.
   virtual Time Now() const = 0;
   // Returns true if some node has answered an `advance`; always false in real time, where none are
@@ -147,17 +164,18 @@ class World {
     int starts = 0;
     Time started_at;
     std::unique_ptr<Process> process;  // null: it does not run
+    bool paused = false;
     // The rest is for virtual time only, in milliseconds since the start.
     int64_t now_ms = 0;
     int64_t next_ms = -1;  // the next deadline; -1: none
     int64_t last_msg_id = 0;
+    std::vector<std::string> unread;  // the lines that came during a pause
   };
 
   World(WorldOptions options, Duration init_timeout);
 
-  // Carries out the next event and returns true. If that is due after `limit`, lets time pass until
-  // `limit` and returns false.
-  virtual absl::StatusOr<bool> Step(Time limit) = 0;
+  // Makes the process follow `node.paused`.
+  virtual absl::Status ApplyPause(Node& node) = 0;
   // Returns further arguments for this start.
   virtual std::vector<std::string> ClockArguments(const Node& node) const = 0;
 
@@ -175,6 +193,7 @@ class World {
   std::deque<Seen> seen_;
 
  private:
+  absl::Status SetPaused(const std::string& name, bool paused);
   SpawnOptions HowToSpawn(const Node& node) const;
   // The names that the `init` of this node contains.
   std::vector<std::string> NamesFor(const std::string& name) const;

@@ -1,5 +1,6 @@
 #include "harness/player_options.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -29,8 +30,10 @@ void AddPlayerOptions(CLI::App* command, PlayerOptions* options) {
       ->check(CLI::IsMember({"virtual", "real"}))
       ->envname("HARNESS_CLOCK");
   command
-      ->add_option("--timeout-ms", options->timeout_ms,
-                   "How long to wait for an expected line with the real clock [5000]")
+      ->add_option(
+          "--timeout-ms", options->timeout_ms,
+          "How long to wait for an expected line with the real clock. An election may take three "
+          "times as long [5000]")
       ->check(AtLeast(1));
 }
 
@@ -47,6 +50,8 @@ absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options) {
       options.match == "bytes" ? transcript::MatchMode::kBytes : transcript::MatchMode::kJson;
   play.real_clock = options.clock == "real";
   if (play.real_clock) play.wait = Duration::Millis(options.timeout_ms);
+  play.election_wait = Duration::Millis(options.timeout_ms) * 3;
+  play.start_wait = std::max(play.start_wait, play.election_wait);
   return play;
 }
 

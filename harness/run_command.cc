@@ -122,7 +122,8 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
                 "Seconds between random faults, on average [0.3]");
   AddSpanOption(command, "--hold", &options.hold, kSecondUs,
-                "Seconds for which a node is kept behind: more than it waits for an index [6]");
+                "Seconds for which a node is kept behind: more than it waits for an index. An "
+                "election may take 2.5 times as long [6]");
   AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
                 "How long nodes may take to answer init, and then to acknowledge a write [10]");
   command->add_option("--rate", options.rate, "Random requests a second [200]")
@@ -133,9 +134,20 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->check(CLI::IsMember({"constant", "exponential"}));
   command->add_option("--seed", options.seed, "Of the random requests and faults [a new one]");
   command
-      ->add_option("--store", options.store,
-                   "The folder for histories, pages and the nodes' stderr [harness-run]")
+      ->add_option(
+          "--store", options.store,
+          "The folder for failure.jsonl, histories, pages and the nodes' stderr [harness-run]")
       ->type_name("DIR");
+  command
+      ->add_option("--scenario", options.scenario_files,
+                   "A checked transcript to run after the built-in ones; may be repeated")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--jobs", options.jobs,
+          "How many clusters run at a time [8 of three nodes, or 1 if the nodes share files]")
+      ->check(CLI::Range(1, 64));
   command->add_flag("--like-maelstrom", options.like_maelstrom,
                     "Only send lin-kv's requests as Maelstrom does, and say what it would not "
                     "accept");

@@ -1,9 +1,35 @@
 # `harness run`: tests any node with real processes, clients and faults.
 
+load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:harness_users"])
+
+filegroup(
+    name = "scenarios",
+    srcs = glob(["scenarios/*.jsonl"]),
+)
+
+cc_library(
+    name = "built_in_scenarios",
+    srcs = ["built_in_scenarios.cc"],
+    hdrs = ["built_in_scenarios.h"],
+)
+
+genrule(
+    name = "make_built_in_scenarios",
+    srcs = [":scenarios"],
+    outs = ["built_in_scenarios.cc"],
+    cmd = """
+        {
+          echo '#include "harness/run/built_in_scenarios.h"'
+          echo 'std::vector<std::string_view> tidemark::run::BuiltInScenarios() { return {'
+          for file in $(SRCS); do printf 'R"~~~('; cat $$file; echo ')~~~",'; done
+          echo '}; }'
+        } >$@
+    """,
+)
 
 bundled_library(
     name = "run",
@@ -13,6 +39,7 @@ bundled_library(
             "*.h",
         ],
         exclude = [
+            "built_in_scenarios.h",
             "options.h",
             "program.h",
             "run.h",
@@ -24,6 +51,7 @@ bundled_library(
         "run.h",
     ],
     deps = [
+        ":built_in_scenarios",
         "//cluster",
         "//cluster:temp_dir",
         "//common/base",
@@ -37,6 +65,7 @@ bundled_library(
         "//harness/check/formats",
         "//harness/report",
         "//harness/transcript",
+        "//harness/workload",
         "//third_party:absl",
     ],
 )

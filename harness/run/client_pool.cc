@@ -1,7 +1,7 @@
 #include "harness/run/client_pool.h"
 
 #include <algorithm>
-#include <chrono>
+#include <random>
 #include <utility>
 
 #include "common/base/concat.h"
@@ -11,21 +11,21 @@ namespace {
 
 using check::Function;
 using json::Json;
+using workload::Request;
 
-// Does not follow from the seed: a node may keep its data where the next run finds it.
-int64_t FirstKey() {
-  Random random(static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch().count()));
-  return random.Between(1000, 9999) * 1000;
-}
+constexpr int64_t kKeysOfAPool = 10'000;
 
 }  // namespace
 
-ClientPool::ClientPool(Trial* trial, const Dialect& dialect)
+int64_t FirstKey() { return int64_t{1 + std::random_device()() % 99'999} * kKeysOfAPool; }
+
+ClientPool::ClientPool(Trial* trial, const Options& options, const Dialect& dialect)
     : trial_(*trial),
+      options_(options),
       strings_(dialect.strings),
-      random_(trial->options().seed + 1),
-      timeout_(std::max(Duration::Millis(500), trial->options().latency * 10)),
-      writer_(trial->bed().names().front()),
+      random_(options.seed + 1),
+      timeout_(std::max(Duration::Millis(500), options.latency * 10)),
+      writer_(trial->transport().names().front()),
       keys_(FirstKey()) {
   for (size_t i = 0; i < kSize; ++i) members_.push_back({trial_.clients().Add(), NewKey()});
 }
@@ -42,10 +42,16 @@ Json ClientPool::NewValue() {
   return strings_ ? Json::String(Concat("v", ++values_)) : Json::Number(++values_);
 }
 
+Request ClientPool::ModelWrite() {
+  constexpr int64_t kBeyondAllPools = 100'000 * kKeysOfAPool;
+  return {Function::kWrite, strings_ ? NewKey() : Json::Number(keys_ + kBeyondAllPools),
+          NewValue()};
+}
+
 std::string ClientPool::AnyNode() {
-  const std::vector<std::string>& names = trial_.bed().names();
+  const std::vector<std::string>& names = trial_.transport().names();
   const std::string& name = names[random_.Next() % names.size()];
-  return trial_.bed().Running(name) ? name : names[random_.Next() % names.size()];
+  return trial_.transport().world().Running(name) ? name : names[random_.Next() % names.size()];
 }
 
 const Call& ClientPool::Write(size_t who, const std::string& node, Duration timeout, Then then) {
@@ -65,32 +71,24 @@ const Call& ClientPool::Cas(size_t who, const std::string& node) {
 
 const Call& ClientPool::Read(size_t who, size_t whose, const std::string& node, Duration timeout,
                              bool prefer_follower) {
-  const Request request = {
-      .function = trial_.workload() == Workload::kRyw ? Function::kRywRead : Function::kRead,
-      .key = members_[whose].key,
-      .prefer_follower = prefer_follower};
+  const Request request = {.function = ReadOf(trial_.workload()),
+                           .key = members_[whose].key,
+                           .prefer_follower = prefer_follower};
   return trial_.clients().Ask(members_[who].client, node, request, timeout);
 }
 
-bool ClientPool::Await(const Call& call) {
-  constexpr Duration kUntilItsDeadline = Duration::Millis(1'000'000'000);
-  trial_.Until([&call] { return call.ended != Time::Never(); }, kUntilItsDeadline);
-  return call.ok;
-}
-
-const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit,
-                                  const std::string& avoid) {
-  const std::vector<std::string>& names = trial_.bed().names();
-  const Time end = trial_.bed().Now() + limit;
+const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit) {
+  const std::vector<std::string>& names = trial_.transport().names();
+  const Time end = trial_.Now() + limit;
   auto at = static_cast<size_t>(std::find(names.begin(), names.end(), writer_) - names.begin());
   Duration timeout = timeout_;
   size_t not_understood = 0;
   for (;; ++at) {
     const std::string& node = names[at % names.size()];
-    if (node == avoid) continue;
     const Call& call = attempt(node, timeout);
-    if (Await(call) || trial_.over() || trial_.bed().Now() >= end) return call;
-    const bool refused = call.ErrorCode() == kNotSupported || call.ErrorCode() == kMalformed;
+    if (trial_.Await(call) || trial_.over() || trial_.Now() >= end) return call;
+    const bool refused =
+        call.ErrorCode() == workload::kNotSupported || call.ErrorCode() == workload::kMalformed;
     not_understood = refused ? not_understood + 1 : 0;
     if (not_understood == 5 * names.size()) return call;
     if (call.reply) {
@@ -101,28 +99,27 @@ const Call& ClientPool::Somewhere(const Attempt& attempt, Duration limit,
   }
 }
 
-const Call& ClientPool::WriteSomewhere(size_t who, Duration limit, const std::string& avoid) {
+const Call& ClientPool::WriteSomewhere(size_t who, Duration limit) {
   return Somewhere([&](const std::string& node,
                        Duration timeout) -> const Call& { return Write(who, node, timeout); },
-                   limit, avoid);
+                   limit);
 }
 
 const Call& ClientPool::ReadSomewhere(size_t who, Duration limit) {
   return Somewhere([&](const std::string& node,
                        Duration timeout) -> const Call& { return Read(who, who, node, timeout); },
-                   limit, "");
+                   limit);
 }
 
 void ClientPool::SendRandomRequests(Duration span, size_t max, Nemesis* nemesis) {
-  const Testbed& bed = trial_.bed();
-  const Time end = bed.Now() + span;
+  const Time end = trial_.Now() + span;
   const size_t before = trial_.clients().calls().size();
-  const auto mean_us = static_cast<int64_t>(1e6 / trial_.options().rate);
-  Time next = bed.Now();
-  while (bed.Now() < end && trial_.clients().calls().size() - before < max && !trial_.over()) {
+  const auto mean_us = static_cast<int64_t>(1e6 / options_.rate);
+  Time next = trial_.Now();
+  while (trial_.Now() < end && trial_.clients().calls().size() - before < max && !trial_.over()) {
     if (nemesis != nullptr) nemesis->Act();
-    if (bed.Now() >= next) {
-      next = std::max(next, bed.Now() - Duration::Millis(20)) +
+    if (trial_.Now() >= next) {
+      next = std::max(next, trial_.Now() - Duration::Millis(20)) +
              Duration{random_.Between(0, 2 * mean_us)};
       const size_t who = random_.Next() % kSize;
       if (!members_[who].client->open) {
@@ -130,7 +127,7 @@ void ClientPool::SendRandomRequests(Duration span, size_t max, Nemesis* nemesis)
       }
     }
     const Time until = std::min({end, next, nemesis != nullptr ? nemesis->Next() : end});
-    trial_.Pass(std::max(Duration{100}, until - bed.Now()));
+    trial_.Pass(std::max(Duration{100}, until - trial_.Now()));
   }
   trial_.Until([this] { return trial_.clients().Idle(); }, Duration::Millis(100));
   trial_.clients().GiveUp();

@@ -10,15 +10,25 @@
 
 #include "common/base/random.h"
 #include "harness/run/nemesis.h"
-#include "harness/run/trial.h"
+#include "harness/workload/trial.h"
 
 namespace tidemark::run {
+
+using workload::Call;
+using workload::Client;
+using workload::Then;
+using workload::Trial;
 
 // What the node was found to understand.
 struct Dialect {
   bool strings = true;     // keys and values are strings, as in the exercise; otherwise integers
   bool try_tokens = true;  // false if a request with `session` has made it crash
+  bool has_tokens = false;
 };
+
+// Returns a number from which keys can count. It does not follow from the seed, because a node may
+// keep its data where the next cluster finds it.
+int64_t FirstKey();
 
 // Each client has a key that only it writes, and no value is written twice. So a read shows which
 // write it has seen.
@@ -26,7 +36,7 @@ class ClientPool {
  public:
   static constexpr size_t kSize = 9;
 
-  ClientPool(Trial* trial, const Dialect& dialect);
+  ClientPool(Trial* trial, const Options& options, const Dialect& dialect);
   ~ClientPool();
 
   Client& operator[](size_t who) { return *members_[who].client; }
@@ -36,17 +46,15 @@ class ClientPool {
   // The node that has acknowledged a write last.
   const std::string& writer() const { return writer_; }
 
-  // The client goes on with a key that was never written.
-  void ChangeKey(size_t who) { members_[who].key = NewKey(); }
+  // Returns a write whose key comes after all those of the pool.
+  workload::Request ModelWrite();
   const Call& Write(size_t who, const std::string& node, Duration timeout, Then then = nullptr);
   const Call& Cas(size_t who, const std::string& node);
   // Reads the key of the client `whose`.
   const Call& Read(size_t who, size_t whose, const std::string& node, Duration timeout,
                    bool prefer_follower = true);
-  // Waits for the end of the call. Returns whether it succeeded.
-  bool Await(const Call& call);
-  // Tries the nodes but `avoid` in turn until one acknowledges a write. Returns the last attempt.
-  const Call& WriteSomewhere(size_t who, Duration limit, const std::string& avoid = "");
+  // Tries the nodes in turn until one acknowledges a write. Returns the last attempt.
+  const Call& WriteSomewhere(size_t who, Duration limit);
   // The same for a read of the client's own key.
   const Call& ReadSomewhere(size_t who, Duration limit);
 
@@ -66,11 +74,12 @@ class ClientPool {
   json::Json NewKey();
   json::Json NewValue();
   std::string AnyNode();
-  const Call& Somewhere(const Attempt& attempt, Duration limit, const std::string& avoid);
+  const Call& Somewhere(const Attempt& attempt, Duration limit);
   void AskRyw(size_t who);
   void AskLinKv(size_t who);
 
   Trial& trial_;
+  const Options& options_;
   const bool strings_;
   Random random_;
   std::vector<Member> members_;

@@ -13,15 +13,19 @@
 #include "common/text/one_line.h"
 #include "harness/check/describe.h"
 #include "harness/check/formats/jsonl.h"
-#include "harness/run/clients.h"
 #include "harness/run/nemesis.h"
-#include "harness/run/signals.h"
+#include "harness/workload/clients.h"
 
 namespace tidemark::run {
 namespace {
 
 using check::Function;
 using json::Json;
+using workload::Call;
+using workload::Client;
+using workload::Clients;
+using workload::Reply;
+using workload::Request;
 
 // Says what Maelstrom's schema does not allow in the reply; empty if it allows everything.
 std::string Malformed(const Call& call, const Json& reply) {
@@ -44,6 +48,7 @@ class MaelstromEmulation {
  public:
   MaelstromEmulation(const Options& options, const Place& place)
       : options_(options), bed_(options, place), clients_(&bed_), random_(options.seed + 1) {
+    bed_.on_reply = [this](const Reply& reply) { Hear(reply); };
     bed_.complain = [this](const std::string& topic, const std::string& text) {
       if (!complaints_.insert(topic).second) return;
       std::fprintf(stderr, "%5d ms  %s\n", static_cast<int>(bed_.Now().us / 1000), text.c_str());
@@ -61,7 +66,7 @@ class MaelstromEmulation {
   }
 
  private:
-  bool Over() const { return !bed_.trouble().empty() || CaughtSignal() != 0; }
+  bool Over() const { return bed_.Stopped(); }
 
   // Up to 200 ms apart, and the first in the list mostly last.
   void Launch() {
@@ -90,10 +95,7 @@ class MaelstromEmulation {
         next = std::max(next, bed_.Now() - Duration::Millis(20)) +
                Duration{random_.Between(0, static_cast<int64_t>(2e6 / options_.rate))};
       }
-      for (const Reply& reply :
-           bed_.Pass(std::min({end, next, nemesis.Next(), clients_.NextDeadline()}))) {
-        Hear(reply);
-      }
+      bed_.Pass(std::min({end, next, nemesis.Next(), clients_.NextDeadline()}));
     }
   }
 

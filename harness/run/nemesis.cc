@@ -6,7 +6,9 @@
 #include "common/base/concat.h"
 
 namespace tidemark::run {
+namespace {
 
+// Loses the messages between these nodes and the others.
 void CutOff(const std::vector<std::string>& nodes, Testbed* bed) {
   Testbed::Links links;
   std::string names;
@@ -21,6 +23,8 @@ void CutOff(const std::vector<std::string>& nodes, Testbed* bed) {
   bed->Cut(links, nodes.size() == 1 ? names : "",
            Concat("messages between ", names, " and the other nodes are lost"));
 }
+
+}  // namespace
 
 Nemesis::Nemesis(const Options& options, Testbed* bed)
     : options_(options), bed_(*bed), random_(~options.seed) {

@@ -14,9 +14,6 @@
 
 namespace tidemark::run {
 
-// Loses the messages between these nodes and the others.
-void CutOff(const std::vector<std::string>& nodes, Testbed* bed);
-
 // Under Maelstrom the kinds of faults overlap. Otherwise they take turns, so that more requests
 // succeed in a short run. Fault::kKill cannot end, and is left to the caller.
 class Nemesis {

@@ -2,27 +2,22 @@
 #ifndef TIDEMARK_HARNESS_RUN_OPTIONS_H_
 #define TIDEMARK_HARNESS_RUN_OPTIONS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "common/base/time.h"
+#include "harness/workload/workload.h"
 
 namespace tidemark::run {
 
 // The exit statuses, apart from 128 plus the number of a signal.
 enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdict = 3 };
 
-enum class Workload : uint8_t { kRyw, kLinKv };
-
-enum class Fault : uint8_t {
-  kPartition,  // messages between nodes are lost
-  kLag,        // they come late, but all of them and in order
-  kPause,
-  kKill,     // of a minority, for good: that is fair to a node that keeps nothing on disk
-  kRestart,  // any nodes are killed and started again
-};
+using workload::Fault;
+using workload::Workload;
 
 struct Options {
   std::vector<std::string> command;
@@ -38,7 +33,13 @@ struct Options {
   bool exponential_latency = false;
   bool like_maelstrom = false;
   uint64_t seed = 1;
-  std::string store;  // a folder
+  std::string store;                        // a folder
+  std::vector<std::string> scenario_files;  // the user's own
+  int jobs = 0;  // the most clusters at a time; 0: as many as the node allows
+
+  Duration ElectionLimit() const { return Duration{hold.us * 5 / 2 + latency.us * 20}; }
+  // For nodes that must serve again.
+  Duration RecoveryLimit() const { return std::max(init_limit, ElectionLimit() * 2); }
 };
 
 }  // namespace tidemark::run

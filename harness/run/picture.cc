@@ -11,16 +11,18 @@
 namespace tidemark::run {
 namespace {
 
+using workload::Call;
+using workload::Trace;
+
 class PictureBuilder {
  public:
-  explicit PictureBuilder(const Trial& trial) : trial_(trial) {}
+  explicit PictureBuilder(const workload::Result& result) : result_(result) {}
 
   report::Run Paint(const Verdict& verdict) && {
-    const Trace& trace = trial_.bed().trace();
-    run_.title = Concat(NameOf(trial_.workload()), ": ", verdict.headline);
-    run_.source = Concat("harness run --seed ", trial_.options().seed);
-    for (const std::string& name : trial_.bed().names()) LaneOf(name, true);
-    for (size_t i = 0; i < trial_.clients().calls().size(); ++i) AddCall(i);
+    const Trace& trace = result_.trace;
+    run_.title = Concat(NameOf(result_.workload), ": ", verdict.headline);
+    for (const std::string& name : result_.names) LaneOf(name, true);
+    for (size_t i = 0; i < result_.calls.size(); ++i) AddCall(i);
     for (const Trace::Message& message : trace.messages()) AddMessage(message);
     for (const Trace::FaultPeriod& spell : trace.spells()) AddFaultPeriod(spell);
     if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
@@ -39,8 +41,8 @@ class PictureBuilder {
   }
 
   void AddCall(size_t number) {
-    const Call& call = trial_.clients().calls()[number];
-    const check::Operation& judged = trial_.clients().history().operations()[number];
+    const Call& call = result_.calls[number];
+    const check::Operation& judged = result_.history.operations()[number];
     report::Operation& op = run_.operations.emplace_back();
     op.lane = LaneOf(call.client);
     op.node = LaneOf(call.node);
@@ -97,15 +99,15 @@ class PictureBuilder {
     }
   }
 
-  const Trial& trial_;
+  const workload::Result& result_;
   report::Run run_;
   std::map<std::string, int64_t> lanes_;
 };
 
 }  // namespace
 
-report::Run PictureOf(const Trial& trial, const Verdict& verdict) {
-  return PictureBuilder(trial).Paint(verdict);
+report::Run PictureOf(const workload::Result& result, const Verdict& verdict) {
+  return PictureBuilder(result).Paint(verdict);
 }
 
 }  // namespace tidemark::run

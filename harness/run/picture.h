@@ -3,12 +3,11 @@
 #define TIDEMARK_HARNESS_RUN_PICTURE_H_
 
 #include "harness/report/run.h"
-#include "harness/run/trial.h"
 #include "harness/run/verdict.h"
 
 namespace tidemark::run {
 
-report::Run PictureOf(const Trial& trial, const Verdict& verdict);
+report::Run PictureOf(const workload::Result& result, const Verdict& verdict);
 
 }  // namespace tidemark::run
 

@@ -10,6 +10,8 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
+#include "common/base/concat.h"
 #include "common/process/workspace_path.h"
 
 namespace tidemark::run {
@@ -86,6 +88,17 @@ std::vector<std::string> NodeCommand(std::vector<std::string> words) {
   const std::vector<std::string> interpreter = Interpreter(words[0]);
   words.insert(words.begin(), interpreter.begin(), interpreter.end());
   return words;
+}
+
+std::string AsOneWord(const std::vector<std::string>& command) {
+  if (command.size() == 1) return command[0];
+  std::string text;
+  for (const std::string& word : command) {
+    const char* const quote = Words(word) == std::vector{word} ? "" : "\"";
+    ConcatTo(&text, text.empty() ? "" : " ", quote, absl::StrReplaceAll(word, {{"\"", R"("'"'")"}}),
+             quote);
+  }
+  return text;
 }
 
 }  // namespace tidemark::run

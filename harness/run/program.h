@@ -12,6 +12,9 @@ namespace tidemark::run {
 // folder of their own. What cannot be started is returned too: starting it tells why.
 std::vector<std::string> NodeCommand(std::vector<std::string> words);
 
+// Returns a text of which NodeCommand makes this command.
+std::string AsOneWord(const std::vector<std::string>& command);
+
 }  // namespace tidemark::run
 
 #endif  // TIDEMARK_HARNESS_RUN_PROGRAM_H_

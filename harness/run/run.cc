@@ -2,10 +2,12 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 #include <system_error>
@@ -15,14 +17,12 @@
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
-#include "common/text/atomic_file.h"
-#include "common/text/one_line.h"
-#include "harness/check/formats/jsonl.h"
-#include "harness/report/page.h"
 #include "harness/run/like_maelstrom.h"
-#include "harness/run/picture.h"
+#include "harness/run/regression_test.h"
+#include "harness/run/scenario_runner.h"
 #include "harness/run/schedule.h"
 #include "harness/run/signals.h"
+#include "harness/run/store.h"
 #include "harness/run/verdict.h"
 #include "harness/transcript/terminal.h"
 
@@ -61,16 +61,38 @@ std::string WhyNoProgram(const std::string& program) {
   return kMissing;
 }
 
+// Returns whether a folder that the command names has been written to, for example by a recording.
+bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type since) {
+  if (const char* const folder = std::getenv("HARNESS_RECORD_DIR")) words.emplace_back(folder);
+  for (const std::string& word : words) {
+    const fs::path folder = word.substr(word.starts_with('/') ? 0 : word.find('=') + 1);
+    if (!folder.is_absolute()) continue;
+    std::error_code error;
+    for (fs::directory_iterator file(folder, error), end; file != end; file.increment(error)) {
+      if (file->last_write_time(error) >= since) return true;
+    }
+  }
+  return false;
+}
+
+bool HadElection(const Outcome& outcome) {
+  std::set<std::string> leaders = {""};
+  for (const Call& call : outcome.result.calls) leaders.insert(call.leader);
+  return leaders.size() > 2;
+}
+
 class Runner {
  public:
-  Runner(const Options& options, std::string scratch)
-      : options_(options), scratch_(std::move(scratch)) {}
+  Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
+      : options_(options), scenarios_(std::move(scenarios)), scratch_(std::move(scratch)) {}
 
   Status Run() {
     if (options_.like_maelstrom) {
-      return RunLikeMaelstrom(options_, NewPlace("")) ? Status::kKept : Status::kBroken;
+      std::error_code error;
+      const Place place = {NewFolder(), fs::absolute(options_.store, error) / ""};
+      return RunLikeMaelstrom(options_, place) ? Status::kKept : Status::kBroken;
     }
-    for (const Workload workload : {Workload::kRyw, Workload::kLinKv}) RemoveOldFiles(workload);
+    RemoveOldResults(options_);
     if (options_.workloads.empty()) return RunBoth();
     for (const Workload workload : options_.workloads) {
       dialect_.strings = workload == Workload::kRyw;
@@ -80,100 +102,172 @@ class Runner {
   }
 
  private:
+  // The state of one workload.
+  struct Progress {
+    Workload workload = Workload::kRyw;
+    StatusLine status;
+    std::vector<Scenario> unplayed;
+    std::vector<Outcome> outcomes;
+    std::optional<Scenario> failed_scenario;
+
+    bool GoesOn() const { return !outcomes.back().failed() && CaughtSignal() == 0; }
+  };
+
   Status RunBoth() {
     const Status ryw = Test(Workload::kRyw);
-    const bool only_lacks = reached_ == Reached::kNotOffered && !crashed_;
-    if ((ryw != Status::kKept && !only_lacks) || CaughtSignal() != 0) return ryw;
+    if ((ryw != Status::kKept && !only_lacks_) || CaughtSignal() != 0) return ryw;
     const Status lin_kv = Test(Workload::kLinKv);
     return lin_kv == Status::kKept ? ryw : lin_kv;
   }
 
   Status Test(Workload workload) {
-    const std::string name(NameOf(workload));
-    std::optional<Trial> trial;
-    do {
-      trial.reset();
-      RemoveOldFiles(workload);
-      trial.emplace(options_, workload, NewPlace(name + "-"));
-      reached_ = RunSchedule(&*trial, dialect_);
-      trial->Finish();
-      crashed_ = trial->bed().some_node_ended();
-    } while (CaughtSignal() == 0 && trial->violations().empty() && MakeAllowance());
-    trial->bed().Stop();
-
-    const bool optional = workload == Workload::kLinKv && options_.workloads.empty();
-    const bool lacks = reached_ != Reached::kTested && trial->violations().empty();
-    if (optional && lacks && CaughtSignal() == 0) {
+    Progress test = {workload, StatusLine(NameOf(workload)), scenarios_};
+    if (workload == Workload::kRyw)
+      std::erase_if(test.unplayed,
+                    [](const Scenario& one) { return one.workload != Workload::kRyw; });
+    ScenarioRunner runner(
+        options_, workload, dialect_, conditions_, [this] { return NewFolder(); }, &test.status);
+    const Reached reached = Survey(&test);
+    if (only_lacks_ && workload == Workload::kLinKv && options_.workloads.empty() &&
+        CaughtSignal() == 0) {
+      test.status.Erase();
       std::printf("SKIPPED  lin-kv: The node did not serve write, read and cas. It need not.\n");
       return Status::kKept;
     }
-    const Verdict verdict = VerdictOn(*trial);
-    std::printf("%s  %s: %s\n%s", LabelOf(verdict.status), name.c_str(), verdict.headline.c_str(),
-                verdict.details.c_str());
+    if (test.GoesOn() && !test.unplayed.empty()) {
+      PlayScenarios(&test, &runner);
+      if (test.GoesOn()) RandomFaults(&test);
+    }
+    const Status status = Report(test, reached);
+    if (status != Status::kBroken || CaughtSignal() != 0) return status;
+
+    test.status.Begin("looking for a short transcript that fails too");
+    FindSharedFiles(&test);
+    const std::optional<RegressionTest> found = FindRegressionTest(
+        test.outcomes.back().result, test.failed_scenario ? &*test.failed_scenario : nullptr,
+        test.unplayed, &runner);
+    test.status.Erase();
+    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found);
+    return status;
+  }
+
+  // Without scenarios, the same cluster gets the random faults.
+  Reached Survey(Progress* test) {
+    while (true) {
+      Schedule schedule = NewSchedule(test);
+      const Reached reached = schedule.Survey();
+      if (reached == Reached::kTested && test->unplayed.empty())
+        schedule.RandomFaults(MustRecover(*test));
+      test->outcomes = {schedule.Finish()};
+      conditions_.init_time = schedule.init_time();
+      const bool violated = !test->outcomes[0].result.violations.empty();
+      only_lacks_ = reached == Reached::kNotOffered && !schedule.crashed() && !violated;
+      if (violated || CaughtSignal() != 0) return reached;
+      if (reached == Reached::kBadToken && std::exchange(dialect_.try_tokens, false)) {
+        test->status.Begin(
+            "trouble during a request with `session`: again without, in case that is why");
+      } else if (reached == Reached::kNotStarted && schedule.crashed() &&
+                 std::exchange(conditions_.own_folder, false)) {
+        test->status.Begin("the node ends in an empty folder: again in this one");
+      } else {
+        return reached;
+      }
+    }
+  }
+
+  // Clusters that share their files would damage each other's data, and so cause false alarms.
+  void FindSharedFiles(Progress* test) {
+    if (std::exchange(knows_files_, true)) return;
+    conditions_.shares_files = WritesToNamedFolder(options_.command, began_) ||
+                               NewSchedule(test).MayHave(test->outcomes[0].result.calls[0].key());
+    if (conditions_.shares_files)
+      test->status.Begin("the nodes seem to share files, so only one cluster runs at a time");
+  }
+
+  void PlayScenarios(Progress* test, ScenarioRunner* runner) {
+    FindSharedFiles(test);
+    std::vector<PlayedScenario> played =
+        runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
+    const auto never_served = [](const PlayedScenario& one) {
+      return std::ranges::none_of(one.outcome.result.calls, &Call::ok);
+    };
+    if (runner->jobs() > 1 && std::ranges::any_of(played, never_served)) {
+      test->status.Begin("a cluster did not start beside the others: again, one at a time");
+      conditions_.shares_files = true;
+      played = runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
+    }
+    // A wrong answer says more than a crash.
+    std::ranges::stable_sort(played, {}, [](const PlayedScenario& one) {
+      return std::pair(!one.outcome.result.violations.empty(), one.outcome.failed());
+    });
+    for (PlayedScenario& one : played) {
+      if (one.outcome.failed()) test->failed_scenario = one.scenario;
+      std::erase_if(test->unplayed,
+                    [&](const Scenario& other) { return other.text == one.scenario.text; });
+      test->outcomes.push_back(std::move(one.outcome));
+    }
+  }
+
+  void RandomFaults(Progress* test) {
+    Schedule schedule = NewSchedule(test);
+    if (schedule.Survey() == Reached::kTested) schedule.RandomFaults(MustRecover(*test));
+    test->outcomes.push_back(schedule.Finish());
+  }
+
+  // Nodes could hide a lost write by never serving again. But a simple design without elections
+  // need not send again what was lost.
+  bool MustRecover(const Progress& test) const {
+    return options_.faults.contains(Fault::kRestart) ||
+           !options_.faults.contains(Fault::kPartition) ||
+           std::ranges::any_of(test.outcomes, HadElection);
+  }
+
+  Status Report(const Progress& test, Reached reached) const {
+    const Verdict verdict = VerdictOn(test.outcomes, options_);
+    std::string text = Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
+                              verdict.headline, "\n", verdict.details);
+    const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
+    if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
+        CaughtSignal() == 0) {
+      text += test.workload == Workload::kRyw
+                  ? "  If the node is for Maelstrom's lin-kv, whose keys and values are integers, "
+                    "add -w lin-kv.\n"
+                  : "  A node should refuse a request that it does not know with error 10. To "
+                    "leave out lin-kv, add -w ryw.\n";
+    }
+    if (test.failed_scenario)
+      ConcatTo(&text, "  the scenario:   ", test.failed_scenario->title, "\n");
+    test.status.Erase();
+    std::fputs(text.c_str(), stdout);
     std::fflush(stdout);
-    Save(*trial, verdict);
+    SaveOutcome(options_, test.outcomes.back(), verdict);
     return verdict.status;
   }
 
-  // Returns true if the trial is worth another try, under conditions that the node may expect.
-  bool MakeAllowance() {
-    if (reached_ == Reached::kBadToken && std::exchange(dialect_.try_tokens, false)) {
-      std::fputs("trouble during a request with `session`: again without, in case that is why\n",
-                 stderr);
-      return true;
-    }
-    if (reached_ == Reached::kNotStarted && crashed_ && std::exchange(own_folder_, false)) {
-      std::fputs("the node ends in an empty folder: again in this one\n", stderr);
-      return true;
-    }
-    return false;
+  Schedule NewSchedule(Progress* test) {
+    return {options_,
+            test->workload,
+            {NewFolder(), "", conditions_.own_folder},
+            &dialect_,
+            &test->status};
   }
 
-  Place NewPlace(const std::string& log_prefix) {
-    const std::string folder = Concat(scratch_, "/", ++places_);
+  std::string NewFolder() {
+    std::string folder = Concat(scratch_, "/", ++folders_);
     std::error_code error;
     fs::create_directory(folder, error);
-    return {folder, fs::absolute(options_.store, error) / log_prefix, own_folder_};
-  }
-
-  std::string PathOf(Workload workload, std::string_view ending) const {
-    return fs::path(options_.store) / Concat(NameOf(workload), ending);
-  }
-
-  // They would be taken for this run's.
-  void RemoveOldFiles(Workload workload) const {
-    std::error_code error;
-    fs::remove(PathOf(workload, ".history"), error);
-    fs::remove(PathOf(workload, ".html"), error);
-    int node = 1;
-    while (fs::remove(PathOf(workload, Concat("-n", node, ".log")), error)) ++node;
-  }
-
-  void Save(const Trial& trial, const Verdict& verdict) const {
-    const auto save = [&](const char* what, std::string_view ending, const std::string& text) {
-      const std::string path = PathOf(trial.workload(), ending);
-      const absl::Status written = WriteFileAtomically(path, text);
-      if (!written.ok()) return transcript::ReportError("run", MessageOf(written));
-      std::printf("  %s %s\n", what, OneLine(path).c_str());
-    };
-    if (trial.clients().calls().empty()) return;
-    std::printf("  the seed:       %s\n", Concat(options_.seed).c_str());
-    std::string history;
-    check::AppendJsonl(trial.clients().history(), &history);
-    save("the history:   ", ".history", history);
-    save("the page:      ", ".html", report::Page(PictureOf(trial, verdict)));
-    std::printf("  nodes' stderr:  %s\n", OneLine(PathOf(trial.workload(), "-n*.log")).c_str());
-    std::fflush(stdout);
+    return folder;
   }
 
   const Options& options_;
+  const std::vector<Scenario> scenarios_;
   const std::string scratch_;
-  int places_ = 0;
-  bool own_folder_ = true;
+  const fs::file_time_type began_ = fs::file_time_type::clock::now();
+  int folders_ = 0;
   Dialect dialect_;
-  // Of the last trial.
-  Reached reached_ = Reached::kNotStarted;
-  bool crashed_ = false;
+  Conditions conditions_;
+  bool knows_files_ = false;
+  bool only_lacks_ = false;  // the last workload has a request that the node does not serve
 };
 
 }  // namespace
@@ -182,6 +276,11 @@ int RunWorkloads(Options options) {
   if (const std::string why = options.like_maelstrom ? "" : WhyNoProgram(options.command[0]);
       !why.empty()) {
     transcript::ReportError("run", Concat("cannot run ", options.command[0], ": ", why));
+    return static_cast<int>(Status::kWrongUsage);
+  }
+  absl::StatusOr<std::vector<Scenario>> scenarios = LoadScenarios(options);
+  if (!scenarios.ok()) {
+    transcript::ReportError("run", MessageOf(scenarios.status()));
     return static_cast<int>(Status::kWrongUsage);
   }
   CatchSignals();
@@ -199,7 +298,7 @@ int RunWorkloads(Options options) {
         "run", Concat("cannot write to the folder ", options.store, ": name another with --store"));
     return static_cast<int>(Status::kWrongUsage);
   }
-  const Status status = Runner(options, scratch->path()).Run();
+  const Status status = Runner(options, *std::move(scenarios), scratch->path()).Run();
   return CaughtSignal() != 0 ? 128 + CaughtSignal() : static_cast<int>(status);
 }
 

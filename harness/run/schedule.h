@@ -1,16 +1,21 @@
-// What a trial does, in which order. Each kind of fault is first caused on purpose, at the moment
-// at which it shows a wrong node, and only then at random.
+// The steps of a run that are no transcripts: finding out what the node understands, and random
+// requests and faults.
 #ifndef TIDEMARK_HARNESS_RUN_SCHEDULE_H_
 #define TIDEMARK_HARNESS_RUN_SCHEDULE_H_
 
 #include <cstdint>
+#include <optional>
+#include <string>
 
 #include "harness/run/client_pool.h"
-#include "harness/run/trial.h"
+#include "harness/run/outcome.h"
+#include "harness/run/status_line.h"
+#include "harness/run/testbed.h"
+#include "harness/workload/probes.h"
 
 namespace tidemark::run {
 
-// How far a trial came. If it is not kTested, the testbed's trouble says why.
+// How far a survey came. If it is not kTested, the outcome's trouble says why.
 enum class Reached : uint8_t {
   kNotStarted,  // a node did not answer init
   kNoWrite,     // the first writes brought no acknowledgement, or trouble
@@ -19,7 +24,44 @@ enum class Reached : uint8_t {
   kTested,
 };
 
-Reached RunSchedule(Trial* trial, const Dialect& dialect);
+// Has a cluster of its own.
+class Schedule {
+ public:
+  Schedule(const Options& options, Workload workload, const Place& place, Dialect* dialect,
+           StatusLine* status);
+  ~Schedule();
+
+  // Starts the nodes, and sends requests without faults.
+  Reached Survey();
+  // After Survey. `must_recover`: it is trouble if the nodes do not serve afterwards.
+  void RandomFaults(bool must_recover);
+  // In place of Survey. Returns false if the nodes surely lack this key of an earlier cluster.
+  bool MayHave(const json::Json& key);
+  // Kills the nodes.
+  Outcome Finish();
+
+  bool crashed() const { return bed_.some_node_ended(); }
+  Duration init_time() const { return init_time_; }
+
+ private:
+  bool Begin(const std::string& step);
+  bool Launch();
+  bool AwaitInits();
+  Reached SurveyWrites();
+  Reached SurveyReads();
+  bool HasTokens(Duration limit);
+  bool IsRyw() const { return trial_.workload() == Workload::kRyw; }
+
+  const Options& options_;
+  const std::string scratch_;
+  Dialect& dialect_;
+  StatusLine& status_;
+  Testbed bed_;
+  Trial trial_;
+  ClientPool pool_;
+  workload::Probes probes_;
+  Duration init_time_;
+};
 
 }  // namespace tidemark::run
 

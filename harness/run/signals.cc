@@ -1,12 +1,13 @@
 #include "harness/run/signals.h"
 
+#include <atomic>
 #include <csignal>
 #include <initializer_list>
 
 namespace tidemark::run {
 namespace {
 
-volatile std::sig_atomic_t caught_signal = 0;
+std::atomic<int> caught_signal = 0;
 
 void NoteSignal(int number) { caught_signal = number; }
 

@@ -3,17 +3,16 @@
 #include <algorithm>
 #include <cmath>
 #include <csignal>
-#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <system_error>
 #include <variant>
 
-#include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
+#include "harness/run/signals.h"
 #include "harness/transcript/files.h"
 
 namespace tidemark::run {
@@ -39,31 +38,17 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   world.command = options.command;
   world.stderr_dir = place.scratch;
   world.timeout = Duration::Millis(1000);  // for a node that has closed its stdout to end
+  world.numbers_messages = true;
+  world.ignores_blank_lines = !options.like_maelstrom;
+  if (place.own_folder) world.scratch = place.scratch;
   return world;
 }
 
-// While it lives, children start in this folder and have it as their TMPDIR.
-class InFolder {
- public:
-  explicit InFolder(const std::string& folder) {
-    std::error_code error;
-    before_ = std::filesystem::current_path(error);
-    if (const char* const value = std::getenv("TMPDIR")) tmpdir_ = value;
-    std::filesystem::current_path(folder, error);
-    setenv("TMPDIR", folder.c_str(), 1);
-  }
-  InFolder(const InFolder&) = delete;
-  InFolder& operator=(const InFolder&) = delete;
-  ~InFolder() {
-    std::error_code error;
-    std::filesystem::current_path(before_, error);
-    tmpdir_ ? setenv("TMPDIR", tmpdir_->c_str(), 1) : unsetenv("TMPDIR");
-  }
+std::string DirectiveLine(std::string_view name, std::string_view value) {
+  return Concat("{\"", name, "\": ", value, "}\n");
+}
 
- private:
-  std::filesystem::path before_;
-  std::optional<std::string> tmpdir_;
-};
+std::string InQuotes(const std::string& node) { return Json::String(node).Spaced(); }
 
 // Returns why Maelstrom would not take the line for a message; empty if it would.
 std::string SchemaViolation(const std::string& line) {
@@ -89,11 +74,13 @@ Testbed::Testbed(const Options& options, Place place)
       world_(WorldFor(options, place_)),
       random_(options.seed) {
   for (const std::string& name : names_) {
+    if (place_.logs.empty()) break;
     std::error_code error;
     std::filesystem::create_symlink(Concat(place_.logs, name, ".log"),
                                     Concat(place_.scratch, "/", name, ".stderr"), error);
   }
-  for (const char* service : {"lin-kv", "seq-kv", "lww-kv", "lin-tso"}) world_.AddService(service);
+  if (!options.like_maelstrom) clients_.insert("c0");
+  world_.AddAllServices();
   world_.network().SetDelay(SteadyLatency());
   world_.network().set_observer(this);
   world_.set_show_peers(true);
@@ -105,6 +92,8 @@ Testbed::Testbed(const Options& options, Place place)
 
 Testbed::~Testbed() = default;
 
+bool Testbed::Stopped() const { return !trouble_.empty() || CaughtSignal() != 0; }
+
 void Testbed::Fail(std::string why) {
   if (trouble_.empty()) trouble_ = std::move(why);
 }
@@ -112,14 +101,11 @@ void Testbed::Fail(std::string why) {
 // --- Nodes and clients ---
 
 void Testbed::Launch(const std::string& name) {
-  std::optional<InFolder> folder;
-  if (place_.own_folder) folder.emplace(place_.scratch);
   if (const absl::Status started = world_.Start(name); !started.ok()) {
     return Fail(OneLine(MessageOf(started)));
   }
   Node& node = nodes_[name];
-  node.paused = false;
-  node.init_client = options_.like_maelstrom || clients_.empty() ? NewClient() : "c0";
+  node.init_client = options_.like_maelstrom ? NewClient() : "c0";
   node.init_due = Now() + options_.init_limit;
   std::vector<Json> ids;
   ids.reserve(names_.size());
@@ -148,44 +134,35 @@ Time Testbed::Send(const std::string& client, const std::string& node, const Jso
 }
 
 void Testbed::Write(const std::string& name, std::string_view line) {
-  // Maelstrom numbers all messages, by which `merge` tells a restart from another test. It keeps a
-  // few for a dead node.
+  // Maelstrom keeps a few messages for a dead node.
   constexpr size_t kMaxMissed = 10;
   std::vector<std::string>& missed = nodes_[name].missed;
-  const std::optional<cluster::Envelope> message = cluster::ParseEnvelope(line);
-  if (!message) return;
-  const std::string numbered =
-      Concat(R"({"id": )", next_id_++, R"(, "src": )", Json::String(message->src).Spaced(),
-             R"(, "dest": ")", name, R"(", "body": )", message->body, "}");
-  if (world_.Send(name, numbered).ok() || !options_.like_maelstrom) return;
+  if (world_.Send(name, line).ok() || !options_.like_maelstrom) return;
   if (missed.size() < kMaxMissed) missed.emplace_back(line);
 }
 
-std::vector<Reply> Testbed::Pass(Time until) {
+void Testbed::Pass(Time until) {
   // Neither a signal nor a message that is delayed here ends the world's wait.
   until = std::min(until, Now() + Duration::Millis(options_.exponential_latency ? 1 : 20));
   world_.Poll(until - Now()).IgnoreError();  // there are none in real time
-  std::vector<Reply> replies;
   for (const cluster::Seen& seen : world_.TakeSeen()) {
     if (const auto* line = std::get_if<cluster::Line>(&seen)) {
-      Hear(*line, &replies);
+      Hear(*line);
     } else {
       NoteExit(std::get<cluster::Exit>(seen));
     }
   }
   while (!delayed_.empty() && delayed_.begin()->first <= Now()) {
-    Offer(std::move(delayed_.extract(delayed_.begin()).mapped()));
+    Deliver(delayed_.extract(delayed_.begin()).mapped());
   }
   CheckInits();
-  return replies;
 }
 
 // --- What nodes print ---
 
-void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
+void Testbed::Hear(const cluster::Line& line) {
   Node& node = nodes_[line.node];
   if (node.ignored) return;
-  if (!options_.like_maelstrom && line.text.find_first_not_of(" \t\r") == std::string::npos) return;
   if (const std::string violation = Violation(line); !violation.empty()) {
     const std::string shown =
         Concat(OneLine(line.text, kShownBytes), " (", OneLine(violation, kShownBytes), ")");
@@ -201,13 +178,8 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
                                  names_.back(), ", as node_ids in init says.")));
   }
   if (cluster::IsServiceName(line.to)) services_used_.insert(line.to);
-  if (const auto peer = nodes_.find(line.to); peer != nodes_.end()) {
-    ++between_;
-    ++node.messages;
-    ++peer->second.messages;
-  }
+  if (nodes_.contains(line.to)) ++between_;
   if (!clients_.contains(line.to)) return;
-  ++next_id_;  // replies have numbers too
   trace_.Add(line.at, line.at, line.text);
   const absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
   const Json* const body = message.ok() ? message->Find("body") : nullptr;
@@ -217,7 +189,12 @@ void Testbed::Hear(const cluster::Line& line, std::vector<Reply>* replies) {
                        " (", OneLine(MessageOf(message.status())), ")"));
   }
   if (line.to == node.init_client) return HandleInitReply(line.node, *body);
-  replies->push_back({line.to, line.node, *body, line.at});
+  const Json* const request = body->Find("in_reply_to");
+  if (!options_.like_maelstrom && (request == nullptr || !request->is_number())) {
+    return Fail(Concat(line.node, " sent ", line.to, " ", OneLine(body->Spaced(), kShownBytes),
+                       "\nA reply needs the msg_id of its request as in_reply_to."));
+  }
+  on_reply({line.to, line.node, *body, line.at});
 }
 
 // Returns why the line cannot be delivered; empty if it can.
@@ -259,7 +236,7 @@ void Testbed::NoteExit(const cluster::Exit& exit) {
 void Testbed::CheckInits() {
   for (auto& [name, node] : nodes_) {
     if (node.init_client.empty()) continue;
-    if (node.paused) node.init_due = Now() + options_.init_limit;
+    if (world_.Paused(name)) node.init_due = Now() + options_.init_limit;
     if (Now() <= node.init_due) continue;
     const std::string_view unfinished = world_.UnfinishedLine(name);
     Fail(Concat(name, " has not answered init with init_ok. ",
@@ -272,7 +249,7 @@ void Testbed::CheckInits() {
 
 std::string Testbed::FatalMessage(const std::string& name) const {
   constexpr size_t kMaxBytes = 3000;
-  const std::string tail = transcript::TailOf(Concat(place_.logs, name, ".log"), 20);
+  const std::string tail = transcript::TailOf(Concat(place_.scratch, "/", name, ".stderr"), 20);
   if (tail.empty()) return "";
   return Concat(" The end of its stderr:\n",
                 ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMaxBytes))));
@@ -301,75 +278,57 @@ Duration Testbed::SteadyLatency() const {
 void Testbed::Arrive(DelayedMessage delayed) {
   const auto sender = nodes_.find(delayed.delivery.from);
   if (sender != nodes_.end() && sender->second.ignored) return;
-  if (!options_.exponential_latency) return Offer(std::move(delayed));
+  if (!options_.exponential_latency) return Deliver(delayed);
   const double uniform = std::ldexp(static_cast<double>((random_.Next() >> 11) + 1), -53);
   const Duration latency{
       std::llround(-std::log(uniform) * static_cast<double>(options_.latency.us))};
   delayed_.emplace(Now() + latency, std::move(delayed));
 }
 
-void Testbed::Offer(DelayedMessage delayed) {
-  constexpr size_t kMaxHeld = 100'000;
+void Testbed::Deliver(const DelayedMessage& delayed) {
   const cluster::Network::Delivery& message = delayed.delivery;
-  const bool held = (message.from == held_node_ || message.to == held_node_) &&
-                    message.from != message.to && nodes_.contains(message.from);
-  if (held && held_.size() < kMaxHeld) return held_.push_back(std::move(delayed));
-  trace_.Add(delayed.sent, !held && Running(message.to) ? Now() : Time::Never(), message.line);
-  if (!held) Write(message.to, message.line);
-}
-
-void Testbed::OfferHeld() {
-  for (DelayedMessage& delayed : std::exchange(held_, {})) Offer(std::move(delayed));
-}
-
-std::string Testbed::TakeBusiest() {
-  std::string busiest = names_.front();
-  uint64_t max = 0;
-  for (auto& [name, node] : nodes_) {
-    const uint64_t messages = std::exchange(node.messages, 0);
-    if (messages <= max) continue;
-    max = messages;
-    busiest = name;
-  }
-  return busiest;
+  trace_.Add(delayed.sent, Running(message.to) ? Now() : Time::Never(), message.line);
+  Write(message.to, message.line);
 }
 
 // --- Faults ---
 
 void Testbed::Hold(const std::string& name) {
-  const Time now = Now();
-  trace_.End(Fault::kLag, now);
-  trace_.Begin(Fault::kLag, now, name,
-               Concat("messages between ", name, " and the other nodes are held back"));
-  held_node_ = name;
-  OfferHeld();
-}
-
-void Testbed::LoseHeld() {
-  for (const DelayedMessage& delayed : std::exchange(held_, {})) {
-    trace_.Add(delayed.sent, Time::Never(), delayed.delivery.line);
+  trace_.Begin(Fault::kLag, Now(), name,
+               Concat("messages between ", name, " and the other nodes are held back"),
+               DirectiveLine("hold", InQuotes(name)), DirectiveLine("release", "true"));
+  for (const std::string& other : names_) {
+    if (other == name) continue;
+    world_.network().Hold({name, other});
+    world_.network().Hold({other, name});
   }
 }
 
 void Testbed::Slow(Duration lag) {
   trace_.Begin(Fault::kLag, Now(), "",
-               Concat("messages between nodes are ", lag.ToMillis(), " ms late"));
+               Concat("messages between nodes are ", lag.ToMillis(), " ms late"),
+               DirectiveLine("delay_ms", Concat(lag.ToMillis())), DirectiveLine("delay_ms", "1"));
   world_.network().SetDelay(Duration{SteadyLatency().us + lag.us});
 }
 
 void Testbed::EndLag() {
   trace_.End(Fault::kLag, Now());
   world_.network().SetDelay(SteadyLatency());
-  held_node_.clear();
-  OfferHeld();
+  world_.network().ReleaseAll();
 }
 
 void Testbed::Cut(const Links& links, std::string node, std::string text) {
   const Time now = Now();
   trace_.End(Fault::kPartition, now);
   world_.network().Heal();
-  trace_.Begin(Fault::kPartition, now, std::move(node), std::move(text));
-  for (const auto& [from, to] : links) world_.network().Drop(from, to);
+  std::string lines;
+  for (const auto& [from, to] : links) {
+    world_.network().Drop(from, to);
+    lines += DirectiveLine("drop", Concat("[", InQuotes(from), ", ", InQuotes(to), "]"));
+  }
+  if (!node.empty()) lines = DirectiveLine("partition", Concat("[[", InQuotes(node), "]]"));
+  trace_.Begin(Fault::kPartition, now, std::move(node), std::move(text), lines,
+               DirectiveLine("heal", "true"));
 }
 
 void Testbed::Heal() {
@@ -379,21 +338,22 @@ void Testbed::Heal() {
 
 void Testbed::Pause(const std::string& name) {
   if (!world_.Pause(name).ok()) return;
-  nodes_[name].paused = true;
-  trace_.Begin(Fault::kPause, Now(), name, Concat(name, " is paused"));
+  trace_.Begin(Fault::kPause, Now(), name, Concat(name, " is paused"),
+               DirectiveLine("pause", InQuotes(name)), DirectiveLine("resume", InQuotes(name)));
 }
 
 void Testbed::ResumeAll() {
   trace_.End(Fault::kPause, Now());
-  for (auto& [name, node] : nodes_) {
-    if (std::exchange(node.paused, false)) world_.Resume(name).IgnoreError();
+  for (const std::string& name : names_) {
+    if (world_.Paused(name)) world_.Resume(name).IgnoreError();
   }
 }
 
 void Testbed::Kill(const std::string& name, Fault fault) {
   if (!world_.Kill(name).ok()) return;
   nodes_[name].init_client.clear();
-  trace_.Begin(fault, Now(), name, Concat(name, " is killed"));
+  trace_.Begin(fault, Now(), name, Concat(name, " is killed"),
+               DirectiveLine("kill", InQuotes(name)), DirectiveLine("restart", InQuotes(name)));
 }
 
 void Testbed::LaunchKilled() {
@@ -406,7 +366,7 @@ void Testbed::LaunchKilled() {
 
 void Testbed::Stop() {
   for (const std::string& name : names_) world_.Kill(name).IgnoreError();
-  LoseHeld();
+  world_.network().LoseHeld(Now());
 }
 
 }  // namespace tidemark::run

@@ -16,24 +16,19 @@
 #include "common/base/random.h"
 #include "common/json/json.h"
 #include "harness/run/options.h"
-#include "harness/run/trace.h"
+#include "harness/workload/transport.h"
 
 namespace tidemark::run {
 
-struct Reply {
-  std::string client;
-  std::string node;
-  json::Json body;
-  Time at;
-};
+using workload::Trace;
 
 struct Place {
   std::string scratch;     // an empty folder
-  std::string logs;        // a node's stderr is appended to this, its name and ".log"
-  bool own_folder = true;  // nodes run in `scratch`, which is their TMPDIR too
+  std::string logs;        // if not empty: a node's stderr goes to this, its name and ".log"
+  bool own_folder = true;  // nodes run in a folder below `scratch`
 };
 
-class Testbed : private cluster::Network::Observer {
+class Testbed final : public workload::Transport, private cluster::Network::Observer {
  public:
   using Links = std::set<std::pair<std::string, std::string>>;  // from, to
 
@@ -41,9 +36,11 @@ class Testbed : private cluster::Network::Observer {
   Testbed(const Options& options, Place place);
   ~Testbed() override;
 
-  const std::vector<std::string>& names() const { return names_; }
-  Time Now() const { return world_.Now(); }
-  const Trace& trace() const { return trace_; }
+  cluster::World& world() override { return world_; }
+  const std::vector<std::string>& names() const override { return names_; }
+  Time Now() const override { return world_.Now(); }
+  const Trace& trace() const override { return trace_; }
+  bool Stopped() const override;
   // Why the run cannot go on, safe to print; empty if it can.
   const std::string& trouble() const { return trouble_; }
   bool some_node_ended() const { return some_node_ended_; }
@@ -56,15 +53,12 @@ class Testbed : private cluster::Network::Observer {
   bool Running(const std::string& name) const { return world_.Running(name); }
   bool AwaitsInit() const;
 
-  std::string NewClient();
-  // Returns the time that the trace has for it.
-  Time Send(const std::string& client, const std::string& node, const json::Json& body);
-  // Moves messages until something happens, at most until then. Returns the replies to clients.
-  std::vector<Reply> Pass(Time until);
+  std::string NewClient() override;
+  Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
+  void Pass(Time until) override;
 
-  // Keeps back the messages between this node and the others, in place of those of an earlier call.
+  // Keeps back the messages between this node and the others.
   void Hold(const std::string& name);
-  void LoseHeld();
   void Slow(Duration lag);
   // Ends Hold and Slow. What was kept back is delivered.
   void EndLag();
@@ -82,18 +76,13 @@ class Testbed : private cluster::Network::Observer {
   uint64_t between() const { return between_; }
   // Maelstrom's services that have got a message.
   const std::set<std::string>& services_used() const { return services_used_; }
-  // Returns the node that has sent and received the most messages since the last call. A leader
-  // talks to all others, and they only to it.
-  std::string TakeBusiest();
 
  private:
   struct Node {
     std::string init_client;  // empty: it has answered
     Time init_due;
-    bool paused = false;
     bool ignored = false;
     std::vector<std::string> missed;  // what came for it while it was dead
-    uint64_t messages = 0;
   };
   struct DelayedMessage {
     Time sent;
@@ -105,12 +94,11 @@ class Testbed : private cluster::Network::Observer {
   void Lost(uint64_t number, const cluster::Network::Delivery& delivery, Time now) override;
 
   void Arrive(DelayedMessage delayed);
-  void Offer(DelayedMessage delayed);
-  void OfferHeld();
+  void Deliver(const DelayedMessage& delayed);
   void Write(const std::string& name, std::string_view line);
   Duration SteadyLatency() const;
 
-  void Hear(const cluster::Line& line, std::vector<Reply>* replies);
+  void Hear(const cluster::Line& line);
   std::string Violation(const cluster::Line& line) const;
   void HandleInitReply(const std::string& name, const json::Json& body);
   void NoteExit(const cluster::Exit& exit);
@@ -131,10 +119,7 @@ class Testbed : private cluster::Network::Observer {
   std::map<uint64_t, Time> sent_;  // of the messages in the network
   Time last_sent_;                 // of the one that has just arrived
   std::multimap<Time, DelayedMessage> delayed_;
-  std::string held_node_;
-  std::vector<DelayedMessage> held_;
   uint64_t between_ = 0;
-  uint64_t next_id_ = 0;
 };
 
 }  // namespace tidemark::run

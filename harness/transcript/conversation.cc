@@ -42,9 +42,11 @@ void Conversation::Ask(size_t line, const RequestName& request) {
   clients_.insert(request.src);
 }
 
-size_t Conversation::Hear(cluster::World* world, size_t line) {
+size_t Conversation::Hear(cluster::World* world, size_t line,
+                          const std::function<bool(const cluster::Line&, const Arrival&)>& take) {
   const size_t first_new = waiting_.size();
   for (const cluster::Seen& seen : world->TakeSeen()) {
+    const bool spoken_before = peer_spoken_to_;
     std::visit(
         [&](const auto& one) {
           std::string text = TextOf(one);
@@ -53,6 +55,10 @@ size_t Conversation::Hear(cluster::World* world, size_t line) {
           waiting_.push_back({std::move(text), one.node, one.at, line, number});
         },
         seen);
+    const auto* const message = std::get_if<cluster::Line>(&seen);
+    if (message == nullptr || !take(*message, waiting_.back())) continue;
+    waiting_.pop_back();
+    peer_spoken_to_ = spoken_before;
   }
   return first_new;
 }

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -45,8 +46,10 @@ class Conversation {
   void Lose(const std::string& node) { requests_.Lose(node); }
 
   // Takes what the world has seen since the last call: it has arrived at this line of the script.
-  // Returns the position of the first new one in waiting().
-  size_t Hear(cluster::World* world, size_t line);
+  // Returns the position of the first new one in waiting(). `take` is offered each message;
+  // if it returns true, that message does not wait.
+  size_t Hear(cluster::World* world, size_t line,
+              const std::function<bool(const cluster::Line&, const Arrival&)>& take);
   // What came and was not taken yet, oldest first.
   const std::deque<Arrival>& waiting() const { return waiting_; }
   std::optional<Arrival> Take();

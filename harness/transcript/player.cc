@@ -2,18 +2,19 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <system_error>
 #include <utility>
 #include <variant>
 
 #include "cluster/envelope.h"
-#include "cluster/real_world.h"
-#include "cluster/virtual_world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/progress.h"
+#include "harness/transcript/checker.h"
 #include "harness/transcript/conversation.h"
+#include "harness/transcript/faults.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/script/fill_in.h"
 
@@ -26,6 +27,8 @@ using json::Json;
 // In real time, how long to wait for unexpected messages at the end of a transcript.
 constexpr Duration kGrace = Duration::Millis(100);
 constexpr Duration kRetryInterval = Duration::Millis(50);
+constexpr Duration kMaxTurnWait = Duration::Millis(5000);
+constexpr Duration kCancelInterval = Duration::Millis(50);
 
 // An input, as it was sent last.
 struct Sent {
@@ -36,6 +39,19 @@ struct Sent {
   std::optional<RequestName> request;
   Time retry_until;
 };
+
+bool IsFinalReadBack(const ScriptLine& line) {
+  const auto* const read_back = std::get_if<ReadBack>(&line.step);
+  return read_back != nullptr && read_back->nodes.empty();
+}
+
+// Returns whether the reply to the second request may depend on the first.
+bool MayConflict(const std::string& first, const std::string& second) {
+  const std::optional<cluster::Envelope> one = cluster::ParseEnvelope(first),
+                                         other = cluster::ParseEnvelope(second);
+  return one && other &&
+         (one->type() != other->type() || other->body.find("\"key\"") != std::string::npos);
+}
 
 class Player {
  public:
@@ -48,13 +64,16 @@ class Player {
   Played Play() {
     blocks_.emplace_back();
     for (size_t i = 0; i < script_.lines.size() && !stop_; ++i) {
+      if (skips_ && !IsFinalReadBack(script_.lines[i])) continue;
       line_ = i;
       Progress::ReportPart(Concat("line ", i + 1, " of ", script_.lines.size()));
       std::visit([this](const auto& step) { Do(step); }, script_.lines[i].step);
       Listen();
+      Judge();
     }
     const size_t stopped_at = stop_ ? line_ : script_.lines.size();
     if (!stop_) End();
+    std::optional<workload::Result> checked = FinishCheck();
     const bool follows = world_ != nullptr && world_->follows_clock();
     return {std::move(run_),
             std::move(mismatch_),
@@ -63,8 +82,13 @@ class Player {
             stopped_at,
             options_.trace ? conversation_.exchanges().TakeAll() : std::vector<Exchange>(),
             follows,
-            std::move(run_error_)};
+            std::move(run_error_),
+            std::move(checked),
+            std::move(not_carried_out_),
+            raced_line_};
   }
+
+  bool ended_at_init() const { return ended_at_init_; }
 
  private:
   // --- Steps ---
@@ -73,6 +97,8 @@ class Player {
   void Do(const AnyOrder&) {}  // ParseScript has joined the lines of the group
   void Do(const Redact&) {}    // ParseScript has applied it
   void Do(const RetryMs& retry) { timeout_ = Duration::Millis(retry.ms); }
+  void Do(const InTurn& in_turn) { in_turn_ = in_turn.on; }
+  void Do(const CheckReplies&) {}  // holds for the whole file
   void Do(const Never&) { never_.push_back(line_); }
 
   void Do(const Expected& expected) {
@@ -87,6 +113,7 @@ class Player {
   void Do(const Input& input) {
     if (!EnsureWorld(input.node)) return;
     if (!after_input_) TakeUnexpected();
+    if (input.request) AwaitTurn(input.request->src, input.bytes);
     if (stop_) return;
     Anchor();
     after_input_ = true;
@@ -98,7 +125,27 @@ class Player {
     const bool is_message = input.bytes == script_.lines[line_].text;
     sent_ = {line_,      node,          bytes,
              is_message, input.request, world_->Now() + std::exchange(timeout_, Duration{0})};
+    if (input.request) last_request_[input.request->src] = line_;
     Send();
+  }
+
+  void AwaitTurn(const std::string& client, const std::string& bytes) {
+    const auto last = last_request_.find(client);
+    const auto is_open = [&] {
+      return std::ranges::any_of(conversation_.requests().all(), [&](const Request& request) {
+        return request.line == last->second && !request.lost;
+      });
+    };
+    if (last == last_request_.end()) return;
+    if (!in_turn_) {
+      const bool races =
+          raced_line_ == 0 && is_open() && MayConflict(script_.lines[last->second].text, bytes);
+      if (races) raced_line_ = script_.lines[line_].number;
+      return;
+    }
+    const Time limit = world_->Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
+    while (!stop_ && is_open() && world_->Now() < limit) TakeStep(limit);
+    if (options_.tolerant) TakeUnexpected();  // an update writes each reply below its request
   }
 
   void Send() {
@@ -129,12 +176,16 @@ class Player {
     } else {
       LetJoin(start.start);
     }
+    if (script_.check) world_->AddAllServices();
     for (const std::string& name : start.services) world_->AddService(name);
     for (const std::string& name : start.start) {
       if (!Check(world_->Start(name, start.args))) return;
     }
     init_ = start.init;
     if (init_) Check(world_->Init(start.start));
+    ended_at_init_ = stop_ && std::ranges::any_of(start.start, [this](const std::string& name) {
+                       return !world_->Running(name);
+                     });
   }
 
   // A node that the cluster did not have at first is to be made a member by a request.
@@ -146,53 +197,40 @@ class Player {
 
   void Do(const AdvanceMs& advance) {
     if (!BeginDirective()) return;
+    if (script_.check) return checker().trial().Pass(Duration::Millis(advance.ms));
     Check(world_->Pass(Duration::Millis(advance.ms)));
   }
 
-  void Do(const DelayMs& delay) {
-    if (!Directive()) return;
-    const Duration span = Duration::Millis(delay.ms);
-    if (delay.link.empty()) {
-      world_->network().SetDelay(span);
-    } else {
-      world_->network().SetDelay(ValueOf(delay.link[0]), ValueOf(delay.link[1]), span);
-    }
-  }
-
-  void Do(const Partition& partition) {
-    if (!Directive()) return;
-    std::vector<std::vector<std::string>> groups = partition.groups;
-    for (std::vector<std::string>& group : groups) {
-      for (std::string& node : group) node = ValueOf(node);
-    }
-    world_->network().Partition(groups);
-  }
-  void Do(const Drop& drop) {
-    if (Directive()) world_->network().Drop(ValueOf(drop.from), ValueOf(drop.to));
-  }
-  void Do(const Heal&) {
-    if (Directive()) world_->network().Heal();
-  }
+  void Do(const DelayMs& delay) { Inject(delay); }
+  void Do(const Partition& partition) { Inject(partition); }
+  void Do(const Drop& drop) { Inject(drop); }
+  void Do(const Heal& heal) { Inject(heal); }
+  void Do(const Hold& hold) { Inject(hold); }
+  void Do(const Overtake& overtake) { Inject(overtake); }
+  void Do(const Release& release) { Inject(release); }
+  void Do(const Pause& pause) { Inject(pause, pause.node); }
+  void Do(const Resume& resume) { Inject(resume, resume.node); }
   void Do(const Show& show) {
     if (Directive()) world_->set_show_peers(show.raft);
   }
 
   void Do(const Kill& kill) {
-    if (!Directive()) return;
-    const std::string node = ValueOf(kill.node);
-    if (!world_->Running(node)) return Cannot(Concat(node, " is not running"), node);
-    conversation_.Lose(node);
-    Check(world_->Kill(node));
+    if (Inject(kill, kill.node)) conversation_.Lose(ValueOf(kill.node));
   }
 
   void Do(const Restart& restart) {
-    if (!Directive()) return;
-    const auto data = restart.wipe ? World::Data::kWipe : World::Data::kKeep;
-    const std::string node = ValueOf(restart.node);
-    if (!world_->Owns(node)) return Cannot(Concat(node, " was never started"), node);
-    conversation_.Lose(node);
-    if (!Check(world_->Restart(node, data))) return;
-    if (init_) Check(world_->Init(node));
+    if (!Inject(restart, restart.node)) return;
+    conversation_.Lose(ValueOf(restart.node));
+    if (init_) Check(world_->Init(ValueOf(restart.node)));
+  }
+
+  template <typename Fault>
+  bool Inject(const Fault& fault, const std::string& node = "") {
+    if (!Directive()) return false;
+    const absl::Status status = faults_->Inject(fault);
+    if (!absl::IsFailedPrecondition(status)) return Check(status);
+    Cannot(MessageOf(status), ValueOf(node));
+    return false;
   }
 
   void Do(const CloseStdin& close) {
@@ -207,11 +245,93 @@ class Player {
   void End() {
     line_ = script_.lines.size();
     if (world_ == nullptr) return;
+    if (checker_) checker_->AwaitReplies();
     if (options_.tolerant) RunOn();
     if (stop_) return;
     if (options_.real_clock && !Check(world_->Pass(kGrace))) return;
     TakeUnexpected();
     if (!stop_) CheckAnswers();
+  }
+
+  // --- The steps of the harness's own clients ---
+
+  void Do(const CheckedRequest& request) {
+    Anchor();
+    after_input_ = true;
+    Require(checker().Ask(request, ValueOf(request.node)));
+  }
+
+  void Do(const Burst& burst) {
+    if (BeginDirective()) checker().Burst(burst.count, ValueOf(burst.node));
+  }
+
+  void Do(const Await& await) {
+    if (BeginDirective()) Require(checker().AwaitMessage({ValueOf(await.from), ValueOf(await.to)}));
+  }
+
+  void Do(const IfServed& condition) {
+    if (!BeginDirective() || checker().LastWasServed(condition.client)) return;
+    skips_ = true;
+    if (!condition.otherwise.empty()) Require(absl::DeadlineExceededError(condition.otherwise));
+  }
+
+  void Do(const Roles& roles) {
+    if (!BeginDirective()) return;
+    const absl::StatusOr<std::vector<std::string>> nodes =
+        checker().FindRoles(ValuesOf(roles.among));
+    if (!nodes.ok()) return Require(nodes.status());
+    for (size_t i = 0; i < roles.captures.size(); ++i)
+      comparer_.Bind(roles.captures[i], (*nodes)[i]);
+  }
+
+  void Do(const ReadBack& read_back) {
+    if (!BeginDirective()) return;
+    if (read_back.nodes.empty()) Check(faults_->EndAll(&conversation_));
+    Require(checker().ReadBack(ValuesOf(read_back.nodes)));
+  }
+
+  Checker& checker() {
+    if (checker_) return *checker_;
+    return checker_.emplace(
+        script_, options_, world_.get(), &faults_->trace(), &conversation_,
+        [this](Time until) { TakeStep(until); }, &stop_);
+  }
+
+  // A checked transcript passes without the steps that the design of the nodes does not allow,
+  // unless it would leave expected lines uncompared.
+  void Require(const absl::Status& status) {
+    Judge();
+    if (status.ok() || stop_) return;
+    const bool expects_more = std::any_of(
+        script_.lines.begin() + static_cast<ptrdiff_t>(line_), script_.lines.end(),
+        [](const ScriptLine& line) { return std::holds_alternative<Expected>(line.step); });
+    if (!absl::IsDeadlineExceeded(status) || !script_.check || expects_more)
+      return Cannot(MessageOf(status), "");
+    skips_ = true;
+    not_carried_out_.push_back(Concat(script_.lines[line_].number, ": ", MessageOf(status)));
+  }
+
+  // FinishCheck makes the mismatch.
+  void Judge() {
+    if (!checker_) return;
+    checker_->trial().Judge();
+    stop_ |= checker_->trial().violated();
+  }
+
+  // A violation replaces any other mismatch, so that no update can accept the reply.
+  std::optional<workload::Result> FinishCheck() {
+    if (!script_.check || world_ == nullptr) return std::nullopt;
+    world_->network().LoseHeld(world_->Now());
+    workload::Result result = checker().trial().Finish();
+    if (!result.violations.empty()) {
+      mismatch_ = {
+          Mismatch::Kind::kViolation, line_, result.violations[0].check, "", world_->Now(), {}};
+    } else if (!stop_) {
+      line_ = script_.lines.size() - 1;
+      Require(result.unjudged.empty() ? checker().CheckServed()
+                                      : absl::UnavailableError(result.unjudged));
+    }
+    return result;
   }
 
   // --- Comparison ---
@@ -278,6 +398,11 @@ class Player {
     if (node.ok()) return *std::move(node);
     Cannot(MessageOf(node.status()), "");
     return name;
+  }
+
+  std::vector<std::string> ValuesOf(std::vector<std::string> names) {
+    for (std::string& name : names) name = ValueOf(name);
+    return names;
   }
 
   std::string Filled(const std::string& bytes) {
@@ -371,30 +496,55 @@ class Player {
     for (const std::string& node : script_.run) {
       std::filesystem::remove(StderrFile(options_, node), error);
     }
-    world_ = MakeWorld(options_, start, script_.restarts_with_data);
-    world_->network().set_observer(options_.recording);
+    world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
+    faults_ = std::make_unique<Faults>(
+        script_, world_.get(), [this](const std::string& name) { return ValueOf(name); },
+        options_.recording);
+  }
+
+  void TakeStep(Time limit) {
+    if (options_.cancelled()) return Stop(absl::CancelledError("the replay was cancelled"));
+    if (Check(world_->Step(std::min(limit, world_->Now() + kCancelInterval)).status())) Listen();
   }
 
   // Takes what the nodes have said since the last call.
   void Listen() {
     if (world_ == nullptr) return;
-    const size_t first_new = conversation_.Hear(world_.get(), line_);
+    const size_t first_new = conversation_.Hear(
+        world_.get(), line_, [this](const cluster::Line& line, const Arrival& arrival) {
+          if (!checker_ || !checker_->Hear(line)) return false;
+          if (checker_->IsScriptClient(line.to)) CheckNever(arrival);
+          return true;
+        });
     for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
       CheckNever(conversation_.waiting()[i]);
+    }
+    // No line can be for this, and after a crash there is nothing to wait for.
+    if (script_.check && !script_.expects && last_request_.empty() &&
+        !conversation_.waiting().empty()) {
+      const Arrival& first = conversation_.waiting().front();
+      Note({Mismatch::Kind::kUnexpected, line_, first.text, first.node, first.at, {}},
+           first.number);
     }
   }
 
   // Returns the oldest thing that came and was not compared yet. Waits for one if there is none.
   std::optional<Arrival> Next() {
     Listen();
-    const bool waits = conversation_.waiting().empty() && world_->AnyRuns();
-    if (waits && Check(world_->Poll(wait_))) Listen();
+    const Time limit = world_->Now() + wait_;
+    while (conversation_.waiting().empty() && world_->AnyRuns() && world_->Now() < limit &&
+           !stop_) {
+      if (Check(world_->Poll(limit - world_->Now()))) Listen();
+    }
     return conversation_.Take();
   }
 
   // --- Records ---
 
-  void RecordDirective(Time now) { conversation_.RecordDirective(now, script_.lines[line_].text); }
+  void RecordDirective(Time now) {
+    const std::string& text = script_.lines[line_].text;
+    conversation_.RecordDirective(now, FillIn(text, comparer_.captures()).value_or(text));
+  }
 
   bool Directive() {
     if (!BeginDirective()) return false;
@@ -410,6 +560,9 @@ class Player {
       Stop(absl::FailedPreconditionError("no node has been started yet"));
       return false;
     }
+    if (checker_) checker_->AwaitReplies();
+    Judge();
+    if (stop_) return false;
     conversation_.TraceDirective(world_->Now(), script_.lines[line_].text);
     return true;
   }
@@ -490,39 +643,30 @@ class Player {
   std::string run_error_;
   std::optional<Mismatch> mismatch_;
   std::vector<Block> blocks_;
+  std::unique_ptr<Faults> faults_;
+  std::optional<Checker> checker_;  // once a step needs it
+  bool in_turn_ = script_.check.has_value();
+  std::map<std::string, size_t>
+      last_request_;  // the line, by client; checked requests are not here
+  int raced_line_ = 0;
+  bool skips_ = false;  // a step could not be carried out
+  std::vector<std::string> not_carried_out_;
+  bool ended_at_init_ = false;
 };
 
 }  // namespace
 
 Played Play(const Script& script, const PlayOptions& options) {
-  return Player(script, options).Play();
-}
-
-std::unique_ptr<World> MakeWorld(const PlayOptions& play, const Start& start, bool keeps_data) {
-  cluster::WorldOptions options;
-  options.names = start.nodes;
-  options.command = play.command;
-  options.seed = static_cast<uint64_t>(start.seed);
-  options.stderr_dir = play.dir;
-  // With --maelstrom alone, all replays of this process would have the same directory. A node in
-  // real time may be anybody's, and not know the flag.
-  const auto has = [&](std::string_view flag) {
-    const auto is_flag = [&](const std::string& arg) { return arg.starts_with(flag); };
-    return std::ranges::any_of(start.args, is_flag) || std::ranges::any_of(play.command, is_flag);
-  };
-  if (!play.real_clock && (keeps_data || (has("--maelstrom") && !has("--data-dir")))) {
-    options.data_dir = play.dir + "/data";
-    std::error_code error;
-    std::filesystem::remove_all(options.data_dir, error);  // from an earlier round of an update
-    std::filesystem::create_directory(options.data_dir, error);
+  {
+    Player player(script, options);
+    Played played = player.Play();
+    if (!script.check || !options.real_clock || options.own_folder.has_value() ||
+        !player.ended_at_init())
+      return played;
   }
-  if (!play.real_clock) return std::make_unique<cluster::VirtualWorld>(std::move(options));
-  options.timeout = std::max(options.timeout, play.wait);
-  return std::make_unique<cluster::RealWorld>(std::move(options));
-}
-
-std::string StderrFile(const PlayOptions& options, const std::string& node) {
-  return Concat(options.dir, "/", node, ".stderr");
+  PlayOptions here = options;  // the node may need files of the current folder
+  here.own_folder = false;
+  return Player(script, here).Play();
 }
 
 }  // namespace tidemark::transcript

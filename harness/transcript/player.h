@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAYER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAYER_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "harness/transcript/recording.h"
 #include "harness/transcript/requests.h"
 #include "harness/transcript/script/script.h"
+#include "harness/workload/trial.h"
 
 namespace tidemark::transcript {
 
@@ -26,6 +28,16 @@ struct PlayOptions {
   bool real_clock = false;
   // How long to wait for an expected line, in virtual or real time.
   Duration wait = Duration::Millis(60'000);
+  // How long to wait for an election, which a design need not have. That covers three rounds of
+  // four seconds.
+  Duration election_wait = Duration::Millis(15'000);
+  // How long to wait for nodes that must serve: at the start, and after all faults have ended.
+  Duration start_wait = Duration::Millis(30'000);
+  // Whether the nodes of a checked transcript in real time run in an empty folder. By default they
+  // do, unless one ends there before it has answered init.
+  std::optional<bool> own_folder;
+  // Is asked while the harness waits for the nodes. If it returns true, the run ends as Cancelled.
+  std::function<bool()> cancelled = [] { return false; };
   // For updates, which must learn what all the lines should be: continue after a mismatch, and
   // after the last line let time run on. That ends when each request is answered that the script
   // does not call unanswered, when nothing more can happen, or when a node sends a message to a
@@ -47,6 +59,7 @@ struct Mismatch {
     // of them is at the line.
     kUnanswered,
     kForbidden,  // `actual` came, and the line says that it never does
+    kViolation,  // the checker has found a wrong reply; `actual` names the guarantee
   };
   Kind kind = Kind::kDiffers;
   size_t line = 0;  // index in the script; at the end of the file: the number of lines
@@ -81,6 +94,10 @@ struct Played {
   std::vector<Exchange> trace = {};  // see PlayOptions::trace
   bool follows_clock = false;        // in virtual time: some node has answered an `advance`
   std::string run_error = {};        // the message of `run` without its line number
+  std::optional<workload::Result> checked = {};   // of a script with a check
+  std::vector<std::string> not_carried_out = {};  // "LINE: why" for each such step
+  int raced_line =
+      0;  // the first request that was sent before its client's previous one was answered
 };
 
 // Plays the script. Reads and prints nothing. The nodes that it has started have ended when it
@@ -88,9 +105,9 @@ struct Played {
 Played Play(const Script& script, const PlayOptions& options);
 
 // Returns the world in which a script with this first `start` is played; no node runs yet.
-// `keeps_data`: the script restarts a node with its data.
+// `keeps_data`: the script restarts a node with its data. `checked`: it has a check.
 std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& start,
-                                          bool keeps_data);
+                                          bool keeps_data, bool checked = false);
 
 // Returns the path of the node's stderr, for the report.
 std::string StderrFile(const PlayOptions& options, const std::string& node);

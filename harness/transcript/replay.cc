@@ -19,6 +19,7 @@
 #include "harness/transcript/update/line_diff.h"
 #include "harness/transcript/update/pending.h"
 #include "harness/transcript/update/settle.h"
+#include "harness/workload/explanation.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -45,8 +46,10 @@ class Replay {
     if (const absl::Status kind = RefuseMergedRun(*script); !kind.ok()) return Unreadable(kind);
     const Played played = Play(*script, options_.play);
     Replayed replayed = Judge(*script, played);
-    if (replayed.verdict == Verdict::kPassed && options_.keep_pending) ForgetPending(path_);
-    if (!played.run.ok() || (played.mismatch && !CanGoOn(*played.mismatch))) {
+    if ((replayed.verdict == Verdict::kPassed || Violates(played)) && options_.keep_pending)
+      ForgetPending(path_);
+    const bool only_checked = script->check && !script->expects;
+    if (!played.run.ok() || only_checked || (played.mismatch && !CanGoOn(*played.mismatch))) {
       replayed.text += NotCompared(*script, played.stopped_at);
     } else if (played.mismatch) {
       replayed.text += Rest(text, *played.mismatch);
@@ -57,7 +60,13 @@ class Replay {
 
   // Returns true if the lines after the mismatch can still be compared.
   static bool CanGoOn(const Mismatch& mismatch) {
-    return mismatch.kind != Mismatch::Kind::kCannot && mismatch.kind != Mismatch::Kind::kForbidden;
+    return mismatch.kind != Mismatch::Kind::kCannot &&
+           mismatch.kind != Mismatch::Kind::kForbidden &&
+           mismatch.kind != Mismatch::Kind::kViolation;
+  }
+
+  static bool Violates(const Played& played) {
+    return played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation;
   }
 
   // Finds and reports all mismatches but the first, and keeps the changes that would resolve them.
@@ -70,7 +79,8 @@ class Replay {
     const bool all_shown = first.kind == Mismatch::Kind::kUnanswered;
     if (!all_shown) rest += Described(OtherThan(first, changes));
     if (!settled->finished) rest += WhereItEnded(text, first, &*settled);
-    if (!changes.empty()) rest += HowToAccept(text, settled->text, changes.size());
+    if (!changes.empty() && !Violates(settled->played))
+      rest += HowToAccept(text, settled->text, changes.size());
     return rest;
   }
 
@@ -130,10 +140,17 @@ class Replay {
     if (absl::Status status = WriteFileAtomically(path_, text); !status.ok()) {
       return {Verdict::kCannotRun, Concat(OneLine(MessageOf(status)), "\n")};
     }
-    replayed.text = Concat("updated ", OneLine(path_),
-                           ". Check each changed line, because the test now expects it:\n",
-                           DiffLines(before, text, options_.colour), replayed.text);
+    replayed.text = Concat(
+        "updated ", OneLine(path_), ". Check each changed line, because the test now expects it:\n",
+        DiffLines(before, text, options_.colour), RaceHint(played), replayed.text);
     return replayed;
+  }
+
+  static std::string RaceHint(const Played& played) {
+    if (played.raced_line == 0) return "";
+    return Concat("The request in line ", played.raced_line,
+                  " is sent before its client's previous one is answered. ",
+                  R"(To make it wait, write {"in_turn": true} above it.)", "\n");
   }
 
   Replayed Judge(const Script& script, const Played& played) const {
@@ -141,14 +158,29 @@ class Replay {
       return {Verdict::kCannotRun,
               Concat(About(":", played.run), Stderrs(script), OtherClock(played))};
     }
-    if (!played.mismatch) return AssertsSomething(script);
+    if (!played.mismatch) return played.checked ? Passed(played) : AssertsSomething(script);
     const Mismatch& mismatch = *played.mismatch;
     const std::string tail = mismatch.node.empty() ? "" : StderrOf(mismatch.node);
     return {
         Verdict::kMismatch,
         Concat(Report(script, mismatch, tail,
                       {path_, options_.update_command(path_), options_.colour, options_.update}),
-               OtherClock(played))};
+               Explained(played), OtherClock(played))};
+  }
+
+  static std::string Explained(const Played& played) {
+    if (!played.checked || !Violates(played)) return "";
+    const workload::Explanation explanation = Explain(*played.checked);
+    return Concat("  ", OneLine(explanation.headline), "\n", ManyLines(explanation.details));
+  }
+
+  Replayed Passed(const Played& played) const {
+    Replayed replayed;
+    for (const std::string& step : played.not_carried_out) {
+      ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step)),
+               ", so this step was not carried out\n");
+    }
+    return replayed;
   }
 
   Replayed AssertsSomething(const Script& script) const {

@@ -112,6 +112,8 @@ class Reporter {
                        : "an unexpected message came before this line";
       case Mismatch::Kind::kCannot:
         return OneLine(mismatch_.actual);
+      case Mismatch::Kind::kViolation:
+        return "the checker has found a wrong reply";
       case Mismatch::Kind::kForbidden:
         return "a message came that must never come";
       case Mismatch::Kind::kUnanswered:
@@ -130,6 +132,7 @@ class Reporter {
       case Mismatch::Kind::kDiffers:
       case Mismatch::Kind::kNothing:
       case Mismatch::Kind::kUnexpected:
+      case Mismatch::Kind::kViolation:
         return;
       case Mismatch::Kind::kUnanswered:
         Line("");
@@ -185,6 +188,8 @@ class Reporter {
       case Mismatch::Kind::kForbidden:
         Line("  never     " + Shortened(TheLine().text));
         return Actual();
+      case Mismatch::Kind::kViolation:
+        return;  // the explanation follows the report
       case Mismatch::Kind::kCannot:
         return Line("  line      " + Shortened(TheLine().text));
       case Mismatch::Kind::kUnanswered:

@@ -36,6 +36,9 @@ class Comparer {
   // value or no string.
   absl::StatusOr<std::string> NodeNamed(const std::string& name) const;
 
+  void Bind(const std::string& capture, const std::string& node) {
+    captures_[std::string(CaptureName(capture))] = json::Json::String(node);
+  }
   const Captures& captures() const { return captures_; }
   KnownCaptures TakeKnown() { return std::move(known_); }
 

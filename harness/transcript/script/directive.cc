@@ -1,6 +1,7 @@
 #include "harness/transcript/script/directive.h"
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "cluster/service.h"
 #include "common/base/concat.h"
 #include "harness/transcript/script/fields.h"
+#include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -62,6 +64,75 @@ absl::StatusOr<Step> ParseDrop(Fields& fields) {
 absl::StatusOr<Step> ParseHeal(Fields& fields) {
   if (!fields.Bool("heal")) return absl::InvalidArgumentError(R"("heal" must be true)");
   return Heal{};
+}
+
+bool IsTrue(Fields& fields, std::string_view key) {
+  return *fields.object().Find(key) == Json::Bool(true) && fields.Bool(key);
+}
+
+template <typename LinkStep>
+absl::StatusOr<Step> ParseLinks(Fields& fields) {
+  const std::string_view key = DirectiveIn(fields.object());
+  if (IsTrue(fields, key)) return LinkStep{};
+  if (fields.object().Find(key)->is_string()) return LinkStep{{fields.String(key)}};
+  std::vector<std::string> link = fields.Strings(key);
+  if (link.size() == 2 && link[0] != link[1]) return LinkStep{std::move(link)};
+  return absl::InvalidArgumentError(Concat(
+      "\"", key, "\" must be a node, a list of two nodes (from, to), or true for all links"));
+}
+
+absl::StatusOr<Step> ParsePause(Fields& fields) { return Pause{fields.String("pause")}; }
+
+absl::StatusOr<Step> ParseResume(Fields& fields) { return Resume{fields.String("resume")}; }
+
+absl::StatusOr<Step> ParseInTurn(Fields& fields) { return InTurn{fields.Bool("in_turn")}; }
+
+absl::StatusOr<Step> ParseRoles(Fields& fields) {
+  Roles roles = {fields.Strings("roles"), {}};
+  std::set<std::string_view> names;
+  for (const std::string& role : roles.captures) {
+    if (role.size() > 1 && CaptureName(role).size() + 1 == role.size()) names.insert(role);
+  }
+  if (names.empty() || names.size() != roles.captures.size()) {
+    return absl::InvalidArgumentError(
+        R"("roles" must be different captures, such as ["$L", "$A", "$B"])");
+  }
+  if (!fields.Has("among")) return roles;
+  roles.among = fields.Strings("among");
+  if (roles.among.size() >= names.size()) return roles;
+  return absl::InvalidArgumentError(
+      R"("among" must be a list with at least one node for each role)");
+}
+
+absl::StatusOr<Step> ParseAwait(Fields& fields) {
+  const std::vector<std::string> link = fields.Strings("await");
+  if (link.size() == 2 && link[0] != link[1]) return Await{link[0], link[1]};
+  return absl::InvalidArgumentError(R"("await" must be two nodes: from, to)");
+}
+
+absl::StatusOr<Step> ParseCheck(Fields& fields) {
+  const std::string name = fields.String("check");
+  for (const auto known : {workload::Workload::kRyw, workload::Workload::kLinKv}) {
+    if (name == NameOf(known)) return CheckReplies{known};
+  }
+  return absl::InvalidArgumentError(R"("check" must be "ryw" or "lin-kv")");
+}
+
+absl::StatusOr<Step> ParseBurst(Fields& fields) {
+  const Burst burst = {fields.Natural("burst"), fields.String("to")};
+  if (burst.count >= 1 && burst.count <= 1000) return burst;
+  return absl::InvalidArgumentError(R"("burst" must be a number from 1 to 1000)");
+}
+
+absl::StatusOr<Step> ParseIfServed(Fields& fields) {
+  return IfServed{fields.String("if_served"), fields.Has("else") ? fields.String("else") : ""};
+}
+
+absl::StatusOr<Step> ParseReadBack(Fields& fields) {
+  if (IsTrue(fields, "read_back")) return ReadBack{};
+  const ReadBack read_back = {fields.Strings("read_back")};
+  if (!read_back.nodes.empty()) return read_back;
+  return absl::InvalidArgumentError(R"("read_back" must be true, or a list of nodes)");
 }
 
 absl::StatusOr<Step> ParseKill(Fields& fields) { return Kill{fields.String("kill")}; }
@@ -182,21 +253,33 @@ const std::map<std::string_view, DirectiveParser>& Parsers() {
   static const auto& parsers = *new std::map<std::string_view, DirectiveParser>{
       {"advance_ms", ParseAdvance},
       {"any_order", ParseAnyOrder},
+      {"await", ParseAwait},
+      {"burst", ParseBurst},
+      {"check", ParseCheck},
       {"close_stdin", ParseCloseStdin},
       {"delay_ms", ParseDelay},
       {"drop", ParseDrop},
       {"exit", ParseExit},
       {"heal", ParseHeal},
+      {"hold", ParseLinks<Hold>},
+      {"if_served", ParseIfServed},
+      {"in_turn", ParseInTurn},
       {"kill", ParseKill},
       {"never", ParseNever},
       {"note", ParseNote},
+      {"overtake", ParseLinks<Overtake>},
       {"partition", ParsePartition},
+      {"pause", ParsePause},
       {"raw", ParseRaw},
       {"raw_hex", ParseRawHex},
       {"raw_repeat", ParseRawRepeat},
+      {"read_back", ParseReadBack},
       {"redact", ParseRedact},
+      {"release", ParseLinks<Release>},
       {"restart", ParseRestart},
+      {"resume", ParseResume},
       {"retry_ms", ParseRetry},
+      {"roles", ParseRoles},
       {"show", ParseShow},
       {"start", ParseStart},
       {"unanswered", ParseUnanswered},

@@ -10,6 +10,7 @@
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 #include "harness/transcript/lines.h"
+#include "harness/transcript/script/checked_request.h"
 #include "harness/transcript/script/directive.h"
 #include "harness/transcript/script/fill_in.h"
 #include "harness/transcript/script/pattern.h"
@@ -90,7 +91,12 @@ class Parser {
     absl::StatusOr<Json> json = ParseObject(line->text);
     if (!json.ok()) return At(*line, MessageOf(json.status()));
     NameTheRun(*json);
+    const std::optional<Json> about_keys =
+        script_.check && IsAboutKeys(*json) ? std::optional(*json) : std::nullopt;
     absl::StatusOr<Step> step = StepOf(line->text, *std::move(json), script_.run);
+    if (step.ok() && about_keys && script_.check && std::holds_alternative<Input>(*step)) {
+      step = ParseCheckedRequest(*about_keys, *script_.check);
+    }
     if (!step.ok()) return At(*line, MessageOf(step.status()));
     line->step = *std::move(step);
     const auto* const unanswered = std::get_if<Unanswered>(&line->step);
@@ -124,6 +130,11 @@ class Parser {
   // Checks whether the nodes that a step is about are nodes of this run. With another name, a fault
   // would never happen, and a claim would always hold.
   absl::Status Check(const Input& input) {
+    has_requests_ = true;
+    if (script_.check && input.request) {
+      if (absl::Status status = CheckId(input.request->src, input.request->msg_id); !status.ok())
+        return status;
+    }
     if (absl::Status status = CheckNode(input.node); !status.ok() || !input.has_captures) {
       return status;
     }
@@ -171,6 +182,41 @@ class Parser {
   absl::Status Check(const Drop& drop) { return Mention({drop.from, drop.to}); }
   absl::Status Check(const Heal&) { return absl::OkStatus(); }
   absl::Status Check(const Show&) { return absl::OkStatus(); }
+  absl::Status Check(const Hold& hold) { return Mention(hold.link); }
+  absl::Status Check(const Overtake& overtake) { return Mention(overtake.link); }
+  absl::Status Check(const Release& release) { return Mention(release.link); }
+  absl::Status Check(const Pause& pause) { return CheckNode(pause.node); }
+  absl::Status Check(const Resume& resume) { return CheckNode(resume.node); }
+  absl::Status Check(const InTurn&) { return absl::OkStatus(); }
+  absl::Status Check(const Await& await) { return Mention({await.from, await.to}); }
+  absl::Status Check(const Roles& roles) {
+    has_requests_ = true;
+    if (!script_.starts_itself || roles.captures.size() > script_.run.size()) {
+      return absl::InvalidArgumentError(
+          R"("roles" needs a "start" above it, with a node for each role)");
+    }
+    absl::Status status = Mention(roles.among);
+    for (const std::string& role : roles.captures) captures_.emplace(CaptureName(role), Json());
+    return status;
+  }
+  absl::Status Check(const CheckReplies& check) {
+    if (!std::exchange(script_.check, check.workload) && !has_requests_) return absl::OkStatus();
+    return absl::InvalidArgumentError(R"(write "check" once, above all requests and "roles")");
+  }
+  absl::Status Check(const CheckedRequest& step) {
+    if (!script_.starts_itself)
+      return absl::InvalidArgumentError(R"("check" needs a "start" above the first request)");
+    checked_clients_.insert(step.client);
+    absl::Status status = CheckNode(step.node);
+    if (step.request.msg_id) status.Update(CheckId(step.client, *step.request.msg_id));
+    return status;
+  }
+  absl::Status Check(const Burst& burst) { return NeedsCheck({burst.node}); }
+  absl::Status Check(const ReadBack& read_back) { return NeedsCheck(read_back.nodes); }
+  absl::Status Check(const IfServed& condition) {
+    if (!script_.check || checked_clients_.contains(condition.client)) return NeedsCheck({});
+    return absl::InvalidArgumentError(Concat("\"", condition.client, "\" has sent no request yet"));
+  }
   absl::Status Check(const Start& start) {
     if (!script_.starts_itself && !script_.run.empty()) {
       return absl::InvalidArgumentError("the first \"start\" must come before all messages");
@@ -187,6 +233,18 @@ class Parser {
       }
     }
     return absl::OkStatus();
+  }
+
+  absl::Status NeedsCheck(const std::vector<std::string>& nodes) {
+    if (script_.check) return Mention(nodes);
+    return absl::InvalidArgumentError(
+        R"(this needs {"check": "ryw"} or {"check": "lin-kv"} above it)");
+  }
+
+  // The checker would take a late reply for that to the later request.
+  absl::Status CheckId(const std::string& client, int64_t msg_id) {
+    if (ids_.emplace(client, msg_id).second) return absl::OkStatus();
+    return absl::InvalidArgumentError(Concat(client, " has used the msg_id ", msg_id, " already"));
   }
 
   // Checks the patterns in an expected value and notes its captures.
@@ -254,6 +312,9 @@ class Parser {
   Script& script_;
   const ScriptLine* line_ = nullptr;  // the one that is being parsed
   std::set<std::string> services_;
+  bool has_requests_ = false;
+  std::set<std::string> checked_clients_;
+  std::set<std::pair<std::string, int64_t>> ids_;
   std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;  // nodes and services
   Captures captures_;  // those of the lines so far; the values do not matter
 };
@@ -354,6 +415,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   if (absl::Status status = parser.CheckMentioned(); !status.ok()) return status;
   if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
+  if (script.check) FindExpectedLines(&script.lines);
   ApplyRedactions(&script);
   return script;
 }

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "common/json/json.h"
 #include "harness/transcript/script/redaction.h"
+#include "harness/workload/workload.h"
 
 namespace tidemark::transcript {
 
@@ -100,10 +101,67 @@ struct Show {
 struct CloseStdin {
   std::string node;
 };
+// Each of these three is about {from, to}, or about all links of {node}, or about all links if
+// empty.
+struct Hold {
+  std::vector<std::string> link;
+};
+struct Overtake {
+  std::vector<std::string> link;
+};
+struct Release {
+  std::vector<std::string> link;
+};
+struct Pause {
+  std::string node;
+};
+struct Resume {
+  std::string node;
+};
+// From here on, a client's request waits for the reply to its previous one.
+struct InTurn {
+  bool on = false;
+};
+// Waits for a leader. The first capture gets its name, and the others those of its followers.
+struct Roles {
+  std::vector<std::string> captures;
+  std::vector<std::string> among;  // empty: all nodes
+};
+// Waits until one node sends a message to another.
+struct Await {
+  std::string from;
+  std::string to;
+};
+// The history checker judges the replies. The steps below are only for such a transcript.
+struct CheckReplies {
+  workload::Workload workload = workload::Workload::kRyw;
+};
+struct CheckedRequest {
+  std::string client;
+  std::string node;
+  workload::Request request;
+  bool has_session = false;
+  std::optional<int64_t> wait_ms;  // how long later lines wait for the reply
+  bool has_expected_line = false;
+};
+// Writes so many new keys at once, and does not wait for the replies.
+struct Burst {
+  int64_t count = 0;
+  std::string node;
+};
+// The lines below are carried out only if the client's last request has succeeded.
+struct IfServed {
+  std::string client;
+  std::string otherwise;  // for the output; may be empty
+};
+struct ReadBack {
+  std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
+};
 
-using Step =
-    std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal, Kill,
-                 Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs>;
+using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal,
+                          Kill, Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact,
+                          RetryMs, Hold, Overtake, Release, Pause, Resume, InTurn, Roles, Await,
+                          CheckReplies, CheckedRequest, Burst, IfServed, ReadBack>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1
@@ -119,6 +177,7 @@ struct Script {
   bool starts_itself = false;  // has a `start`
   bool restarts_with_data = false;
   bool expects = false;  // has a line that can fail to match
+  std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
 };
 

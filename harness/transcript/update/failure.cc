@@ -49,6 +49,7 @@ std::string WhatIsWrong(const Script& script, const Mismatch& mismatch) {
     case Mismatch::Kind::kForbidden:
       return WithoutNumber(mismatch.actual);
     case Mismatch::Kind::kCannot:
+    case Mismatch::Kind::kViolation:
       return mismatch.actual;
     case Mismatch::Kind::kUnanswered:
       return script.lines[mismatch.line].text;

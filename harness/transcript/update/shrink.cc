@@ -79,6 +79,21 @@ Json Weakened(const Json& expected, const Keep& keep) {
   return weakened;
 }
 
+// Returns whether a checked script finds the leader and writes there before it does anything else.
+bool BeginsWithWrite(const Script& script) {
+  std::string leader;
+  for (const ScriptLine& line : script.lines) {
+    if (const auto* roles = std::get_if<Roles>(&line.step)) {
+      leader = roles->captures[0];
+    } else if (!leader.empty() && !std::holds_alternative<Silent>(line.step)) {
+      const auto* const first = std::get_if<CheckedRequest>(&line.step);
+      return first != nullptr && first->node == leader &&
+             first->request.function == check::Function::kWrite;
+    }
+  }
+  return false;
+}
+
 class Shrinker {
  public:
   Shrinker(const Script& script, const PlayOptions& options) : script_(script), options_(options) {
@@ -94,7 +109,7 @@ class Shrinker {
     std::vector<Unit> units = UnitsOf(script_);
     Weaken(units, played);
     RemoveUnits(&units);
-    RemoveNodes(units);
+    if (!script_.check) RemoveNodes(units);
     return Shrunk{TextOf(units), script_.lines.size(), CountLines(units), replays_};
   }
 
@@ -180,7 +195,9 @@ class Shrinker {
 
   bool FailsAlike(const std::vector<Unit>& units) {
     const absl::StatusOr<Script> script = ParseScript(TextOf(units));
-    if (!script.ok()) return false;
+    if (!script.ok() || script->check != script_.check || options_.cancelled()) return false;
+    // Otherwise a correct node might serve nothing, and fail too.
+    if (BeginsWithWrite(script_) && !BeginsWithWrite(*script)) return false;
     ++replays_;
     Progress::Emit(Concat("replay ", replays_));
     return FailureOf(*script, Play(*script, options_)) == failure_;

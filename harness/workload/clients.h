@@ -1,6 +1,6 @@
 // The clients of a run: what each remembers, what they asked, and the history for the checkers.
-#ifndef TIDEMARK_HARNESS_RUN_CLIENTS_H_
-#define TIDEMARK_HARNESS_RUN_CLIENTS_H_
+#ifndef TIDEMARK_HARNESS_WORKLOAD_CLIENTS_H_
+#define TIDEMARK_HARNESS_WORKLOAD_CLIENTS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -8,13 +8,14 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/json/json.h"
 #include "harness/check/history.h"
-#include "harness/run/testbed.h"
+#include "harness/workload/transport.h"
 
-namespace tidemark::run {
+namespace tidemark::workload {
 
 // Maelstrom's error codes.
 constexpr int64_t kNotSupported = 10;
@@ -22,19 +23,13 @@ constexpr int64_t kMalformed = 12;
 constexpr int64_t kKeyDoesNotExist = 20;
 constexpr int64_t kPreconditionFailed = 22;
 
-struct Request {
-  check::Function function = check::Function::kRead;  // read, ryw_read, write or cas
-  json::Json key;
-  json::Json value;  // of a write, or the new one of a cas
-  json::Json from;
-  bool prefer_follower = true;
-};
-
 // A request and what came of it.
 struct Call {
   check::Function function = check::Function::kRead;
   std::string client;
   std::string node;
+  std::string leader;   // when it was sent; empty if that is not known
+  std::string replier;  // a node may let another one reply
   json::Json request;
   std::optional<json::Json> reply;
   Time invoked;
@@ -42,8 +37,13 @@ struct Call {
   bool found = false;                // a read has found a value
   bool ok = false;                   // acknowledged, or a read that found no such key
   bool served = false;               // ok, or a cas that found another value or none
-  const Call* index_from = nullptr;  // the write whose commit_index a ryw_read carries
+  std::optional<size_t> index_from;  // the write whose commit_index a ryw_read carries
 
+  bool open() const { return ended == Time::Never(); }
+  bool IsRead() const;
+  const json::Json& key() const { return *request.Find("key"); }
+  // Returns whether the reply shows that another node than `node` has served the request.
+  bool Redirected() const;
   // Returns the member of the reply if it is an integer.
   std::optional<int64_t> Integer(const char* member) const;
   std::optional<int64_t> ErrorCode() const;
@@ -57,7 +57,7 @@ struct Client {
   uint64_t session = 0;
   std::optional<json::Json> token;  // absent: it sends none
   int64_t index = 0;                // the largest commit_index that it has got
-  const Call* index_from = nullptr;
+  std::optional<size_t> index_from;
   std::optional<size_t> open;  // the number of its call
   Time deadline;
   Then then;
@@ -65,10 +65,16 @@ struct Client {
 
 class Clients {
  public:
-  explicit Clients(Testbed* bed);
+  explicit Clients(Transport* transport);
   ~Clients();
 
-  Client* Add();
+  Client* Add() { return Named(transport_.NewClient()); }
+  // Adds the client if it is new.
+  Client* Named(const std::string& name);
+  // Leaves the msg_ids up to this one to requests that name their own.
+  void ReserveIds(int64_t last) { last_id_ = last; }
+  // For Call::leader.
+  void set_leader(std::string leader) { leader_ = std::move(leader); }
   // Gives up the client's open request, if it has one. `then` is called when this one ends, also
   // without an answer.
   const Call& Ask(Client* client, const std::string& node, const Request& request, Duration timeout,
@@ -89,14 +95,16 @@ class Clients {
 
  private:
   void End(Client* client, const Reply* reply);
-  void TakeAnswer(Client* client, Call* call, check::Operation* op);
+  void TakeAnswer(Client* client, size_t number);
 
-  Testbed& bed_;
+  Transport& transport_;
   std::deque<Client> clients_;
   std::deque<Call> calls_;
   check::History history_;
+  int64_t last_id_ = 0;
+  std::string leader_;
 };
 
-}  // namespace tidemark::run
+}  // namespace tidemark::workload
 
-#endif  // TIDEMARK_HARNESS_RUN_CLIENTS_H_
+#endif  // TIDEMARK_HARNESS_WORKLOAD_CLIENTS_H_

@@ -1,6 +1,6 @@
 // What happened to the messages and the nodes of a run, for its page and its verdict.
-#ifndef TIDEMARK_HARNESS_RUN_TRACE_H_
-#define TIDEMARK_HARNESS_RUN_TRACE_H_
+#ifndef TIDEMARK_HARNESS_WORKLOAD_TRACE_H_
+#define TIDEMARK_HARNESS_WORKLOAD_TRACE_H_
 
 #include <cstddef>
 #include <deque>
@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "common/base/time.h"
-#include "harness/run/options.h"
+#include "harness/workload/workload.h"
 
-namespace tidemark::run {
+namespace tidemark::workload {
 
 class Trace {
  public:
@@ -29,14 +29,18 @@ class Trace {
     Time to;           // Never: it lasts
     std::string node;  // empty: it is about several
     std::string text;
+    // The lines of a transcript that begin and end it; only for random faults.
+    std::string begin_lines = {};
+    std::string end_lines = {};
   };
 
   // Keeps only the beginning of a long message, and of too many messages the latest.
   void Add(Time sent, Time arrived, std::string_view line);
 
-  void Begin(Fault fault, Time now, std::string node, std::string text);
-  // Ends all spells of this kind.
-  void End(Fault fault, Time now);
+  void Begin(Fault fault, Time now, std::string node, std::string text,
+             std::string begin_lines = "", std::string end_lines = "");
+  // Ends the spells of this kind whose text contains `words`.
+  void End(Fault fault, Time now, std::string_view words = "");
   // Returns the spells that touch this span of time.
   std::vector<const FaultPeriod*> During(Time from, Time to) const;
 
@@ -50,6 +54,6 @@ class Trace {
   std::vector<FaultPeriod> spells_;
 };
 
-}  // namespace tidemark::run
+}  // namespace tidemark::workload
 
-#endif  // TIDEMARK_HARNESS_RUN_TRACE_H_
+#endif  // TIDEMARK_HARNESS_WORKLOAD_TRACE_H_

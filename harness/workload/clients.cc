@@ -1,4 +1,4 @@
-#include "harness/run/clients.h"
+#include "harness/workload/clients.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,7 +7,7 @@
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
 
-namespace tidemark::run {
+namespace tidemark::workload {
 namespace {
 
 using check::Function;
@@ -30,10 +30,10 @@ bool HasText(const Json& body, const char* member, const std::string& text) {
   return found != nullptr && found->is_string() && found->string_value() == text;
 }
 
-Json BodyOf(const Request& request, const Client& client, size_t msg_id) {
+Json BodyOf(const Request& request, const Client& client, int64_t msg_id) {
   std::vector<Json::Member> body = {
       {"type", Json::String(std::string(check::FunctionName(request.function)))},
-      {"msg_id", Json::Number(uint64_t{msg_id})},
+      {"msg_id", Json::Number(msg_id)},
       {"key", request.key}};
   if (request.function == Function::kWrite) body.emplace_back("value", request.value);
   if (request.function == Function::kCas) {
@@ -51,9 +51,7 @@ Json BodyOf(const Request& request, const Client& client, size_t msg_id) {
 // Returns the index of the state that a follower says it has read; 0 if it does not say. A reply
 // that was redirected may still name what the follower that was behind had applied.
 uint64_t FollowersIndex(const Call& call) {
-  if (!HasText(*call.reply, "served_by", call.node)) return 0;
-  const Json* const reason = call.reply->Find("reason");
-  if (reason != nullptr && reason->Canonical().find("leader") != std::string::npos) return 0;
+  if (!HasText(*call.reply, "served_by", call.node) || call.Redirected()) return 0;
   return static_cast<uint64_t>(
       std::clamp(std::max(call.Integer("follower_applied_index").value_or(0),
                           call.Integer("proved_index").value_or(0)),
@@ -61,6 +59,17 @@ uint64_t FollowersIndex(const Call& call) {
 }
 
 }  // namespace
+
+bool Call::IsRead() const { return Reads(function); }
+
+bool Call::Redirected() const {
+  if (!reply) return false;
+  const Json* const server = reply->Find("served_by");
+  const Json* const reason = reply->Find("reason");
+  return replier != node ||
+         (server != nullptr && server->is_string() && server->string_value() != node) ||
+         (reason != nullptr && reason->Canonical().find("leader") != std::string::npos);
+}
 
 std::optional<int64_t> Call::Integer(const char* member) const {
   const Json* const value = reply ? reply->Find(member) : nullptr;
@@ -71,12 +80,15 @@ std::optional<int64_t> Call::ErrorCode() const {
   return reply && HasText(*reply, "type", "error") ? Integer("code") : std::nullopt;
 }
 
-Clients::Clients(Testbed* bed) : bed_(*bed) {}
+Clients::Clients(Transport* transport) : transport_(*transport) {}
 Clients::~Clients() = default;
 
-Client* Clients::Add() {
+Client* Clients::Named(const std::string& name) {
+  const auto known = std::find_if(clients_.begin(), clients_.end(),
+                                  [&](const Client& one) { return one.name == name; });
+  if (known != clients_.end()) return &*known;
   Client& client = clients_.emplace_back();
-  client.name = bed_.NewClient();
+  client.name = name;
   client.session = clients_.size();
   return &client;
 }
@@ -88,8 +100,9 @@ const Call& Clients::Ask(Client* client, const std::string& node, const Request&
   call.function = request.function;
   call.client = client->name;
   call.node = node;
-  call.request = BodyOf(request, *client, calls_.size());
-  call.invoked = bed_.Send(client->name, node, call.request);
+  call.leader = leader_;
+  call.request = BodyOf(request, *client, request.msg_id ? *request.msg_id : ++last_id_);
+  call.invoked = transport_.Send(client->name, node, call.request);
   call.index_from = client->index_from;
 
   check::Operation op;
@@ -125,7 +138,7 @@ const Call* Clients::Hear(const Reply& reply) {
 
 void Clients::Expire() {
   for (Client& client : clients_) {
-    if (!client.open || client.deadline > bed_.Now()) continue;
+    if (!client.open || client.deadline > transport_.Now()) continue;
     const Call& call = calls_[*client.open];
     End(&client, nullptr);
     if (const Then then = std::exchange(client.then, nullptr)) then(call);
@@ -150,10 +163,11 @@ void Clients::End(Client* client, const Reply* reply) {
   const size_t number = std::exchange(client->open, std::nullopt).value_or(0);
   Call& call = calls_[number];
   check::Operation& op = history_.operations()[number];
-  call.ended = reply != nullptr ? reply->at : bed_.Now();
+  call.ended = reply != nullptr ? reply->at : transport_.Now();
   if (reply != nullptr) {
     call.reply = reply->body;
-    TakeAnswer(client, &call, &op);
+    call.replier = reply->node;
+    TakeAnswer(client, number);
   }
   if (!call.ok && !Reads(call.function) && !IsDefinite(call.ErrorCode())) return;
   op.outcome = call.ok ? Outcome::kOk : Outcome::kFailed;
@@ -162,7 +176,9 @@ void Clients::End(Client* client, const Reply* reply) {
 
 // The index of a write stays out of the history. The checkers would take it for the write's own
 // place in the log, but a node may answer with any later index that is committed.
-void Clients::TakeAnswer(Client* client, Call* call, check::Operation* op) {
+void Clients::TakeAnswer(Client* client, size_t number) {
+  Call* const call = &calls_[number];
+  check::Operation* const op = &history_.operations()[number];
   const Json& reply = *call->reply;
   const std::optional<int64_t> code = call->ErrorCode();
   const Json* const value = reply.Find("value");
@@ -195,8 +211,8 @@ void Clients::TakeAnswer(Client* client, Call* call, check::Operation* op) {
   if (op->function == Function::kWrite && index >= client->index &&
       index <= json::kMaxSafeInteger) {
     client->index = index.value_or(0);
-    client->index_from = call;
+    client->index_from = number;
   }
 }
 
-}  // namespace tidemark::run
+}  // namespace tidemark::workload

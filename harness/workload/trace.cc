@@ -1,4 +1,4 @@
-#include "harness/run/trace.h"
+#include "harness/workload/trace.h"
 
 #include <optional>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "cluster/envelope.h"
 #include "common/text/one_line.h"
 
-namespace tidemark::run {
+namespace tidemark::workload {
 
 void Trace::Add(Time sent, Time arrived, std::string_view line) {
   constexpr size_t kMaxMessages = 50'000;
@@ -20,13 +20,16 @@ void Trace::Add(Time sent, Time arrived, std::string_view line) {
   has_all_messages_ = false;
 }
 
-void Trace::Begin(Fault fault, Time now, std::string node, std::string text) {
-  spells_.push_back({fault, now, Time::Never(), std::move(node), std::move(text)});
+void Trace::Begin(Fault fault, Time now, std::string node, std::string text,
+                  std::string begin_lines, std::string end_lines) {
+  spells_.push_back({fault, now, Time::Never(), std::move(node), std::move(text),
+                     std::move(begin_lines), std::move(end_lines)});
 }
 
-void Trace::End(Fault fault, Time now) {
+void Trace::End(Fault fault, Time now, std::string_view words) {
   for (FaultPeriod& spell : spells_) {
-    if (spell.fault == fault && spell.to == Time::Never()) spell.to = now;
+    const bool meant = spell.fault == fault && spell.text.find(words) != std::string::npos;
+    if (meant && spell.to == Time::Never()) spell.to = now;
   }
 }
 
@@ -38,4 +41,4 @@ std::vector<const Trace::FaultPeriod*> Trace::During(Time from, Time to) const {
   return found;
 }
 
-}  // namespace tidemark::run
+}  // namespace tidemark::workload

@@ -1,0 +1,14 @@
+// The transcripts of the folder `scenarios`, in the order of their names.
+#ifndef TIDEMARK_HARNESS_RUN_BUILT_IN_SCENARIOS_H_
+#define TIDEMARK_HARNESS_RUN_BUILT_IN_SCENARIOS_H_
+
+#include <string_view>
+#include <vector>
+
+namespace tidemark::run {
+
+std::vector<std::string_view> BuiltInScenarios();
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_BUILT_IN_SCENARIOS_H_

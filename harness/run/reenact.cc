@@ -1,0 +1,103 @@
+#include "harness/run/reenact.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "common/base/concat.h"
+#include "harness/workload/explanation.h"
+
+namespace tidemark::run {
+namespace {
+
+using json::Json;
+using workload::Call;
+using Events = std::multimap<Time, std::string>;
+
+// Returns the nodes, with the one first that has sent the most messages just before this time.
+std::vector<std::string> LeaderFirst(const workload::Result& result, Time at) {
+  std::map<std::string, int> sent;
+  for (const workload::Trace::Message& message : result.trace.messages()) {
+    const bool recent = message.sent <= at && message.sent > at - Duration::Millis(300);
+    if (recent && std::ranges::count(result.names, message.to) != 0) ++sent[message.from];
+  }
+  std::vector<std::string> names = result.names;
+  std::ranges::stable_sort(names, [&](const auto& a, const auto& b) { return sent[a] > sent[b]; });
+  return names;
+}
+
+std::string RequestLine(const Call& call, bool waits) {
+  Json body = call.request;
+  std::erase_if(body.mutable_members(),
+                [](const Json::Member& member) { return member.first == "msg_id"; });
+  for (auto& [name, value] : body.mutable_members()) {
+    if (name == "session") value = Json::Object();
+  }
+  return Concat(R"({"src": ")", call.client, R"(", "dest": ")", call.node, R"(", "body": )",
+                body.Spaced(), waits ? "" : R"(, "wait_ms": 0)", "}\n");
+}
+
+// Adds the requests that the violation names, and the last few that their clients sent for that key
+// before.
+void AddRequests(const workload::Result& failed, const std::vector<size_t>& named, Events* events) {
+  int more = 4;
+  for (size_t i = std::ranges::max(named) + 1; i-- > 0;) {
+    const Call& call = failed.calls[i];
+    const bool related = call.served && std::ranges::any_of(named, [&](size_t other) {
+                           return failed.calls[other].client == call.client &&
+                                  failed.calls[other].key() == call.key();
+                         });
+    if (std::ranges::count(named, i) == 0 && (!related || more-- <= 0)) continue;
+    const bool overlaps_fault = std::ranges::any_of(failed.trace.spells(), [&](const auto& spell) {
+      const auto during = [&](Time at) { return call.invoked < at && at < call.ended; };
+      return during(spell.from) || during(spell.to);
+    });
+    events->emplace(call.invoked, RequestLine(call, call.reply && !overlaps_fault));
+  }
+}
+
+}  // namespace
+
+std::string Reenact(const workload::Result& failed, bool other_writes) {
+  const std::vector<size_t> named = Explain(failed).calls;
+  if (named.empty()) return "";
+  Events events;
+  AddRequests(failed, named, &events);
+  const Time first_request = events.begin()->first, end = failed.calls[named[0]].ended;
+  for (const auto* spell : failed.trace.During(first_request - Duration::Millis(500), end)) {
+    events.emplace(spell->from, spell->begin_lines);
+    if (spell->to < end) events.emplace(spell->to, spell->end_lines);
+  }
+
+  std::vector<std::pair<std::string, std::string>> roles;
+  std::vector<std::string> captures;
+  for (const std::string& name :
+       LeaderFirst(failed, std::max(events.begin()->first, failed.calls[0].ended))) {
+    captures.push_back(roles.empty() ? "\"$L\"" : Concat("\"$F", roles.size(), "\""));
+    roles.emplace_back(Concat("\"", name, "\""), captures.back());
+  }
+  std::string text = Concat(
+      R"({"start": [")", absl::StrJoin(failed.names, R"(", ")"), "\"]}\n", R"({"check": ")",
+      NameOf(failed.workload), "\"}\n", R"({"roles": [)", absl::StrJoin(captures, ", "), "]}\n",
+      R"({"src": "c100", "dest": "$L", "body": {"type": "write", "key": "x", "value": "first"}})",
+      "\n");
+  if (other_writes) {
+    const int64_t writes = std::ranges::count_if(
+        failed.calls, [](const Call& call) { return call.ok && !call.IsRead(); });
+    ConcatTo(&text, R"({"burst": )", std::clamp<int64_t>(writes, 1, 1000), R"(, "to": "$L"})", "\n",
+             R"({"advance_ms": 500})", "\n");
+  }
+  Time last = events.begin()->first;
+  for (const auto& [at, lines] : events) {
+    if (const int64_t ms = (at - std::exchange(last, at)).ToMillis(); ms >= 2)
+      ConcatTo(&text, R"({"advance_ms": )", ms, "}\n");
+    text += absl::StrReplaceAll(lines, roles);
+  }
+  return text + R"({"read_back": true})" + "\n";
+}
+
+}  // namespace tidemark::run

@@ -1,0 +1,29 @@
+// Turns a failed run into a short transcript that fails too.
+#ifndef TIDEMARK_HARNESS_RUN_REGRESSION_TEST_H_
+#define TIDEMARK_HARNESS_RUN_REGRESSION_TEST_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/run/scenario_runner.h"
+
+namespace tidemark::run {
+
+struct RegressionTest {
+  std::string text;
+  size_t replays = 0;
+  size_t failures = 0;
+};
+
+// Returns the transcript that failed most reliably within a minute. `origin` is the scenario of
+// `failed`, or null if that had random requests. `others` may show the same fault.
+std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
+                                                 const Scenario* origin,
+                                                 std::vector<Scenario> others,
+                                                 ScenarioRunner* runner);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_REGRESSION_TEST_H_

@@ -1,0 +1,141 @@
+#include "harness/run/scenario_runner.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <list>
+#include <optional>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "harness/run/signals.h"
+#include "harness/transcript/files.h"
+
+namespace tidemark::run {
+namespace {
+
+std::string TroubleOf(const transcript::Played& played, const transcript::Script& script,
+                      const transcript::PlayOptions& play) {
+  using Kind = transcript::Mismatch::Kind;
+  const auto stderr_of = [&](const std::string& node) {
+    const std::string tail = transcript::TailOf(StderrFile(play, node), 20);
+    return tail.empty()
+               ? ""
+               : Concat("\nThe end of ", node, "'s stderr:\n",
+                        ManyLines(tail.substr(tail.size() - std::min<size_t>(tail.size(), 3000))));
+  };
+  if (!played.run.ok()) {
+    const std::string node = played.run_error.substr(0, played.run_error.find(' '));
+    return Concat(OneLine(played.run_error), ".", script.run.contains(node) ? stderr_of(node) : "");
+  }
+  if (!played.mismatch || played.mismatch->kind == Kind::kViolation) return "";
+  const transcript::Mismatch& mismatch = *played.mismatch;
+  const std::string what = OneLine(mismatch.actual, 500);
+  if (mismatch.kind == Kind::kCannot) return Concat("No answer was wrong, but ", what, ".");
+  const bool ended = what.starts_with(R"({"exit": )");
+  return Concat(mismatch.node,
+                ended ? " ended by itself: " : " printed a line that is no reply to a request: ",
+                what, stderr_of(mismatch.node));
+}
+
+// Returns nothing if it was cancelled.
+std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
+                                      const transcript::PlayOptions& play) {
+  const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
+  if (!script.ok())
+    return PlayedScenario{scenario, {{}, OneLine(script.status().ToString()), play.dir}};
+  transcript::Played played = transcript::Play(*script, play);
+  if (!played.mismatch && played.run.ok()) {
+    std::error_code error;
+    std::filesystem::remove_all(play.dir, error);  // it may be in memory
+  }
+  if (absl::IsCancelled(played.run) || !played.checked) return std::nullopt;
+  Outcome outcome = {*std::move(played.checked), TroubleOf(played, *script, play), play.dir};
+  if (!played.not_carried_out.empty()) {
+    const std::string& first = played.not_carried_out[0];
+    outcome.result.notes.push_back(Concat("Not carried out: ", scenario.title, " (",
+                                          OneLine(first.substr(first.find(' ') + 1)), ")."));
+  }
+  return PlayedScenario{scenario, std::move(outcome)};
+}
+
+}  // namespace
+
+ScenarioRunner::ScenarioRunner(const Options& options, Workload workload, const Dialect& dialect,
+                               const Conditions& conditions,
+                               std::function<std::string()> new_folder, StatusLine* status)
+    : options_(options),
+      workload_(workload),
+      dialect_(dialect),
+      conditions_(conditions),
+      new_folder_(std::move(new_folder)),
+      status_(*status) {}
+
+bool ScenarioRunner::OutOfTime() const {
+  return CaughtSignal() != 0 || Time() + status_.Elapsed() >= deadline_;
+}
+
+size_t ScenarioRunner::jobs() const {
+  constexpr int kMaxProcesses = 24;
+  if (conditions_.shares_files) return 1;
+  return static_cast<size_t>(options_.jobs > 0 ? options_.jobs
+                                               : std::max(1, kMaxProcesses / options_.nodes));
+}
+
+std::string ScenarioRunner::TextOf(const Scenario& scenario) const {
+  return Adapted(scenario.text, workload_, dialect_, options_, conditions_.shares_files);
+}
+
+transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
+  transcript::PlayOptions play;
+  play.command = options_.command;
+  play.dir = new_folder_();
+  play.real_clock = true;
+  play.election_wait = options_.ElectionLimit();
+  play.start_wait = options_.RecoveryLimit();
+  play.own_folder = conditions_.own_folder;
+  play.cancelled = [this] { return OutOfTime(); };
+  return play;
+}
+
+std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& scenarios,
+                                                 Until until) {
+  std::vector<PlayedScenario> ended;
+  std::atomic<bool> enough = false;
+  const auto cancelled = [&] { return enough || OutOfTime(); };
+  std::list<std::future<std::optional<PlayedScenario>>> running;
+  Time next_start;
+  for (auto next = scenarios.begin();
+       !running.empty() || (next != scenarios.end() && !cancelled());) {
+    const Time now = Time() + status_.Elapsed();
+    if (next != scenarios.end() && !cancelled() && running.size() < jobs() && now >= next_start) {
+      if (deadline_ == Time::Never()) status_.Begin(next->title);
+      transcript::PlayOptions play = NewPlayOptions();
+      play.cancelled = cancelled;
+      running.push_back(
+          std::async(std::launch::async, PlayOne, *next, TextOf(*next), std::move(play)));
+      next_start = now + std::min(conditions_.init_time, Duration::Millis(1000));
+      ++next;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    running.remove_if([&](auto& future) {
+      if (future.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
+      if (std::optional<PlayedScenario> played = future.get()) {
+        // After trouble, those that run may still show the wrong answer behind it.
+        if (until == Until::kViolation && played->outcome.failed()) next = scenarios.end();
+        if (until == Until::kViolation && !played->outcome.result.violations.empty()) enough = true;
+        ended.push_back(*std::move(played));
+      }
+      return true;
+    });
+    status_.Update(Concat(ended.size(), " of ", scenarios.size(), " transcripts played"));
+  }
+  return ended;
+}
+
+}  // namespace tidemark::run

@@ -1,0 +1,59 @@
+// Plays scenarios, each on fresh nodes, and several at a time.
+#ifndef TIDEMARK_HARNESS_RUN_SCENARIO_RUNNER_H_
+#define TIDEMARK_HARNESS_RUN_SCENARIO_RUNNER_H_
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "harness/run/outcome.h"
+#include "harness/run/scenario.h"
+#include "harness/run/status_line.h"
+#include "harness/transcript/player.h"
+
+namespace tidemark::run {
+
+// What the node needs of the machine.
+struct Conditions {
+  bool own_folder = true;
+  bool shares_files = false;  // so clusters must take turns, and use different keys
+  Duration init_time;  // clusters start so far apart, because a start takes the most CPU time
+};
+
+struct PlayedScenario {
+  Scenario scenario;
+  Outcome outcome;
+};
+
+class ScenarioRunner {
+ public:
+  // All must outlive this object. `new_folder` returns an empty folder.
+  ScenarioRunner(const Options& options, Workload workload, const Dialect& dialect,
+                 const Conditions& conditions, std::function<std::string()> new_folder,
+                 StatusLine* status);
+
+  enum class Until { kAllHaveEnded, kViolation };
+  // Returns those that have ended, in that order. A signal or the deadline cancels the others.
+  std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
+
+  // From now on, nothing is announced, and nothing goes on for longer than this.
+  void LimitTo(Duration limit) { deadline_ = Time() + status_.Elapsed() + limit; }
+  bool OutOfTime() const;
+  size_t jobs() const;
+  std::string TextOf(const Scenario& scenario) const;
+  transcript::PlayOptions NewPlayOptions() const;
+
+ private:
+  const Options& options_;
+  const Workload workload_;
+  const Dialect& dialect_;
+  const Conditions& conditions_;
+  const std::function<std::string()> new_folder_;
+  StatusLine& status_;
+  Time deadline_ = Time::Never();
+};
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_SCENARIO_RUNNER_H_

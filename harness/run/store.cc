@@ -1,0 +1,106 @@
+#include "harness/run/store.h"
+
+#include <cstdio>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+#include "cluster/world.h"
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "common/process/workspace_path.h"
+#include "common/text/atomic_file.h"
+#include "common/text/one_line.h"
+#include "common/text/shell_word.h"
+#include "harness/check/formats/jsonl.h"
+#include "harness/report/page.h"
+#include "harness/run/picture.h"
+#include "harness/run/program.h"
+#include "harness/transcript/terminal.h"
+
+namespace tidemark::run {
+namespace {
+
+namespace fs = std::filesystem;
+
+std::string PathOf(const Options& options, Workload workload, std::string_view ending) {
+  return fs::path(options.store) / Concat(NameOf(workload), ending);
+}
+
+std::string TestPath(const Options& options) { return fs::path(options.store) / "failure.jsonl"; }
+
+void PrintRow(const char* label, const std::string& text) {
+  std::printf("  %-15s %s\n", label, OneLine(text).c_str());
+  std::fflush(stdout);
+}
+
+bool Save(const std::string& path, const std::string& text) {
+  const absl::Status written = WriteFileAtomically(path, text);
+  if (!written.ok()) transcript::ReportError("run", MessageOf(written));
+  return written.ok();
+}
+
+// Returns false if there is nothing to copy.
+bool CopyResult(const fs::path& from, const std::string& to) {
+  using Copy = fs::copy_options;
+  std::error_code error;
+  if (!fs::exists(from, error) || (fs::is_directory(from, error) && fs::is_empty(from, error)))
+    return false;
+  fs::copy(from, to, Copy::recursive | Copy::copy_symlinks | Copy::overwrite_existing, error);
+  if (error) transcript::ReportError("run", Concat("cannot write ", to, ": ", error.message()));
+  return !error;
+}
+
+}  // namespace
+
+void RemoveOldResults(const Options& options) {
+  std::error_code error;
+  fs::remove(TestPath(options), error);
+  for (const Workload workload : {Workload::kRyw, Workload::kLinKv}) {
+    fs::remove(PathOf(options, workload, ".history"), error);
+    fs::remove(PathOf(options, workload, ".html"), error);
+    fs::remove_all(PathOf(options, workload, "-files"), error);
+    int node = 1;
+    while (fs::remove(PathOf(options, workload, Concat("-n", node, ".log")), error)) ++node;
+  }
+}
+
+void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict) {
+  const workload::Result& result = outcome.result;
+  const auto path = [&](std::string_view ending) {
+    return PathOf(options, result.workload, ending);
+  };
+  for (const std::string& node : result.names) {
+    CopyResult(fs::path(outcome.scratch) / (node + ".stderr"), path(Concat("-", node, ".log")));
+  }
+  if (!result.calls.empty()) {
+    PrintRow("the seed:", Concat(options.seed));
+    std::string history;
+    check::AppendJsonl(result.history, &history);
+    if (Save(path(".history"), history)) PrintRow("the history:", path(".history"));
+    report::Run picture = PictureOf(result, verdict);
+    picture.source = Concat("harness run --seed ", options.seed);
+    if (Save(path(".html"), report::Page(picture))) PrintRow("the page:", path(".html"));
+    PrintRow("nodes' stderr:", path("-n*.log"));
+  }
+  if (CopyResult(cluster::WorkFolder(outcome.scratch), path("-files")))
+    PrintRow("nodes' files:", path("-files"));
+}
+
+void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test) {
+  if (!test)
+    return PrintRow("the test:",
+                    "none, because no short transcript that fails was found within a minute");
+  if (!Save(TestPath(options), test->text)) return;
+  PrintRow("the test:", Concat(TestPath(options), " failed in ", test->failures, " of ",
+                               test->replays, " replays. To replay it:"));
+  const bool slow = options.ElectionLimit() > Options().ElectionLimit();
+  const std::string command =
+      Concat(HarnessCommand(), " replay --clock real ",
+             slow ? Concat("--timeout-ms ", options.ElectionLimit().ToMillis() / 3, " ") : "",
+             "--node ", ShellWord(AsOneWord(options.command)), " ", ShellPath(TestPath(options)));
+  std::printf("    %s\n", command.c_str());
+}
+
+}  // namespace tidemark::run

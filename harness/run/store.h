@@ -1,0 +1,22 @@
+// The folder with the results of a run. Its functions print the paths that they write.
+#ifndef TIDEMARK_HARNESS_RUN_STORE_H_
+#define TIDEMARK_HARNESS_RUN_STORE_H_
+
+#include <optional>
+
+#include "harness/run/options.h"
+#include "harness/run/outcome.h"
+#include "harness/run/regression_test.h"
+#include "harness/run/verdict.h"
+
+namespace tidemark::run {
+
+// They would be taken for this run's.
+void RemoveOldResults(const Options& options);
+
+void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict);
+void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test);
+
+}  // namespace tidemark::run
+
+#endif  // TIDEMARK_HARNESS_RUN_STORE_H_

@@ -1,0 +1,227 @@
+#include "harness/transcript/checker.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+#include "absl/strings/str_join.h"
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/nested_limits.h"
+#include "harness/workload/read_back.h"
+
+namespace tidemark::transcript {
+namespace {
+
+using json::Json;
+using workload::Call;
+
+// Returns a write with the types that the script uses, since a node may know only integers or only
+// strings. An integer key is the script's largest.
+workload::Request ModelWrite(const Script& script) {
+  workload::Request model;
+  for (const ScriptLine& line : script.lines) {
+    if (!std::holds_alternative<Input>(line.step) &&
+        !std::holds_alternative<CheckedRequest>(line.step))
+      continue;
+    const absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
+    const Json* const body = message.ok() ? message->Find("body") : nullptr;
+    const Json* const key = body == nullptr ? nullptr : body->Find("key");
+    if (key == nullptr) continue;
+    const bool larger =
+        key->is_number() && model.key.is_number() && key->AsInt64() > model.key.AsInt64();
+    if (model.key.is_null() || larger) model.key = *key;
+    if (model.value.is_null() && body->Find("value") != nullptr) model.value = *body->Find("value");
+  }
+  if (model.value.is_null()) model.value = model.key;
+  return model;
+}
+
+}  // namespace
+
+Checker::Checker(const Script& script, const PlayOptions& options, cluster::World* world,
+                 workload::Trace* trace, Conversation* conversation, std::function<void(Time)> step,
+                 const bool* stopped)
+    : script_(script),
+      options_(options),
+      world_(*world),
+      trace_(*trace),
+      conversation_(*conversation),
+      step_(std::move(step)),
+      stopped_(stopped),
+      names_(script.run.begin(), script.run.end()),
+      trial_(script.check.value_or(workload::Workload::kLinKv), this),
+      probes_(&trial_, ModelWrite(script)) {
+  int64_t last_id = 0;
+  for (const ScriptLine& line : script.lines) {
+    if (const auto* input = std::get_if<Input>(&line.step); input != nullptr && input->request) {
+      script_clients_.insert(input->request->src);
+      last_id = std::max(last_id, std::min(input->request->msg_id, json::kMaxSafeInteger));
+    } else if (const auto* checked = std::get_if<CheckedRequest>(&line.step)) {
+      script_clients_.insert(checked->client);
+      last_id = std::max(last_id, checked->request.msg_id.value_or(0));
+    }
+  }
+  trial_.clients().ReserveIds(last_id);
+}
+
+Checker::~Checker() = default;
+
+// --- Messages ---
+
+std::string Checker::NewClient() {
+  std::string name;
+  do {
+    name = Concat("c", ++last_client_);
+  } while (script_clients_.contains(name) || script_.run.contains(name));
+  return name;
+}
+
+Time Checker::Send(const std::string& client, const std::string& node, const Json& body) {
+  const std::string line =
+      Json::Object({{"src", Json::String(client)}, {"dest", Json::String(node)}, {"body", body}})
+          .Spaced();
+  const Time now = Now();
+  needs_no_line_.emplace(client, body.Find("msg_id")->AsInt64().value_or(0));
+  conversation_.Send(now, line, true);
+  trace_.Add(now, world_.Running(node) ? now : Time::Never(), line);
+  world_.Send(node, line).IgnoreError();  // to a client, a dead node is a silent one
+  return now;
+}
+
+bool Checker::Hear(const cluster::Line& line) {
+  const absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
+  const Json* const body = message.ok() ? message->Find("body") : nullptr;
+  const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
+  if (id == nullptr || !id->is_number() || world_.Owns(line.to)) return false;
+  trace_.Add(line.at, line.at, line.text);
+  on_reply({line.to, line.node, *body, line.at});
+  // A restarted node may answer its clients again, also those of an earlier cluster.
+  return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
+         (script_.check && !script_clients_.contains(line.to));
+}
+
+// --- The script's requests ---
+
+absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
+  LastRequest& last = last_[step.client];
+  AwaitReply(last);
+  trial_.Judge();
+  if (trial_.over()) return absl::OkStatus();
+  if (trial_.workload() == workload::Workload::kRyw && last.call != nullptr && last.call->ok &&
+      !last.call->IsRead() && !last.call->Integer("commit_index")) {
+    return absl::UnavailableError(
+        Concat(step.client,
+               " has no index to send, because its write_ok had no integer as its commit_index"));
+  }
+  workload::Client* const client = trial_.clients().Named(step.client);
+  if (!client->token && (step.has_session || probes_.needs_tokens()))
+    client->token = Json::Object();
+  const Call& call = trial_.clients().Ask(client, node, step.request, workload::kNoTimeout);
+  last = {&call,
+          call.invoked + (step.wait_ms ? Duration::Millis(*step.wait_ms) : probes_.timeout())};
+  if (step.has_expected_line)
+    needs_no_line_.erase({step.client, call.request.Find("msg_id")->AsInt64().value_or(0)});
+  return absl::OkStatus();
+}
+
+void Checker::Burst(int64_t count, const std::string& node) {
+  for (int64_t i = 0; i < count; ++i) probes_.Write(node);
+}
+
+void Checker::AwaitReply(const LastRequest& last) {
+  if (last.call != nullptr) trial_.Await(*last.call, last.wait_until - Now());
+}
+
+void Checker::AwaitReplies() {
+  for (const auto& [client, last] : last_) AwaitReply(last);
+}
+
+bool Checker::LastWasServed(const std::string& client) const {
+  const auto last = last_.find(client);
+  return last != last_.end() && last->second.call != nullptr && last->second.call->served;
+}
+
+absl::Status Checker::CheckServed() {
+  const Call* refused = nullptr;
+  for (const Call& call : trial_.clients().calls()) {
+    if (!call.IsRead() && probes_.Owns(call.client)) continue;
+    if (call.served) return absl::OkStatus();
+    if (call.reply) refused = &call;
+  }
+  return absl::UnavailableError(
+      Concat("no request was served, so the checker had nothing to judge",
+             refused != nullptr && refused->reply
+                 ? Concat(". The last reply was ", refused->reply->Spaced())
+                 : ""));
+}
+
+// --- Waiting for the nodes ---
+
+absl::StatusOr<std::vector<std::string>> Checker::FindRoles(std::vector<std::string> group) {
+  const bool is_first = group.empty() && leaders_.empty();
+  if (group.empty()) group = names_;
+  const Duration limit = is_first ? options_.start_wait : options_.election_wait;
+  const std::string leader = probes_.AwaitLeader(group, limit);
+  if (leader.empty()) {
+    const std::string why = Concat("no leader among ", absl::StrJoin(group, ", "),
+                                   " acknowledged a write within ", workload::Seconds(limit));
+    return is_first ? absl::UnavailableError(why) : absl::DeadlineExceededError(why);
+  }
+  leaders_.insert(leader);
+  std::stable_partition(group.begin(), group.end(),
+                        [&](const std::string& node) { return world_.Running(node); });
+  std::stable_partition(group.begin(), group.end(),
+                        [&](const std::string& node) { return node == leader; });
+  return group;
+}
+
+absl::Status Checker::AwaitMessage(const cluster::Network::Link& link) {
+  cluster::Network& network = world_.network();
+  trial_.clients().set_leader("");  // the message may begin an election
+  network.Intercept(link);
+  const bool sent = trial_.Until([&] { return network.Intercepted(link); }, options_.election_wait);
+  network.Intercept(std::nullopt);
+  if (sent) return absl::OkStatus();
+  return absl::DeadlineExceededError(Concat(link.first, " sent nothing to ", link.second,
+                                            " within ", workload::Seconds(options_.election_wait)));
+}
+
+bool Checker::Happened(workload::Fault fault) const {
+  return std::ranges::any_of(trace_.spells(),
+                             [fault](const auto& spell) { return spell.fault == fault; });
+}
+
+// Nodes could hide a lost write by never serving again. But a simple design without elections need
+// not survive a dead node or a lost message.
+bool Checker::MustRecover() const {
+  return std::ranges::all_of(names_,
+                             [this](const std::string& node) { return world_.Running(node); }) &&
+         (Happened(workload::Fault::kRestart) || leaders_.size() > 1 ||
+          !Happened(workload::Fault::kPartition));
+}
+
+absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
+  using Kind = workload::ReadBackResult::Kind;
+  const bool must_recover = group.empty() && MustRecover();
+  const workload::ReadBackResult result = workload::ReadBack(
+      &trial_, &probes_, group.empty() ? names_ : group,
+      must_recover ? options_.start_wait : options_.election_wait, options_.start_wait);
+  if (!result.leader.empty()) leaders_.insert(result.leader);
+  const absl::Status unavailable = absl::UnavailableError(
+      Concat(Happened(workload::Fault::kRestart) ? "after a restart, " : "after the faults, ",
+             result.why));
+  switch (result.kind) {
+    case Kind::kRead:
+      return absl::OkStatus();
+    case Kind::kNoLeader:
+      return must_recover ? unavailable : absl::DeadlineExceededError(result.why);
+    case Kind::kUnknownRead:
+      return absl::DeadlineExceededError(result.why);
+    case Kind::kUnread:
+      break;
+  }
+  return group.empty() ? unavailable : absl::DeadlineExceededError(result.why);
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,241 @@
+#include "harness/workload/explanation.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "cluster/service.h"
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+#include "harness/check/describe.h"
+#include "harness/check/search.h"
+
+namespace tidemark::workload {
+namespace {
+
+std::string ValueOf(const Call& call) {
+  if (!call.IsRead())
+    return OneLine(
+        call.request.Find(call.function == check::Function::kCas ? "to" : "value")->Spaced(), 60);
+  return call.found ? OneLine(call.reply->Find("value")->Spaced(), 60) : "nothing";
+}
+
+// Returns whether a fault had cut the node off, and nothing from another node or a service reached
+// it.
+bool WasCutOff(const Result& result, const std::string& node, Time from, Time to) {
+  const auto& messages = result.trace.messages();
+  const std::vector<const Trace::FaultPeriod*> spells = result.trace.During(from, to);
+  const auto cuts = [&](const Trace::FaultPeriod* spell) {
+    return spell->node == node &&
+           (spell->fault == Fault::kLag || spell->fault == Fault::kPartition);
+  };
+  const auto reached = [&](const Trace::Message& message) {
+    if (message.to != node || message.from == node || message.arrived < from ||
+        message.arrived > to)
+      return false;
+    return cluster::IsServiceName(message.from) ||
+           std::count(result.names.begin(), result.names.end(), message.from) != 0;
+  };
+  const bool traced = result.trace.has_all_messages() || messages.front().sent < from;
+  return traced && std::any_of(spells.begin(), spells.end(), cuts) &&
+         std::none_of(messages.begin(), messages.end(), reached);
+}
+
+std::string Cause(const Result& result, const Call& write, const Call& read) {
+  if (AcknowledgedAlone(result, write)) {
+    return Concat(write.node, " acknowledged the write while it was cut off, so before the write ",
+                  "was committed.");
+  }
+  const int64_t ms = (read.ended - read.invoked).ToMillis();
+  if (read.Redirected())
+    return Concat(read.node, " redirected the read, and the answer came after ", ms, " ms.");
+  if (read.node != write.node && WasCutOff(result, read.node, write.invoked, read.ended)) {
+    return Concat(read.node, " was cut off, and answered anyway after ", ms, " ms. ",
+                  "A node that is behind must go on waiting, ask the leader, or answer an error.");
+  }
+  const std::optional<int64_t> applied = read.Integer("follower_applied_index");
+  if (!applied)
+    return Concat(read.node, " answered after ", ms,
+                  " ms, and did not say which index it had applied.");
+  if (applied < write.Integer("commit_index")) {
+    return Concat(read.node, " had applied only index ", *applied, ", and answered anyway after ",
+                  ms, " ms.");
+  }
+  return Concat(read.node, " says that it had applied index ", *applied,
+                ", which should include the write.");
+}
+
+std::string Meanwhile(const Trace& trace, Time from, Time to) {
+  constexpr size_t kMax = 4;
+  const std::vector<const Trace::FaultPeriod*> spells = trace.During(from, to);
+  std::string text;
+  for (size_t i = spells.size() - std::min(spells.size(), kMax); i < spells.size(); ++i) {
+    ConcatTo(&text, "  from ", Seconds(spells[i]->from - Time()), ": ", spells[i]->text, "\n");
+  }
+  return text;
+}
+
+// Returns the exchange in which the reader has seen the value of `write`, if there is one.
+std::string EarlierSight(const Result& result, const Call& write, const Call& read) {
+  for (const Call& call : result.calls) {
+    if (&call == &read || write.IsRead()) break;
+    const bool saw = call.found && call.key() == write.key() && ValueOf(call) == ValueOf(write);
+    if (saw && call.client == read.client) return Exchange("the earlier read", call);
+  }
+  return "";
+}
+
+// The checkers name the read that is wrong first, and what it has missed last.
+Explanation WrongRead(const Result& result, const check::Violation& violation,
+                      std::vector<size_t> named) {
+  const std::deque<Call>& calls = result.calls;
+  const Call& read = calls[named.front()];
+  Explanation explanation = {.guarantee = violation.check, .calls = {named[0]}};
+  const std::string got = Concat(read.client, " read ", ValueOf(read), " at ", read.node);
+  const bool by_index = named.size() == 1;
+  const std::optional<size_t> missed = by_index ? read.index_from : named.back();
+  if (violation.check == "invented value" || !missed) {
+    explanation.headline = Concat(got, ", which nobody has written to that key.");
+    explanation.details = Exchange("the read", read);
+    return explanation;
+  }
+  const Call* const other = &calls[*missed];
+  const bool refused = violation.check == "definite errors";
+  if (refused) {
+    explanation.headline = Concat(got, ", although that write was refused.");
+  } else if (by_index) {
+    explanation.headline = Concat(read.node, " served a read, although it says that it had not ",
+                                  "applied the client's last write.");
+  } else if (violation.check == "read-your-writes") {
+    explanation.headline =
+        Concat(read.client, " wrote ", ValueOf(*other), ", and then read ", ValueOf(read), " at ",
+               read.node, ": it did not read its own write.");
+  } else {
+    explanation.headline = Concat(got, ", although its session had already seen something newer (",
+                                  violation.check, ").");
+  }
+  explanation.calls.push_back(*missed);
+  const Trace& trace = result.trace;
+  if (refused) {
+    explanation.cause = "That error promises that nothing happens. If the outcome is open, use 13.";
+  } else if (violation.check == "read-your-writes") {
+    explanation.cause = Cause(result, *other, read);
+  }
+  explanation.details = Concat(
+      Exchange(other->IsRead() ? "the earlier read" : "the write", *other),
+      refused || violation.check == "read-your-writes" ? "" : EarlierSight(result, *other, read),
+      Exchange("the read", read), Meanwhile(trace, other->invoked, read.ended),
+      Indented(explanation.cause));
+  return explanation;
+}
+
+// Returns whether the key's operations have no order even if only these had got their replies.
+bool Conflict(const check::History& whole, check::TextId key, const std::set<size_t>& answered,
+              check::History* part) {
+  part->operations().clear();
+  for (size_t i = 0; i < whole.operations().size(); ++i) {
+    check::Operation op = whole.operations()[i];
+    if (op.key != key) continue;
+    if (!answered.contains(i)) {
+      if (op.function == check::Function::kRead || op.outcome == check::Outcome::kFailed) continue;
+      op.outcome = check::Outcome::kIndeterminate;
+      op.returned = check::kNever;
+    }
+    part->Add(op);
+  }
+  const std::optional<check::Violation> violation = check::SearchOrder(*part, 200'000);
+  return violation && violation->check != "unknown";
+}
+
+// Returns operations whose replies contradict each other, none of which can be left out, and the
+// updates whose values they have seen.
+std::set<size_t> ConflictingCalls(const check::History& history, check::TextId key) {
+  const std::vector<check::Operation>& ops = history.operations();
+  std::set<size_t> all;
+  for (size_t i = 0; i < ops.size(); ++i) {
+    if (ops[i].key == key) all.insert(i);
+  }
+  std::set<size_t> needed = all;
+  check::History part = history;
+  for (auto i = all.rbegin(); i != all.rend(); ++i) {
+    needed.erase(*i);
+    if (!Conflict(history, key, needed, &part)) needed.insert(*i);
+  }
+  std::set<check::TextId> seen;
+  for (const size_t i : needed)
+    seen.insert(ops[i].function == check::Function::kRead ? ops[i].value : ops[i].from);
+  seen.erase(check::kMissing);
+  for (const size_t i : all) {
+    if (ops[i].function != check::Function::kRead && seen.contains(ops[i].value)) needed.insert(i);
+  }
+  return needed;
+}
+
+Explanation NoOrder(const Result& result, const check::Violation& violation) {
+  Explanation explanation = {.guarantee = violation.check};
+  explanation.headline =
+      "No order of the requests explains their answers: they are not linearizable.";
+  explanation.cause = ManyLines(violation.text);
+  if (!violation.operations.empty()) {
+    const std::set<size_t> conflicting =
+        ConflictingCalls(result.history, result.history.operations()[violation.operations[0]].key);
+    explanation.calls.assign(conflicting.rbegin(), conflicting.rend());
+    Time from = Time::Never(), to;
+    for (const size_t i : conflicting) {
+      const Call& call = result.calls[i];
+      const std::string_view name = check::FunctionName(call.function);
+      explanation.details +=
+          Exchange(i == explanation.calls[0] ? Concat("the ", name, " that fits nowhere")
+                                             : Concat("a ", name),
+                   call);
+      from = std::min(from, call.invoked);
+      to = std::max(to, call.ended);
+    }
+    explanation.details += Meanwhile(result.trace, from, to);
+    explanation.cause = "These answers cannot all be right, whatever became of the other requests.";
+  }
+  explanation.details += Indented(explanation.cause);
+  return explanation;
+}
+
+}  // namespace
+
+Explanation Explain(const Result& result) {
+  const std::vector<check::Violation>& violations = result.violations;
+  // One that names a write beside the read says more than one about indexes.
+  auto best = std::find_if(violations.begin(), violations.end(), [&](const auto& violation) {
+    const std::vector<size_t>& named = violation.operations;
+    return named.size() > 1 && !result.calls[named.back()].IsRead();
+  });
+  if (best == violations.end()) best = violations.begin();
+  const std::vector<size_t>& named = best->operations;
+  const bool of_a_read =
+      best->check != "linearizability" && !named.empty() && result.calls[named.front()].IsRead();
+  return of_a_read ? WrongRead(result, *best, named) : NoOrder(result, *best);
+}
+
+bool AcknowledgedAlone(const Result& result, const Call& write) {
+  return write.ok && !write.IsRead() && result.names.size() > 1 && !write.Redirected() &&
+         WasCutOff(result, write.node, write.invoked, write.ended);
+}
+
+std::string Indented(std::string_view lines) {
+  std::string text;
+  while (!lines.empty()) {
+    const std::string_view line = lines.substr(0, lines.find('\n'));
+    ConcatTo(&text, "  ", line, "\n");
+    lines.remove_prefix(std::min(lines.size(), line.size() + 1));
+  }
+  return text;
+}
+
+std::string Exchange(std::string_view label, const Call& call) {
+  constexpr size_t kMaxBytes = 400;
+  return Concat("  ", label, ", at ", Seconds(call.invoked - Time()), ":\n    ", call.client,
+                " -> ", call.node, "  ", OneLine(call.request.Spaced(), kMaxBytes), "\n    ",
+                call.reply ? call.replier : call.node, " -> ", call.client, "  ",
+                call.reply ? OneLine(call.reply->Spaced(), kMaxBytes) : "no answer", "\n");
+}
+
+}  // namespace tidemark::workload

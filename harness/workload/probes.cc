@@ -1,0 +1,123 @@
+#include "harness/workload/probes.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "common/base/concat.h"
+
+namespace tidemark::workload {
+namespace {
+
+using json::Json;
+
+// Long enough to stand out in the messages between nodes.
+constexpr int64_t kFirstProbeValue = 734'000'000;
+
+// What a node has sent to the others during a probe.
+struct Traffic {
+  std::set<std::string> got_value;
+  std::set<std::string> peers;
+  size_t messages = 0;
+
+  // A follower passes a write on to one node only.
+  bool Replicates() const { return got_value.size() > 1; }
+  // If the value cannot be seen: a leader talks to all others, and they only to it.
+  auto Rank() const { return std::tuple(Replicates(), peers.size(), messages); }
+};
+
+}  // namespace
+
+Probes::Probes(Trial* trial, Request model) : trial_(*trial), model_(std::move(model)) {}
+
+const Call& Probes::Write(const std::string& node) {
+  const int64_t value = kFirstProbeValue + ++count_;
+  const Json key =
+      model_.key.is_number()
+          ? Json::Number(std::min(model_.key.AsInt64().value_or(0), json::kMaxSafeInteger) + count_)
+          : Json::String(
+                Concat(model_.key.is_string() ? model_.key.string_value() : "", "-probe-", count_));
+  Client* const client = trial_.clients().Add();
+  clients_.insert(client->name);
+  if (needs_tokens_) client->token = Json::Object();
+  return trial_.clients().Ask(
+      client, node,
+      {check::Function::kWrite, key,
+       model_.value.is_number() ? Json::Number(value) : Json::String(Concat("v", value))},
+      kNoTimeout);
+}
+
+std::string Probes::AwaitLeader(const std::vector<std::string>& group, Duration limit) {
+  const Time end = trial_.Now() + limit;
+  std::string leader;
+  while (leader.empty()) {
+    const Call* const write = AwaitAcknowledgement(group, end);
+    if (write == nullptr) break;
+    needs_tokens_ |= trial_.workload() == Workload::kRyw && !write->Integer("commit_index");
+    leader = FindLeader(write->node, group, end);
+  }
+  trial_.clients().set_leader(leader);
+  return leader;
+}
+
+// The pauses grow, because a node may keep all these writes for its next leader.
+const Call* Probes::AwaitAcknowledgement(const std::vector<std::string>& group, Time end) {
+  const cluster::World& world = trial_.transport().world();
+  std::vector<const Call*> attempts;
+  const auto acknowledged = [&]() -> const Call* {
+    const auto found =
+        std::find_if(attempts.begin(), attempts.end(), [](const Call* call) { return call->ok; });
+    return found == attempts.end() ? nullptr : *found;
+  };
+  for (int64_t round = 1; trial_.Now() < end && !trial_.over(); ++round) {
+    for (const std::string& node : group) {
+      if (world.Running(node) && !world.Paused(node)) attempts.push_back(&Write(node));
+    }
+    const Duration pause = std::min(Duration::Millis(100 * round), end - trial_.Now());
+    if (trial_.Until([&] { return acknowledged() != nullptr; }, pause)) break;
+  }
+  return acknowledged();
+}
+
+// `writer` may only have forwarded its write, so this follows the way of another one.
+std::string Probes::FindLeader(const std::string& writer, const std::vector<std::string>& group,
+                               Time end) {
+  cluster::World& world = trial_.transport().world();
+  std::map<std::string, Traffic> traffic;
+  const std::string value = Concat(kFirstProbeValue + count_ + 1);
+  world.network().set_tap([&](const cluster::Network::Link& link, std::string_view line) {
+    if (!world.Owns(link.first) || !world.Owns(link.second) || link.first == link.second) return;
+    Traffic& sent = traffic[link.first];
+    ++sent.messages;
+    sent.peers.insert(link.second);
+    if (line.find(value) != line.npos) sent.got_value.insert(link.second);
+  });
+  const Call& write = Write(writer);
+  // A write that meets an election may never be answered.
+  trial_.Await(write, std::max(timeout_, Duration{(end - trial_.Now()).us / 3}));
+  trial_.Pass(Duration::Millis(120));  // for the slower followers
+  const auto talks_to_all = [&](const std::string& node) {
+    return traffic[node].peers.size() + 1 >= trial_.transport().names().size();
+  };
+  trial_.Until([&] { return !write.ok || std::any_of(group.begin(), group.end(), talks_to_all); },
+               timeout_);
+  world.network().set_tap(nullptr);
+  if (!write.ok) return "";
+  timeout_ = std::max(timeout_, (write.ended - write.invoked) * 3);
+
+  std::string leader = writer;
+  for (const std::string& node : group) {
+    if (traffic[node].Rank() > traffic[leader].Rank()) leader = node;
+  }
+  const auto replicates = [](const auto& node) { return node.second.Replicates(); };
+  if (!traffic[leader].Replicates() && std::any_of(traffic.begin(), traffic.end(), replicates)) {
+    trial_.Pass(timeout_);  // the leader is outside the group
+    return "";
+  }
+  return leader == writer || trial_.Await(Write(leader), timeout_) ? leader : writer;
+}
+
+}  // namespace tidemark::workload

@@ -1,0 +1,112 @@
+#include "harness/workload/read_back.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::workload {
+namespace {
+
+struct WrittenKey {
+  Client* client = nullptr;
+  json::Json key;
+  const Call* last_read = nullptr;
+  bool served = false;
+};
+
+// The keys of refused writes are among them, because those writes must not have happened.
+std::vector<WrittenKey> WrittenKeys(Trial* trial, const Probes& probes) {
+  const bool by_session = trial->workload() == Workload::kRyw;
+  std::vector<WrittenKey> keys;
+  std::set<std::pair<std::string, std::string>> known;
+  for (const Call& call : trial->clients().calls()) {
+    if (call.IsRead() || (!call.ok && (!call.reply || probes.Owns(call.client)))) continue;
+    if (call.ok && by_session && !call.Integer("commit_index")) continue;
+    if (!known.emplace(by_session ? call.client : "", call.key().Canonical()).second) continue;
+    Client* const client = trial->clients().Named(call.client);
+    // The late reply to an open write may yet show a fault.
+    const bool writes = client->open && !trial->clients().calls()[*client->open].IsRead();
+    keys.push_back({writes && !by_session ? trial->clients().Add() : client, call.key()});
+  }
+  return keys;
+}
+
+// If a write is lost, its read waits until other entries have reached that index. One more write
+// tells the followers that those are committed.
+void PassAllIndexes(Trial* trial, Probes* probes, const std::string& leader, Time end) {
+  constexpr int kMaxStalls = 5;  // some nodes answer every write with the same index
+  std::optional<int64_t> highest, reached;
+  for (const Call& call : trial->clients().calls())
+    highest = std::max(highest, call.Integer("commit_index"));
+  for (int stalls = 0; stalls < kMaxStalls && trial->Now() < end;) {
+    const Call& write = probes->Write(leader);
+    if (!trial->Await(write, probes->timeout())) return;
+    const std::optional<int64_t> index = write.Integer("commit_index");
+    if (!index || index > highest) return;
+    stalls = index > reached ? 0 : stalls + 1;
+    reached = std::max(reached, index);
+  }
+}
+
+// Reads a few keys at a time, so that a slow node is not flooded. Ends if the node is silent.
+void ReadAt(Trial* trial, const std::string& node, Duration timeout,
+            std::vector<WrittenKey>* keys) {
+  constexpr size_t kAtOnce = 32;
+  std::vector<WrittenKey*> left;
+  for (WrittenKey& key : *keys) left.push_back(&key);
+  for (bool answers = true; answers && !left.empty() && !trial->over();) {
+    std::map<Client*, WrittenKey*> asked;
+    std::erase_if(left, [&](WrittenKey* key) {
+      if (asked.size() == kAtOnce || !asked.emplace(key->client, key).second) return false;
+      key->last_read =
+          &trial->clients().Ask(key->client, node, {ReadOf(trial->workload()), key->key}, timeout);
+      return true;
+    });
+    answers = false;
+    for (const auto& [client, key] : asked) {
+      key->served |= trial->Await(*key->last_read);
+      answers |= key->last_read->reply.has_value();
+    }
+  }
+}
+
+}  // namespace
+
+ReadBackResult ReadBack(Trial* trial, Probes* probes, const std::vector<std::string>& group,
+                        Duration leader_limit, Duration read_limit) {
+  using Kind = ReadBackResult::Kind;
+  const cluster::World& world = trial->transport().world();
+  std::string leader = probes->AwaitLeader(group, leader_limit);
+  const Time end = trial->Now() + read_limit;
+  std::vector<WrittenKey> keys = WrittenKeys(trial, *probes);
+  for (int64_t round = 1;; ++round) {
+    if (!leader.empty()) PassAllIndexes(trial, probes, leader, end);
+    for (const std::string& node : group) {
+      if (world.Running(node) && !world.Paused(node))
+        ReadAt(trial, node, probes->timeout() * round, &keys);
+    }
+    trial->Judge();
+    if (leader.empty())
+      return {Kind::kNoLeader,
+              Concat("no node acknowledged a write within ", Seconds(leader_limit))};
+    std::erase_if(keys, [](const WrittenKey& key) { return key.served; });
+    if (keys.empty() || trial->over()) return {Kind::kRead, "", leader};
+    const Call* const read = keys.front().last_read;
+    const bool replied = read != nullptr && read->reply;
+    const std::string why =
+        Concat("no node served a read of the key ", OneLine(keys.front().key.Spaced(), 60),
+               replied ? Concat(" (", OneLine(read->reply->Spaced(), 300), ")") : "");
+    if (replied && read->ErrorCode() == kNotSupported) return {Kind::kUnknownRead, why};
+    if (trial->Now() >= end) return {Kind::kUnread, why};
+    trial->Pass(Duration::Millis(100 * round));
+    leader = probes->AwaitLeader(group, leader_limit);
+  }
+}
+
+}  // namespace tidemark::workload

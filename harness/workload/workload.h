@@ -1,0 +1,49 @@
+// The kinds of workload, of fault and of request.
+#ifndef TIDEMARK_HARNESS_WORKLOAD_WORKLOAD_H_
+#define TIDEMARK_HARNESS_WORKLOAD_WORKLOAD_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/json/json.h"
+#include "harness/check/history.h"
+
+namespace tidemark::workload {
+
+enum class Workload : uint8_t { kRyw, kLinKv };
+
+constexpr std::string_view NameOf(Workload workload) {
+  switch (workload) {
+    case Workload::kRyw:
+      return "ryw";
+    case Workload::kLinKv:
+      return "lin-kv";
+  }
+  return "";
+}
+
+constexpr check::Function ReadOf(Workload workload) {
+  return workload == Workload::kRyw ? check::Function::kRywRead : check::Function::kRead;
+}
+
+enum class Fault : uint8_t {
+  kPartition,  // messages between nodes are lost
+  kLag,        // they come late
+  kPause,
+  kKill,     // of a minority, for good: that is fair to a node that keeps nothing on disk
+  kRestart,  // any nodes are killed and started again
+};
+
+struct Request {
+  check::Function function = check::Function::kRead;  // read, ryw_read, write or cas
+  json::Json key;
+  json::Json value;  // of a write, or the new one of a cas
+  json::Json from;
+  bool prefer_follower = true;
+  std::optional<int64_t> msg_id = std::nullopt;  // default: a new one
+};
+
+}  // namespace tidemark::workload
+
+#endif  // TIDEMARK_HARNESS_WORKLOAD_WORKLOAD_H_
