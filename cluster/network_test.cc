@@ -35,6 +35,40 @@ TEST_F(NetworkTest, DeliversAfterTheDelay) {
   EXPECT_EQ(network_.NextDelivery(), Time::Never());
 }
 
+TEST_F(NetworkTest, HeldMessagesArriveInOrderWhenReleased) {
+  Send("n1", "n2", "in flight", 0);
+  network_.Hold({"n1", "n2"});
+  Send("n1", "n2", "second", 0);
+  Send("n2", "n1", "back", 0);
+  EXPECT_EQ(Arrived(5), Strings{"back"});
+  network_.Release({"n1", "n2"});
+  network_.Hold({"n1", "n2"});
+  Send("n1", "n2", "third", 5);
+  EXPECT_EQ(Arrived(10), (Strings{"in flight", "second"}));
+}
+
+TEST_F(NetworkTest, LaterMessagesOvertakeHeldOnes) {
+  network_.Hold({"n1", "n2"});
+  Send("n1", "n2", "old", 0);
+  EXPECT_EQ(Arrived(5), Strings{});
+  network_.LetOvertake({"n1", "n2"});
+  Send("n1", "n2", "new", 5);
+  EXPECT_EQ(Arrived(10), Strings{"new"});
+  network_.ReleaseAll();
+  EXPECT_EQ(Arrived(10), Strings{"old"});
+}
+
+TEST_F(NetworkTest, AnInterceptedMessageSurvivesACutThatEndsBeforeItArrives) {
+  network_.Drop("n1", "n2");
+  network_.Intercept(Network::Link{"n1", "n2"});
+  EXPECT_FALSE(network_.Intercepted({"n1", "n2"}));
+  Send("n1", "n2", "first", 0);
+  Send("n1", "n2", "second", 0);
+  EXPECT_TRUE(network_.Intercepted({"n1", "n2"}));
+  network_.Heal();
+  EXPECT_EQ(Arrived(5), Strings{"first"});
+}
+
 TEST_F(NetworkTest, OrdersByTimeThenBySending) {
   network_.SetDelay("n1", "n3", Duration::Millis(5));
   Send("n1", "n3", "late", 0);

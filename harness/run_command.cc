@@ -146,7 +146,7 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   command
       ->add_option(
           "--jobs", options.jobs,
-          "How many clusters run at a time [8 of three nodes, or 1 if the nodes share files]")
+          "How many clusters run at a time [12 of three nodes, or 1 if the nodes share files]")
       ->check(CLI::Range(1, 64));
   command->add_flag("--like-maelstrom", options.like_maelstrom,
                     "Only send lin-kv's requests as Maelstrom does, and say what it would not "

@@ -70,14 +70,31 @@ bundled_library(
     ],
 )
 
-sh_test(
-    name = "run_test",
-    size = "medium",
+[sh_test(
+    name = name,
+    size = "large",
     srcs = ["run_test.py"],
+    args = [case],
     data = [
+        "raft_mistakes.py",
         "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",
     ],
-    tags = ["extended"],
+    tags = [tag],
+) for name, case, tag in [
+    ("run_test", "Run", "extended"),
+    ("regression_test", "Regression", "long"),
+]]
+
+sh_test(
+    name = "checked_transcripts_test",
+    size = "medium",
+    srcs = ["checked_transcripts_test.py"],
+    data = [
+        ":scenarios",
+        "//examples/ryw_nodes:nodes",
+        "//harness",
+        "//node",
+    ],
 )

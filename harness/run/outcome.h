@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_RUN_OUTCOME_H_
 #define TIDEMARK_HARNESS_RUN_OUTCOME_H_
 
+#include <set>
 #include <string>
 
 #include "harness/workload/trial.h"
@@ -12,8 +13,16 @@ struct Outcome {
   workload::Result result;
   std::string trouble;  // why the nodes could not be tested, safe to print; empty if they could
   std::string scratch;  // has the nodes' stderr and their folder
+  std::string not_carried_out = {};  // the scenario and the reason, if a step was left out
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
+  bool HadElection() const {
+    std::set<std::string> leaders;
+    for (const workload::Call& call : result.calls) {
+      if (!call.leader.empty()) leaders.insert(call.leader);
+    }
+    return leaders.size() > 1;
+  }
 };
 
 }  // namespace tidemark::run

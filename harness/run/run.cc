@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
-#include <set>
 #include <sstream>
 #include <string>
 #include <system_error>
@@ -75,12 +74,6 @@ bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type sinc
   return false;
 }
 
-bool HadElection(const Outcome& outcome) {
-  std::set<std::string> leaders = {""};
-  for (const Call& call : outcome.result.calls) leaders.insert(call.leader);
-  return leaders.size() > 2;
-}
-
 class Runner {
  public:
   Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
@@ -102,8 +95,7 @@ class Runner {
   }
 
  private:
-  // The state of one workload.
-  struct Progress {
+  struct WorkloadRun {
     Workload workload = Workload::kRyw;
     StatusLine status;
     std::vector<Scenario> unplayed;
@@ -121,7 +113,7 @@ class Runner {
   }
 
   Status Test(Workload workload) {
-    Progress test = {workload, StatusLine(NameOf(workload)), scenarios_};
+    WorkloadRun test = {workload, StatusLine(NameOf(workload)), scenarios_};
     if (workload == Workload::kRyw)
       std::erase_if(test.unplayed,
                     [](const Scenario& one) { return one.workload != Workload::kRyw; });
@@ -136,7 +128,11 @@ class Runner {
     }
     if (test.GoesOn() && !test.unplayed.empty()) {
       PlayScenarios(&test, &runner);
-      if (test.GoesOn()) RandomFaults(&test);
+      if (test.GoesOn()) {
+        Schedule schedule = NewSchedule(&test);
+        if (schedule.Survey() == Reached::kTested) RandomFaults(test, &schedule);
+        test.outcomes.push_back(schedule.Finish());
+      }
     }
     const Status status = Report(test, reached);
     if (status != Status::kBroken || CaughtSignal() != 0) return status;
@@ -152,12 +148,11 @@ class Runner {
   }
 
   // Without scenarios, the same cluster gets the random faults.
-  Reached Survey(Progress* test) {
+  Reached Survey(WorkloadRun* test) {
     while (true) {
       Schedule schedule = NewSchedule(test);
       const Reached reached = schedule.Survey();
-      if (reached == Reached::kTested && test->unplayed.empty())
-        schedule.RandomFaults(MustRecover(*test));
+      if (reached == Reached::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
       test->outcomes = {schedule.Finish()};
       conditions_.init_time = schedule.init_time();
       const bool violated = !test->outcomes[0].result.violations.empty();
@@ -176,7 +171,7 @@ class Runner {
   }
 
   // Clusters that share their files would damage each other's data, and so cause false alarms.
-  void FindSharedFiles(Progress* test) {
+  void FindSharedFiles(WorkloadRun* test) {
     if (std::exchange(knows_files_, true)) return;
     conditions_.shares_files = WritesToNamedFolder(options_.command, began_) ||
                                NewSchedule(test).MayHave(test->outcomes[0].result.calls[0].key());
@@ -184,7 +179,7 @@ class Runner {
       test->status.Begin("the nodes seem to share files, so only one cluster runs at a time");
   }
 
-  void PlayScenarios(Progress* test, ScenarioRunner* runner) {
+  void PlayScenarios(WorkloadRun* test, ScenarioRunner* runner) {
     FindSharedFiles(test);
     std::vector<PlayedScenario> played =
         runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
@@ -208,21 +203,23 @@ class Runner {
     }
   }
 
-  void RandomFaults(Progress* test) {
-    Schedule schedule = NewSchedule(test);
-    if (schedule.Survey() == Reached::kTested) schedule.RandomFaults(MustRecover(*test));
-    test->outcomes.push_back(schedule.Finish());
+  void RandomFaults(const WorkloadRun& test, Schedule* schedule) const {
+    int64_t missing = 100;
+    for (const Outcome& outcome : test.outcomes)
+      missing -= std::ranges::count_if(outcome.result.calls, &Call::served);
+    schedule->RandomFaults(MustRecover(test));
+    if (missing > 0) schedule->GoOnUntilServed(static_cast<size_t>(missing));
   }
 
   // Nodes could hide a lost write by never serving again. But a simple design without elections
   // need not send again what was lost.
-  bool MustRecover(const Progress& test) const {
+  bool MustRecover(const WorkloadRun& test) const {
     return options_.faults.contains(Fault::kRestart) ||
            !options_.faults.contains(Fault::kPartition) ||
-           std::ranges::any_of(test.outcomes, HadElection);
+           std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 
-  Status Report(const Progress& test, Reached reached) const {
+  Status Report(const WorkloadRun& test, Reached reached) const {
     const Verdict verdict = VerdictOn(test.outcomes, options_);
     std::string text = Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
                               verdict.headline, "\n", verdict.details);
@@ -244,7 +241,7 @@ class Runner {
     return verdict.status;
   }
 
-  Schedule NewSchedule(Progress* test) {
+  Schedule NewSchedule(WorkloadRun* test) {
     return {options_,
             test->workload,
             {NewFolder(), "", conditions_.own_folder},

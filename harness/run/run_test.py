@@ -4,11 +4,15 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import sys
 import tempfile
 import unittest
+
+sys.dont_write_bytecode = True
+import raft_mistakes
 
 HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
 NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
@@ -113,7 +117,7 @@ USES_A_SERVICE = """
 """
 
 
-class Run(unittest.TestCase):
+class Case(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -157,6 +161,8 @@ class Run(unittest.TestCase):
         self.assertIn("".join(f"  {line}\n" for line in cause.splitlines()), said)
         return cause
 
+
+class Run(Case):
     def test_tidemark_passes(self) -> None:
         said = self.verdict(0, NODE, *BRIEF)
         self.assertRegex(said, "(?s)PASSED  ryw.*monotonic reads were tested.*PASSED  lin-kv")
@@ -202,14 +208,15 @@ class Run(unittest.TestCase):
         elif self.restarted:
             return self.send(src, {"type": "error", "code": 10, "in_reply_to": body["msg_id"]})
         super().handle(src, body)""")
-        self.assertIn("After a restart, no node served", self.verdict(3, node, "--nodes=1", "--nemesis=restart"))
+        self.assertIn("after a restart, no node acknowledged",
+                      self.verdict(3, node, *BRIEF, "--nodes=1", "--nemesis=restart", init_seconds=10))
 
     def test_a_leader_that_waits_for_all_does_not_shield_its_followers(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and waited > 3") + """
     wait = 2.0
     def stop_waiting(self, read, waited):
         self.serve(read, waited)""")
-        self.assertIn("was cut off, and answered anyway", self.convicted(node))
+        self.assertIn("was cut off, and answered anyway", self.convicted(node, "--nemesis=lag"))
 
     def test_a_step_that_was_not_carried_out_is_named(self) -> None:
         said = self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, "--workload=ryw")
@@ -226,7 +233,7 @@ class Run(unittest.TestCase):
         self.assertIn("before the write was committed", self.convicted(node, "--hold=8"))
 
     def test_a_service_is_named_and_a_constant_index_is_not_chased(self) -> None:
-        said = self.verdict(0, self.variant(USES_A_SERVICE), "--time-limit=0.3", "--workload=ryw")
+        said = self.verdict(0, self.variant(USES_A_SERVICE), *BRIEF, "--workload=ryw")
         self.assertIn("The nodes used seq-kv", said)
         self.assertRegex(said, r" of \d{1,3} writes")
 
@@ -247,7 +254,7 @@ class Run(unittest.TestCase):
         super().reply(request, **body)""")
         self.assertIn("FAILED  lin-kv", self.verdict(1, node, *BRIEF, "--nodes=3"))
 
-    def test_a_strict_node_that_answers_with_its_latest_index_passes(self) -> None:
+    def test_a_strict_node_that_answers_with_its_latest_index_passes_ryw_but_its_crash_is_not_skipped(self) -> None:
         node = self.variant("""
     def handle(self, src, body):
         assert "session" not in body and body["type"] != "read"
@@ -258,7 +265,8 @@ class Run(unittest.TestCase):
         if "reason" in body:
             body["follower_applied_index"] = 1
         super().reply(request, **body)""")
-        self.assertIn("SKIPPED", self.verdict(0, node, *BRIEF, "--nemesis=lag"))
+        said = self.verdict(3, node, *BRIEF, "--nemesis=lag")
+        self.assertRegex(said, "(?s)PASSED  ryw.*NOT TESTED  lin-kv: n. ended by itself.*-w ryw")
 
     def test_a_node_that_hardly_serves_does_not_pass(self) -> None:
         node = self.variant("""
@@ -295,7 +303,7 @@ class Run(unittest.TestCase):
         self.convicted(self.file("beside it.sh", f"exec '{sys.executable}' -B node.py"))
 
     def test_wrong_flags_are_refused(self) -> None:
-        for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x":
+        for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x", "--scenario=none.jsonl":
             self.harness(2, "run", "--bin", NODE, flag)
 
     def test_a_program_that_is_not_there_is_wrong_usage(self) -> None:
@@ -314,6 +322,95 @@ class Run(unittest.TestCase):
             self.assertEqual(alive.read(), b"")  # returns when the last process has ended
             self.assertIn(b"Interrupted", run.communicate()[0])
             self.assertEqual(run.returncode, 130)
+
+    def test_a_node_with_integer_keys_is_told_of_its_workload(self) -> None:
+        node = self.variant("    def write(self, request): int(request['key'])")
+        self.assertIn("-w lin-kv", self.verdict(3, node, "--nodes=1"))
+
+    def test_followers_that_serve_nothing_are_remarked_on(self) -> None:
+        flags = [*BRIEF, "--workload=ryw", "--nemesis=none"]
+        redirects = "    wait = 0\n    def may_serve(self, _): return self.name == self.leader\n"
+        hides_it = "    def serve(self, read, _): self.reply(read, type='ryw_read_ok', value=self.values.get(json.dumps(read['key'])))"
+        for methods in redirects, redirects + hides_it:
+            self.assertRegex(self.verdict(0, self.variant(methods), *flags), r"served 0 .* redirected [1-9].*\n  No follower")
+        self.assertRegex(self.verdict(0, self.variant("    pass"), *flags), r"they served [1-9].*\n  Faults")
+
+    def test_a_recording_with_a_relative_path_is_kept(self) -> None:
+        self.verdict(0, NODE, *BRIEF, "--workload=ryw", "--nemesis=none", "--", "--record", "recorded/")
+        self.harness(0, "rerun", "harness-run/ryw-files/recorded/n1")
+
+    def test_clusters_that_share_their_data_take_turns(self) -> None:
+        node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + WAITS_FOR_ITS_INDEX)
+        self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--nodes=2")
+
+
+class Regression(Case):
+    def replay(self, status: int, node: str) -> str:
+        return self.harness(status, "replay", "--clock=real", "--node", node, "harness-run/failure.jsonl")
+
+    def leaves_a_test(self, node: str, *flags: str) -> str:
+        """The command that the run prints must fail, and the transcript must pass with correct nodes."""
+        said = self.verdict(1, node, *flags)
+        lines = (self.folder / "harness-run/failure.jsonl").read_text().splitlines()
+        self.assertLessEqual(len(lines), 30)
+        self.assertIn("What went wrong", json.loads(lines[0])["note"])
+        command = shlex.split(re.search(r" (replay --clock .*)", said)[1])
+        self.assertIn("found a wrong reply", self.harness(1, *command))
+        self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
+        self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
+        return said
+
+    def raft(self, name: str) -> str:
+        """Its elections are slow, so that a busy machine causes none."""
+        return raft_mistakes.plant(name, self.folder) + " 1.5"
+
+    def test_all_mistakes_can_be_planted(self) -> None:
+        for name in raft_mistakes.MISTAKES:
+            self.raft(name)
+            compile((self.folder / f"{name}.py").read_text(), name, "exec")
+
+    def test_the_example_raft_passes(self) -> None:
+        self.assertRegex(self.verdict(0, raft_mistakes.plant("correct", self.folder)), "(?s)PASSED  ryw.*PASSED  lin-kv")
+
+    def test_a_vote_for_a_short_log_leaves_a_test_and_blames_no_partition(self) -> None:
+        said = self.leaves_a_test(self.raft("compares_only_last_terms"), "--nemesis=partition")
+        self.assertNotIn("was cut off", said)
+
+    def test_a_deposed_leader_that_ignores_the_index_leaves_a_test(self) -> None:
+        self.leaves_a_test(self.raft("leader_ignores_the_index"), "--nemesis=lag")
+
+    def test_both_rival_updates_are_shown(self) -> None:
+        said = self.leaves_a_test(self.raft("compares_before_appending"), "--workload=lin-kv", "--nemesis=lag")
+        self.assertGreaterEqual(said.count("cas_ok"), 2)
+
+    def test_keys_are_read_back_after_a_slow_election(self) -> None:
+        wins = 'self.role, self.leader = "leader", self.name'
+        forgets = raft_mistakes.RAFT.read_text().replace(wins, wins + "; self.apply(len(self.log)); self.values = {}")
+        self.leaves_a_test(f"'{sys.executable}' {self.file('forgets.py', forgets)} 2", "--workload=lin-kv", "--nemesis=kill")
+
+    def test_a_failure_under_random_requests_leaves_a_test(self) -> None:
+        self.leaves_a_test(self.variant("""
+    def apply(self, index):
+        before = dict(self.values)
+        super().apply(index)
+        self.values.update(before)"""), "--nemesis=none")
+
+    def test_a_failure_that_does_not_come_again_leaves_no_test(self) -> None:
+        (self.folder / "harness-run").mkdir()
+        old = self.folder / self.file("harness-run/failure.jsonl", "of an earlier run")
+        node = self.variant(f"""
+    def serve(self, read, waited):
+        if not os.path.exists("{self.folder}/once"):
+            os.mkdir("{self.folder}/once")
+            self.values = {{}}
+        super().serve(read, waited)""")
+        self.assertIn("no short transcript", self.verdict(1, node, "--nodes=1"))
+        self.assertFalse(old.exists())
+
+    def test_a_scenario_of_the_user_is_played(self) -> None:
+        self.harness(0, "new", "mine", "--template=checked")
+        node = self.variant("    def may_serve(self, read): return read['key'] == 'x' or super().may_serve(read)")
+        self.assertRegex(self.leaves_a_test(node, "--nemesis=none", "--scenario=mine.jsonl"), "scenario: +mine.jsonl")
 
 
 if __name__ == "__main__":

@@ -58,8 +58,8 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   Outcome outcome = {*std::move(played.checked), TroubleOf(played, *script, play), play.dir};
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
-    outcome.result.notes.push_back(Concat("Not carried out: ", scenario.title, " (",
-                                          OneLine(first.substr(first.find(' ') + 1)), ")."));
+    outcome.not_carried_out =
+        Concat(scenario.title, " (", OneLine(first.substr(first.find(' ') + 1)), ")");
   }
   return PlayedScenario{scenario, std::move(outcome)};
 }
@@ -81,7 +81,7 @@ bool ScenarioRunner::OutOfTime() const {
 }
 
 size_t ScenarioRunner::jobs() const {
-  constexpr int kMaxProcesses = 24;
+  constexpr int kMaxProcesses = 36;
   if (conditions_.shares_files) return 1;
   return static_cast<size_t>(options_.jobs > 0 ? options_.jobs
                                                : std::max(1, kMaxProcesses / options_.nodes));

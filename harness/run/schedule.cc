@@ -183,9 +183,11 @@ void Schedule::RandomFaults(bool must_recover) {
                "requests, ",
                read.why, "."));
   }
-  // A slow node needs longer to show enough.
+}
+
+void Schedule::GoOnUntilServed(size_t count) {
   const Time end = bed_.Now() + options_.init_limit;
-  while (trial_.served() < 100 && bed_.Now() < end && !trial_.over()) {
+  while (trial_.served() < count && bed_.Now() < end && !trial_.over()) {
     pool_.SendRandomRequests(pool_.timeout() * 2, 100, nullptr);
   }
 }

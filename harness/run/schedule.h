@@ -35,6 +35,8 @@ class Schedule {
   Reached Survey();
   // After Survey. `must_recover`: it is trouble if the nodes do not serve afterwards.
   void RandomFaults(bool must_recover);
+  // A slow node needs longer to show enough.
+  void GoOnUntilServed(size_t count);
   // In place of Survey. Returns false if the nodes surely lack this key of an earlier cluster.
   bool MayHave(const json::Json& key);
   // Kills the nodes.

@@ -118,6 +118,15 @@ std::string Remarks(const std::vector<Outcome>& outcomes) {
     std::ranges::for_each(outcome.result.notes, add);
   }
   if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
+  const size_t before = notes.size();
+  for (const Outcome& outcome : outcomes) {
+    if (!outcome.not_carried_out.empty())
+      add(Concat("Not carried out: ", outcome.not_carried_out, "."));
+  }
+  if (notes.size() > before && std::ranges::none_of(outcomes, &Outcome::HadElection)) {
+    add("The leader never changed. A design need not have elections. If yours has, give them more "
+        "time with --hold.");
+  }
   return absl::StrJoin(notes, "\n");
 }
 

@@ -34,6 +34,9 @@ std::vector<WrittenKey> WrittenKeys(Trial* trial, const Probes& probes) {
     const bool writes = client->open && !trial->clients().calls()[*client->open].IsRead();
     keys.push_back({writes && !by_session ? trial->clients().Add() : client, call.key()});
   }
+  // The user knows the other requests, so those make the better explanation.
+  std::stable_partition(keys.begin(), keys.end(),
+                        [&](const WrittenKey& key) { return !probes.Owns(key.client->name); });
   return keys;
 }
 
@@ -88,8 +91,9 @@ ReadBackResult ReadBack(Trial* trial, Probes* probes, const std::vector<std::str
   for (int64_t round = 1;; ++round) {
     if (!leader.empty()) PassAllIndexes(trial, probes, leader, end);
     for (const std::string& node : group) {
-      if (world.Running(node) && !world.Paused(node))
-        ReadAt(trial, node, probes->timeout() * round, &keys);
+      // A follower may ignore reads, so it gets less time.
+      const Duration timeout{probes->timeout().us * round / (node == leader ? 1 : 2)};
+      if (world.Running(node) && !world.Paused(node)) ReadAt(trial, node, timeout, &keys);
     }
     trial->Judge();
     if (leader.empty())

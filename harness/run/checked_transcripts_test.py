@@ -1,0 +1,114 @@
+#!/usr/bin/env python3
+"""Replays transcripts with roles, held messages and the history checker."""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
+NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+SCENARIOS = pathlib.Path("harness/run/scenarios").absolute()
+EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
+
+START = {"start": ["n1", "n2", "n3"]}
+ROLES = {"roles": ["$L", "$A", "$B"]}
+CHECK = {"check": "ryw"}
+
+
+def ask(node, kind, **body):
+    return {"src": "c1", "dest": node, "body": {"type": kind, **body}}
+
+
+def expect(node, **body):
+    return {"src": node, "dest": "c1", "body": {**body, "...": "<any>"}}
+
+
+def example(name):
+    return ["--clock=real", "--node", f"'{sys.executable}' -B '{EXAMPLES / name}'"]
+
+
+WRITE = {**ask("$L", "write", key="x", value="new"), "wait_ms": 60_000}
+BEHIND = [START, CHECK, ROLES, {"hold": "$A"}, WRITE, ask("$A", "ryw_read", key="x")]
+
+
+class Transcripts(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.file = pathlib.Path(folder.name) / "t.jsonl"
+
+    def harness(self, status, *words):
+        done = subprocess.run([HARNESS, *words], cwd=self.file.parent, capture_output=True, text=True, check=False,
+                              env={**os.environ, "HARNESS_NODE": NODE})
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout
+
+    def replay(self, status, lines, *flags):
+        self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
+        return self.harness(status, "replay", *flags, self.file.name)
+
+    def lines(self):
+        return [json.loads(line) for line in self.file.read_text().splitlines()]
+
+    def test_tidemark_carries_out_every_step_of_every_scenario(self):
+        for node in NODE, f"{NODE} --maelstrom":
+            self.assertNotIn("not carried out", self.harness(0, "replay", "--node", node, SCENARIOS))
+
+    def test_each_scenario_leaves_room_for_a_note_and_a_latency(self):
+        self.assertLessEqual(max(len(path.read_text().splitlines()) for path in SCENARIOS.iterdir()), 28)
+
+    def test_roles_name_the_real_leader_before_and_after_an_election(self):
+        for seed, fault in enumerate([{"kill": "$L"}, {"pause": "$L"}, {"hold": "$L"}, {"partition": [["$L"]]}] * 2):
+            self.replay(0, [{**START, "seed": seed}, ROLES, ask("$A", "status", msg_id=1), expect("$A", leader="$L"), fault,
+                            {"roles": ["$M", "$F"], "among": ["$A", "$B"]},
+                            ask("$F", "status", msg_id=2), expect("$F", leader="$M")])
+
+    def test_a_paused_node_answers_when_it_is_resumed(self):
+        paused = [START, {"pause": "n1"}, ask("n1", "echo", msg_id=1, echo=1), {"advance_ms": 100}]
+        self.assertIn("not answered", self.replay(1, paused))
+        self.replay(0, [*paused, {"resume": "n1"}, expect("n1", echo=1)])
+
+    def test_a_missing_election_is_reported_and_fails_only_uncompared_lines(self):
+        lines = [START, CHECK, ROLES, WRITE, {"roles": ["$M"], "among": ["$A", "$B"]}]
+        self.assertRegex(self.replay(0, lines), "t.jsonl:5: no leader among n2, n3 .* not carried out")
+        self.replay(1, [*lines, ask("$M", "echo", msg_id=1, echo=1), expect("$M", echo=1)])
+
+    def test_silence_is_no_violation_unless_nothing_was_served(self):
+        self.replay(0, BEHIND, *example("right.py"))
+        self.assertIn("no request was served", self.replay(1, [START, CHECK, ROLES, {"hold": True}, WRITE]))
+        self.replay(1, [CHECK])
+
+    def test_neither_update_nor_review_accepts_a_violation(self):
+        lines = [*BEHIND, expect("$A", value="new")]
+        for flags in [], ["--update"]:
+            self.assertIn("did not read its own write", self.replay(1, lines, *flags, *example("ignores_index.py")))
+            self.assertEqual(self.lines(), lines)
+            self.assertEqual(list(self.file.parent.iterdir()), [self.file])
+
+    def test_expected_lines_and_never_still_count(self):
+        lines = [START, CHECK, ROLES, WRITE, ask("$A", "ryw_read", key="x")]
+        self.replay(0, [*lines, expect("$A", served_by="$A")])
+        self.assertIn("a different message", self.replay(1, [*lines, expect("$A", value="other")]))
+        self.assertIn("must never come", self.replay(1, [*lines[:3], {"never": expect("$A", value="new")}, *lines[3:]]))
+
+    def test_update_mentions_a_race_and_in_turn_ends_it(self):
+        requests = [ask("n2", "write", msg_id=1, key="x", value=1), ask("n1", "read", msg_id=2, key="x")]
+        self.assertIn("in_turn", self.replay(0, [START, *requests], "--update"))
+        self.assertNotIn("in_turn", self.replay(0, [START, {"in_turn": True}, *requests], "--update"))
+        self.assertEqual([line["body"]["type"] for line in self.lines()[2:]], ["write", "write_ok", "read", "read_ok"])
+
+    def test_what_the_checker_would_misjudge_is_refused(self):
+        again = ask("$L", "write", key="x", value=1, msg_id=1)
+        for line, words in [(ask("$L", "delete", key="x"), "knows only"), (ask("$L", "write", key="x", value=None), "null"),
+                            (ask("$L", "write", key="x", value=1, ttl_ms=5), "ttl_ms"), (again, "msg_id 1 already"),
+                            (CHECK, "once"), ({"roles": ["L"]}, "captures"), ({"hold": "n9"}, "not a node"),
+                            ({"if_served": "c9"}, "no request")]:
+            self.assertRegex(self.replay(2, [START, CHECK, ROLES, again, line]), f"t.jsonl:5: .*{words}")
+        self.assertIn("needs", self.replay(2, [START, {"read_back": True}]))
+
+
+if __name__ == "__main__":
+    unittest.main()
