@@ -37,6 +37,7 @@ struct ReplayArguments {
   int jobs = 0;
   bool update = false;
   bool trace = false;
+  bool strict = false;
   std::string junit;
   std::string report;  // empty: none
   PlayerOptions player;
@@ -53,6 +54,7 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
   transcript::ReplayOptions options;
   options.play = *std::move(play);
   options.play.trace = arguments.trace;
+  options.play.strict = arguments.strict;
   // By default an update compares bytes, so that what it writes passes in either mode. Other nodes
   // than ours may format JSON in any way, and patterns cannot stand for that.
   if (arguments.update && arguments.player.match.empty() && !options.play.real_clock) {
@@ -143,6 +145,9 @@ void AddReplayCommand(CLI::App* app, int* exit_status) {
   replay->add_flag(
       "--update", arguments->update,
       "Rewrite the transcripts: replace each expected line that differs by the actual one");
+  replay->add_flag(
+      "--strict", arguments->strict,
+      "Fail a checked transcript if a step, such as an election, cannot be carried out");
   replay->add_flag("--trace", arguments->trace,
                    "Print the whole conversation, also if everything is as expected");
   replay

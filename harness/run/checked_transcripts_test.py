@@ -74,6 +74,7 @@ class Transcripts(unittest.TestCase):
     def test_a_missing_election_is_reported_and_fails_only_uncompared_lines(self):
         lines = [START, CHECK, ROLES, WRITE, {"roles": ["$M"], "among": ["$A", "$B"]}]
         self.assertRegex(self.replay(0, lines), "t.jsonl:5: no leader among n2, n3 .* not carried out")
+        self.replay(1, lines, "--strict")
         self.replay(1, [*lines, ask("$M", "echo", msg_id=1, echo=1), expect("$M", echo=1)])
 
     def test_silence_is_no_violation_unless_nothing_was_served(self):
@@ -99,6 +100,10 @@ class Transcripts(unittest.TestCase):
         self.assertIn("in_turn", self.replay(0, [START, *requests], "--update"))
         self.assertNotIn("in_turn", self.replay(0, [START, {"in_turn": True}, *requests], "--update"))
         self.assertEqual([line["body"]["type"] for line in self.lines()[2:]], ["write", "write_ok", "read", "read_ok"])
+
+    def test_update_expects_a_reply_from_the_role_that_was_asked(self):
+        self.replay(0, [START, ROLES, ask("$B", "echo", msg_id=1, echo=1)], "--update")
+        self.assertEqual(self.lines()[-1]["src"], "$B")
 
     def test_what_the_checker_would_misjudge_is_refused(self):
         again = ask("$L", "write", key="x", value=1, msg_id=1)

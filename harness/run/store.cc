@@ -89,9 +89,7 @@ void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& 
 }
 
 void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test) {
-  if (!test)
-    return PrintRow("the test:",
-                    "none, because no short transcript that fails was found within a minute");
+  if (!test) return PrintRow("the test:", "none, because no short transcript that fails was found");
   if (!Save(TestPath(options), test->text)) return;
   PrintRow("the test:", Concat(TestPath(options), " failed in ", test->failures, " of ",
                                test->replays, " replays. To replay it:"));

@@ -52,7 +52,8 @@ bool WasRedirected(const Call& read, const Trace& trace) {
   return std::ranges::any_of(trace.messages(), [&](const Trace::Message& message) {
     return message.sent >= read.invoked && message.sent <= read.ended &&
            message.from == read.node && message.to == read.leader &&
-           message.body.find(key) != std::string::npos;
+           message.body.find(key) != std::string::npos &&
+           message.body.find("read") != std::string::npos;
   });
 }
 
@@ -118,12 +119,17 @@ std::string Remarks(const std::vector<Outcome>& outcomes) {
     std::ranges::for_each(outcome.result.notes, add);
   }
   if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
+  const size_t nodes = outcomes.back().result.names.size();
+  if (nodes != 3 && outcomes.size() > 1) {
+    add(nodes < 3 ? "Most scenarios need three nodes, and were left out."
+                  : "The scenarios find more bugs with three nodes, so run those too.");
+  }
   const size_t before = notes.size();
   for (const Outcome& outcome : outcomes) {
     if (!outcome.not_carried_out.empty())
       add(Concat("Not carried out: ", outcome.not_carried_out, "."));
   }
-  if (notes.size() > before && std::ranges::none_of(outcomes, &Outcome::HadElection)) {
+  if (notes.size() > before && nodes > 2 && std::ranges::none_of(outcomes, &Outcome::HadElection)) {
     add("The leader never changed. A design need not have elections. If yours has, give them more "
         "time with --hold.");
   }

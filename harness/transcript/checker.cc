@@ -216,8 +216,9 @@ absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
       return absl::OkStatus();
     case Kind::kNoLeader:
       return must_recover ? unavailable : absl::DeadlineExceededError(result.why);
-    case Kind::kUnknownRead:
-      return absl::DeadlineExceededError(result.why);
+    case Kind::kUnknownRead:  // as in `harness run`, only lin-kv is optional
+      return script_.check == workload::Workload::kRyw ? unavailable
+                                                       : absl::DeadlineExceededError(result.why);
     case Kind::kUnread:
       break;
   }

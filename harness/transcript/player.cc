@@ -305,7 +305,7 @@ class Player {
     const bool expects_more = std::any_of(
         script_.lines.begin() + static_cast<ptrdiff_t>(line_), script_.lines.end(),
         [](const ScriptLine& line) { return std::holds_alternative<Expected>(line.step); });
-    if (!absl::IsDeadlineExceeded(status) || !script_.check || expects_more)
+    if (!absl::IsDeadlineExceeded(status) || !script_.check || expects_more || options_.strict)
       return Cannot(MessageOf(status), "");
     skips_ = true;
     not_carried_out_.push_back(Concat(script_.lines[line_].number, ": ", MessageOf(status)));

@@ -33,6 +33,7 @@ struct PlayOptions {
   Duration election_wait = Duration::Millis(15'000);
   // How long to wait for nodes that must serve: at the start, and after all faults have ended.
   Duration start_wait = Duration::Millis(30'000);
+  bool strict = false;  // a step that cannot be carried out is a mismatch
   // Whether the nodes of a checked transcript in real time run in an empty folder. By default they
   // do, unless one ends there before it has answered init.
   std::optional<bool> own_folder;

@@ -67,11 +67,16 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
 }
 
 std::string Meanwhile(const Trace& trace, Time from, Time to) {
-  constexpr size_t kMax = 4;
-  const std::vector<const Trace::FaultPeriod*> spells = trace.During(from, to);
+  constexpr size_t kMax = 6;
+  constexpr Duration kBefore = Duration::Millis(1000);  // a fault may act after its end
+  const std::vector<const Trace::FaultPeriod*> spells = trace.During(from - kBefore, to);
   std::string text;
   for (size_t i = spells.size() - std::min(spells.size(), kMax); i < spells.size(); ++i) {
-    ConcatTo(&text, "  from ", Seconds(spells[i]->from - Time()), ": ", spells[i]->text, "\n");
+    const std::string begin = Seconds(spells[i]->from - Time());
+    const std::string end = spells[i]->to > to ? "" : Seconds(spells[i]->to - Time());
+    const std::string span = end == begin ? Concat("at ", begin)
+                                          : Concat("from ", begin, end.empty() ? "" : " to ", end);
+    ConcatTo(&text, "  ", span, ": ", spells[i]->text, "\n");
   }
   return text;
 }
@@ -97,7 +102,8 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
   const std::optional<size_t> missed = by_index ? read.index_from : named.back();
   if (violation.check == "invented value" || !missed) {
     explanation.headline = Concat(got, ", which nobody has written to that key.");
-    explanation.details = Exchange("the read", read);
+    explanation.details = Exchange("the read", read) +
+                          "  If the nodes have kept the data of an earlier run, remove it.\n";
     return explanation;
   }
   const Call* const other = &calls[*missed];

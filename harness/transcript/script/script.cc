@@ -275,9 +275,9 @@ class Parser {
   }
 
   static absl::Status NoValue(const absl::Status& status) {
-    return absl::InvalidArgumentError(
-        Concat(MessageOf(status), ", because no expected line above has it. Write it there as the ",
-               "value of a field; if the text itself is meant, write its $ twice"));
+    return absl::InvalidArgumentError(Concat(
+        MessageOf(status), ", because no expected line above has it. Write it there as the ",
+        "value of a field, or in \"roles\"; if the text itself is meant, write its $ twice"));
   }
 
   absl::Status CheckNode(const std::string& name) const {
@@ -354,6 +354,10 @@ absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
     const bool answered = input != nullptr && input->request.has_value() &&
                           std::holds_alternative<Expected>(steps[i + 2]->step);
     if (answered) continue;
+    if (i + 1 < steps.size() && std::holds_alternative<CheckedRequest>(steps[i + 1]->step)) {
+      return At(*steps[i],
+                R"(a checked request is never repeated; "roles" waits until the nodes serve)");
+    }
     return At(*steps[i],
               "write \"retry_ms\" directly above a request, and the expected answer below that");
   }

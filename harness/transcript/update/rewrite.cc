@@ -136,7 +136,29 @@ class Editor {
 
   std::string Insertion(const std::string& actual) const {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
-    return json.ok() ? Written(actual, EscapeLiteral(*json), *json) : actual;
+    return json.ok() ? Written(actual, WithRole(EscapeLiteral(*json)), *json) : actual;
+  }
+
+  // The reply to a request to a role comes from that role, whichever node wins the next election.
+  Json WithRole(Json reply) const {
+    const Json* const body = reply.Find("body");
+    const Json* const id = body == nullptr ? nullptr : body->Find("in_reply_to");
+    if (id == nullptr || reply.Find("dest") == nullptr) return reply;
+    std::set<std::string> roles;
+    for (size_t i = 0; i <= at_; ++i) {
+      const Step& step = script_.lines[i].step;
+      if (const auto* bound = std::get_if<Roles>(&step))
+        roles.insert(bound->captures.begin(), bound->captures.end());
+      const auto* const input = std::get_if<Input>(&step);
+      if (input == nullptr || !input->request || !roles.contains(input->node)) continue;
+      if (*id != Json::Number(input->request->msg_id) ||
+          *reply.Find("dest") != Json::String(input->request->src))
+        continue;
+      for (auto& [key, value] : reply.mutable_members()) {
+        if (key == "src") value = Json::String(input->node);
+      }
+    }
+    return reply;
   }
 
   // Returns the line that expects `actual`: byte for byte the same if it has no patterns.
