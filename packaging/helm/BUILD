@@ -2,6 +2,11 @@
 
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 
+exports_files(
+    ["testing/helm.py"],
+    visibility = ["//testdata/released:__pkg__"],
+)
+
 filegroup(
     name = "files",
     srcs = ["sidecar.yaml"] + glob(["tidemark/**"]),

@@ -51,6 +51,7 @@ sh_test(
         "1d17fce3/*.tar.xz",
         "3293cd5b/*.tar.xz",
         "ab4b5c65/*.tar.xz",
+        "b30c5f9d/*.tar.xz",
     ]) + [
         "offered.py",
         "stored_test.py",
@@ -85,15 +86,34 @@ sh_test(
     size = "medium",
     srcs = ["run.sh"],
     args = ["$(location feed_test.py)"],
-    data = SHARED + [
-        "ab4b5c65/feed.jsonl",
-        "ab4b5c65/feed_status.json",
+    data = SHARED + glob([
+        "*/feed.jsonl",
+        "*/feed_status.json",
+    ]) + [
         "feed_test.py",
         "//harness",
     ],
 )
 
 # They are never cached, because they may have been skipped.
+sh_test(
+    name = "chart_test",
+    size = "small",
+    srcs = ["//clients:testing/run"],
+    args = ["$(location chart_test.py)"],
+    data = SHARED + glob([
+        "*/*.yaml",
+        "*/chart.txt",
+    ]) + [
+        "chart.py",
+        "chart_test.py",
+        "offered.py",
+        "//packaging/helm:files",
+        "//packaging/helm:testing/helm.py",
+    ],
+    tags = ["external"],
+)
+
 [
     sh_test(
         name = language.lower() + "_test",
@@ -107,6 +127,7 @@ sh_test(
         data = SHARED + glob([
             "1d17fce3/*",
             "ab4b5c65/*",
+            "b30c5f9d/*",
             "*_lock.*",
             "*_names.*",
             "*_site.*",
@@ -147,5 +168,6 @@ sh_test(
         ("rolling_test", "3293cd5b"),
         ("rolling_1d17fce3_test", "1d17fce3"),
         ("rolling_ab4b5c65_test", "ab4b5c65"),
+        ("rolling_b30c5f9d_test", "b30c5f9d"),
     ]
 ]

@@ -1,4 +1,4 @@
-"""The feed works between today's programs and those of release ab4b5c65, in both directions."""
+"""The feed works between today's programs and those of the releases, in both directions."""
 
 import contextlib
 import json
@@ -9,11 +9,9 @@ import unittest
 from nodes import Served
 from samples import HARNESS, HERE, NODE, InFolder
 
-TRANSCRIPT = HERE / "ab4b5c65/feed.jsonl"
 
-
-def replies(client, kind):
-    lines = map(json.loads, TRANSCRIPT.read_text(encoding="utf-8").splitlines())
+def replies(transcript, client, kind):
+    lines = map(json.loads, transcript.read_text(encoding="utf-8").splitlines())
     return [line["body"] for line in lines if line.get("dest") == client and line["body"]["type"] == kind]
 
 
@@ -36,11 +34,11 @@ class ReleasedUpstream(socketserver.StreamRequestHandler):
             case "status", _:
                 return self.server.status
             case ("read" | "ryw_read"), _:
-                return replies("c2", "error")[0]
+                return replies(self.server.transcript, "c2", "error")[0]
             case "echo", _:
                 return {"type": "echo_ok", "echo": request["echo"]}
             case "feed", "subscribe":
-                first, *later = replies("c3" if request.get("prefix") else "c2", "feed_ok")
+                first, *later = replies(self.server.transcript, "c3" if request.get("prefix") else "c2", "feed_ok")
                 if request.get("resumes"):
                     since = request["since"]
                     first = {"type": "feed_ok", "after": since["index"], "position": since, "header": first["header"]}
@@ -49,21 +47,24 @@ class ReleasedUpstream(socketserver.StreamRequestHandler):
             case "feed", "credit":
                 return next(self.pages, None)
             case "feed", "freshness":
-                return replies("c2", "freshness_ok")[0]
+                return replies(self.server.transcript, "c2", "freshness_ok")[0]
         return {"type": "error", "code": 12 if request["type"] == "feed" else 10, "text": "unknown request"}
 
 
 class Feed(InFolder):
+    transcript = HERE / "ab4b5c65/feed.jsonl"
+
     def test_a_node_answers_the_subscribers_of_the_release_as_that_did(self):
-        self.run_program(HARNESS, "replay", "--node", NODE, TRANSCRIPT)
+        self.run_program(HARNESS, "replay", "--node", NODE, self.transcript)
 
     def test_a_replica_follows_the_pages_of_the_release(self):
         upstream = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), ReleasedUpstream))
         upstream.daemon_threads = True
-        upstream.status = json.loads(TRANSCRIPT.with_name("feed_status.json").read_text())
+        upstream.transcript = self.transcript
+        upstream.status = json.loads(self.transcript.with_name("feed_status.json").read_text())
         threading.Thread(target=upstream.serve_forever, daemon=True).start()
         self.addCleanup(upstream.shutdown)
-        (scan,) = replies("c1", "scan_ok")
+        (scan,) = replies(self.transcript, "c1", "scan_ok")
         with Served(NODE, self.folder, []) as fleet:
             for name, only in ("all", {}), ("some", {"prefix": "a/"}):
                 fleet.start_replica(name, ["{}:{}".format(*upstream.server_address)], *(f"--prefix={one}" for one in only.values()))
@@ -72,6 +73,10 @@ class Feed(InFolder):
                                    if_behind="wait", **only)
                 wanted = [item for item in scan["items"] if str(item["key"]).startswith(only.get("prefix", ""))]
                 self.assertEqual((found.get("served_by"), found.get("items")), (name, wanted))
+
+
+class FeedWithDeltasAndReports(Feed):
+    transcript = HERE / "b30c5f9d/feed.jsonl"
 
 
 if __name__ == "__main__":

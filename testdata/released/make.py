@@ -336,18 +336,43 @@ def prefix_tokens(programs: Path, folder: Path) -> Body:
     return rights
 
 
-LISTINGS: dict[str, dict[str, Callable[[Path, Path], offered.Facts]]] = {
-    "ab4b5c65": {
-        "routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS_OF_0_4),
-        "replica_routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS_OF_0_4,
-                                                                  at_replica=True),
+def backup_folder(programs: Path, folder: Path) -> Body:
+    """A node, and a folder with its three scheduled backups. In each, the key `taken` has the backup's number."""
+    with Served(programs / "node", folder, ["n1"]) as cluster:
+        cluster.start_all("--bootstrap")
+        files = []
+        for number in 1, 2, 3:
+            cluster.call("n1", type="write", key="taken", value=number)
+            files.append(client_of(programs, cluster, "backup", "backups", "--keep", "3", "--metrics-file", "backup.prom").strip())
+        cluster.stop("n1")
+    return {"files": files}
+
+
+def chart_objects(release: str, folder: Path) -> offered.Facts:
+    import chart  # Only releases with a chart need helm.
+
+    return chart.objects(release, folder)
+
+
+Listings = dict[str, Callable[[Path, Path], offered.Facts]]
+
+
+def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings:
+    return {
+        "routes": lambda programs, folder: offered.routes(programs / "node", folder, requests),
+        "replica_routes": lambda programs, folder: offered.routes(programs / "node", folder, requests, at_replica=True),
         "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
         "replica_metrics": lambda programs, folder: offered.metrics(programs / "node", folder, at_replica=True),
-        "commands": lambda programs, folder: offered.commands(programs / "node", programs / "client_cli", folder,
-                                                              offered.COMMANDS_OF_0_4),
+        "commands": lambda programs, folder: offered.commands(programs / "node", programs / "client_cli", folder, commands),
         "python": lambda *_: run_script("python_names.py"),
         "javascript": lambda *_: run_script("javascript_names.js"),
-    },
+    }
+
+
+LISTINGS: dict[str, Listings] = {
+    "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
+                 "chart": lambda _, folder: chart_objects("b30c5f9d", folder)},
+    "ab4b5c65": listings_with_replicas(offered.REQUESTS_OF_0_4, offered.COMMANDS_OF_0_4),
     "1d17fce3": {
         "routes": lambda programs, folder: offered.routes(programs / "node", folder, offered.REQUESTS),
         "metrics": lambda programs, folder: offered.metrics(programs / "node", folder),
@@ -357,9 +382,11 @@ LISTINGS: dict[str, dict[str, Callable[[Path, Path], offered.Facts]]] = {
         "javascript": lambda *_: run_script("javascript_names.js"),
     },
 }
+SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
+                  "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "ab4b5c65": {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
-                 "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions},
+    "b30c5f9d": {**SAMPLES_OF_0_4, "backups": backup_folder},
+    "ab4b5c65": SAMPLES_OF_0_4,
     "1d17fce3": {"single": versioned_single, "cluster": versioned_cluster,
                  "restored": restored_single, "web": web_sessions},
     "3293cd5b": {"single": served_single, "cluster": served_cluster},

@@ -59,6 +59,7 @@ REQUESTS_OF_0_4 = [
      ' | [["add", "n", 1], ["set_ttl", "n", 60000], ["set_ttl_if_none", "n", 1], ["delete", "n", null]]'),
     *(f"OPTIONS {path}" for path in ("/", "/livez", "/readyz")),
 ]
+REQUESTS_OF_0_5 = [*REQUESTS_OF_0_4, "GET /v1/replicas", "GET /readyz?member=true", "OPTIONS /readyz?member"]
 
 # In this order, on a new cluster. flags.txt has the flags that are not those of one command.
 READ_FLAGS = "--max-staleness 1s --if-behind wait"
@@ -76,6 +77,10 @@ COMMANDS_OF_0_4 = [
     *COMMANDS, f"mget a/1 a/2 --meta {READ_FLAGS}", "batch_read a/1 --leader", "increment n 2 --ttl 1h", "incr n",
     "txn add n 1 set_ttl n 1h set_ttl_if_none n 1h delete d", "take n", "take missing", "delete-prefix a/",
     "lock job --ttl 1h --max-wait 0 -- printenv TIDEMARK_FENCING_TOKEN", "lock job --ttl 1h -- sh -c 'exit 7'", "backup -",
+]
+COMMANDS_OF_0_5 = [
+    *COMMANDS_OF_0_4, "replicas", "members add n1 127.0.0.1:1 --if-missing",
+    "backup folder --keep 2 --metrics-file backup.prom --fail-on-foreign",
 ]
 
 
@@ -100,6 +105,8 @@ def fields(value: Any, path: str = "") -> Iterator[str]:
     elif isinstance(value, list) and value:
         for inner in value:
             yield from fields(inner, f"{path}[]")
+    elif path == ".replicas[].age_ms":  # null in a replica's first report, and then a number
+        yield path
     else:
         yield f"{path or '.'}:{type(value).__name__}"
 
@@ -147,11 +154,14 @@ def routes(node: Path, folder: Path, requests: Iterable[str], at_replica: bool =
 
 def metrics(node: Path, folder: Path, at_replica: bool = False) -> Facts:
     """The type and the labels of each metric, at a leader that has a peer, or at its replica."""
-    facts: Facts = {}
     with Served(node, folder, ["n1", "n2"], "--learners", "n2", http=True) as cluster:
         asked = start_asked(cluster, at_replica)
         with cluster.http(asked, "GET", "/metrics") as reply:
-            text = reply.read().decode()
+            return metrics_in(reply.read().decode())
+
+
+def metrics_in(text: str) -> Facts:
+    facts: Facts = {}
     for name, kind in re.findall(r"^# TYPE (\w+) (\w+)", text, re.MULTILINE):
         samples = "".join(re.findall(rf"^{name}(?:_bucket)?\{{.*", text, re.MULTILINE))
         facts[name] = [kind, *(label if label in ("cluster_id", "version", "le", "upstream") else f"{label}={value}"

@@ -16,10 +16,10 @@ class Offered(InFolder):
             self.assertEqual(offered.dropped(released, today), {}, file)
 
     def test_routes(self):
-        self.expect_all("routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_4))
+        self.expect_all("routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_5))
 
     def test_routes_of_a_replica(self):
-        self.expect_all("replica_routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_4, at_replica=True))
+        self.expect_all("replica_routes.txt", offered.routes(NODE, self.folder, offered.REQUESTS_OF_0_5, at_replica=True))
 
     def test_metrics(self):
         self.expect_all("metrics.txt", offered.metrics(NODE, self.folder))
@@ -28,7 +28,7 @@ class Offered(InFolder):
         self.expect_all("replica_metrics.txt", offered.metrics(NODE, self.folder, at_replica=True))
 
     def test_commands_of_the_client(self):
-        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_4))
+        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_5))
 
     def test_a_missing_name_or_fact_would_be_noticed(self):
         self.assertEqual(offered.dropped({"kept": ["a"], "changed": ["a", "b"], "gone": ["a"]},

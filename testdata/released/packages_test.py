@@ -11,13 +11,13 @@ from samples import HERE, NODE, InFolder
 class Package(InFolder):
     def expect_names(self, listing, script):
         today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65":
+        for release in "1d17fce3", "ab4b5c65", "b30c5f9d":
             released = offered.load(HERE / release / listing)
             self.assertGreater(len(released), 10)
             self.assertEqual(offered.dropped(released, today), {})
 
-    def expect_same_lock_keys(self, script):
-        known = self.unpack("ab4b5c65/lock")
+    def expect_same_lock_keys(self, release, script):
+        known = self.unpack(f"{release}/lock")
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
             attempt = script, cluster.address("n1", "http"), known["name"]
@@ -54,7 +54,13 @@ class Python(Package):
         self.expect_sessions("ab4b5c65", "django")
 
     def test_a_lock_excludes_one_of_0_4(self):
-        self.expect_same_lock_keys("python_lock.py")
+        self.expect_same_lock_keys("ab4b5c65", "python_lock.py")
+
+    def test_django_sessions_of_0_5(self):
+        self.expect_sessions("b30c5f9d", "django")
+
+    def test_a_lock_excludes_one_of_0_5(self):
+        self.expect_same_lock_keys("b30c5f9d", "python_lock.py")
 
 
 class JavaScript(Package):
@@ -68,7 +74,13 @@ class JavaScript(Package):
         self.expect_sessions("ab4b5c65", "express")
 
     def test_a_lock_excludes_one_of_0_4(self):
-        self.expect_same_lock_keys("javascript_lock.js")
+        self.expect_same_lock_keys("ab4b5c65", "javascript_lock.js")
+
+    def test_express_sessions_of_0_5(self):
+        self.expect_sessions("b30c5f9d", "express")
+
+    def test_a_lock_excludes_one_of_0_5(self):
+        self.expect_same_lock_keys("b30c5f9d", "javascript_lock.js")
 
 
 if __name__ == "__main__":

@@ -56,6 +56,7 @@ EXPORTED = {
 }
 # Importing it would need pytest.
 PLUGIN = ast.parse(Path(tidemark_server.__file__).with_name("pytest_plugin.py").read_text())
-FIXTURES = {"pytest fixtures": [one.name for one in PLUGIN.body if isinstance(one, ast.FunctionDef) and one.decorator_list]}
+FIXTURES = {"pytest fixtures": [one.name for one in PLUGIN.body if isinstance(one, ast.FunctionDef)
+                               and any("fixture" in ast.unparse(decorator) for decorator in one.decorator_list)]}
 print(json.dumps(FIXTURES | {described: facts for module, names in EXPORTED.items() for name in names
                              for described, facts in describe(f"{module.__name__}.{name}", getattr(module, name))}))

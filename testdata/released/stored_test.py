@@ -87,6 +87,12 @@ class Directories(InFolder):
     def test_of_a_cluster_at_level_3(self):
         self.expect_versions_and_lifetimes("ab4b5c65/cluster", THREE)
 
+    def test_of_a_single_node_of_0_5(self):
+        self.expect_versions_and_lifetimes("b30c5f9d/single", ["n1"])
+
+    def test_of_a_cluster_of_0_5(self):
+        self.expect_versions_and_lifetimes("b30c5f9d/cluster", THREE)
+
     def test_of_a_single_node_with_versions_and_lifetimes(self):
         self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
 
@@ -138,7 +144,40 @@ class BackupsAtLevel3(Backups):
     release = "ab4b5c65"
 
 
+class BackupsWithFolders(Backups):
+    release = "b30c5f9d"
+
+    def test_the_newest_backup_of_a_folder_is_restored(self):
+        self.unpack(f"{self.release}/backups")
+        self.data.rename(self.folder / "gone")
+        self.run_program(NODE, "restore", "backups", "--data-dir", "data", "--id", "n1")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all("--bootstrap")
+            self.assertEqual(cluster.read("n1", ["taken"]), [["taken", 3]])
+
+    def test_the_next_backup_prunes_only_the_oldest_and_has_the_same_metrics(self):
+        known = self.unpack(f"{self.release}/backups")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all()
+            self.run_program(CLIENT, "--connect", cluster.address("n1"), "backup", "backups", "--keep", "3",
+                             "--fail-on-foreign", "--metrics-file", "today.prom")
+        self.assertEqual([(self.folder / file).exists() for file in known["files"]], [False, True, True])
+        released, today = (offered.metrics_in((self.folder / file).read_text()) for file in ("backup.prom", "today.prom"))
+        self.assertEqual((len(released), offered.dropped(released, today)), (3, {}))
+
+
 class Recordings(InFolder):
+    def test_of_a_single_node_of_0_5(self):
+        self.unpack("b30c5f9d/single")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_node_that_sends_a_replica_deltas(self):
+        self.unpack("b30c5f9d/feeding")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_cluster_of_0_5(self):
+        self.expect_cluster("b30c5f9d/cluster")
+
     def test_of_a_single_node_at_level_3(self):
         self.unpack("ab4b5c65/single")
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
@@ -191,13 +230,23 @@ class Clients(InFolder):
                                     "--session-file", "session", "read", "late", status=1)
         self.assertIn("token_other_cluster", said)
 
+    def test_the_example(self):
+        with Served(NODE, self.folder, THREE) as cluster:
+            cluster.start_all("--bootstrap")
+            said = self.run_program(EXAMPLE, cluster.address("n1"), cluster.address("n2"))
+        self.assertRegex(said, r'^session \S+\n"hello"\n$')
+
+
+class RightsAndLocks(InFolder):
+    release = "ab4b5c65"
+
     def test_access_tokens_with_prefixes_have_the_same_rights(self):
-        rights = self.unpack("ab4b5c65/tokens")
+        rights = self.unpack(f"{self.release}/tokens")
         self.assertEqual([len(allowed) for allowed in rights.values()], [0, 3, 5, 8])
         self.assertEqual(offered.rights(NODE, self.folder, rights), rights)
 
-    def test_a_lock_excludes_one_of_0_4(self):
-        known = self.unpack("ab4b5c65/lock")
+    def test_a_lock_excludes_one_of_the_release(self):
+        known = self.unpack(f"{self.release}/lock")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all()
             client = [CLIENT, "--connect", cluster.address("n1"), "--timeout-ms=60000"]
@@ -208,11 +257,9 @@ class Clients(InFolder):
             self.assertIn("index_mismatch", self.run_program(*locked, *acquire, status=1))
             self.run_program(*acquire)
 
-    def test_the_example(self):
-        with Served(NODE, self.folder, THREE) as cluster:
-            cluster.start_all("--bootstrap")
-            said = self.run_program(EXAMPLE, cluster.address("n1"), cluster.address("n2"))
-        self.assertRegex(said, r'^session \S+\n"hello"\n$')
+
+class RightsAndLocksOf05(RightsAndLocks):
+    release = "b30c5f9d"
 
 
 if __name__ == "__main__":

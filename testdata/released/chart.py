@@ -1,0 +1,35 @@
+"""Finds out what the Helm chart makes of the values of a release."""
+
+import json
+import re
+import shutil
+import sys
+from pathlib import Path
+
+from offered import Facts
+
+HERE = Path(__file__).absolute().parent
+sys.path.insert(0, str(HERE.parents[1] / "packaging/helm/testing"))
+import helm  # ends the program if helm is not installed
+
+# Kubernetes refuses an upgrade that changes one of these.
+IMMUTABLE = {"StatefulSet": ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"),
+             "Deployment": ("selector",), "Service": ("clusterIP",)}
+
+
+def objects(release: str, folder: Path, reuse_values: bool = False) -> Facts:
+    """The immutable fields of each object, and the words of the release's values.yaml that it contains.
+
+    With `reuse_values` the chart has only the release's defaults, as in `helm upgrade --reuse-values`."""
+    chart = shutil.copytree(HERE.parents[1] / helm.CHART, folder / "chart")
+    if reuse_values:
+        shutil.copy(HERE / release / "default_values.yaml", chart / "values.yaml")
+    values = HERE / release / "values.yaml"
+    rendered = helm.helm("template", "tidemark", chart, "--namespace=tidemark", f"--values={values}")
+    if rendered.returncode:
+        raise RuntimeError(rendered.stderr)
+    words = re.findall(r"own[-.][\w.-]+|--[\w=-]+|Always|(?<=: )\d\w+", values.read_text())
+    return {name: ["exists", *(word for word in words if re.search(rf"(?<!\w){re.escape(word)}\b", json.dumps(one))),
+                   *(f"{field}={json.dumps(one['spec'].get(field), sort_keys=True, separators=(',', ':'))}"
+                     for field in IMMUTABLE.get(one["kind"], ()))]
+            for name, one in helm.parse(rendered.stdout).items()}
