@@ -5,21 +5,31 @@
 namespace tidemark::check {
 
 std::vector<Violation> Findings::Take() && {
-  for (const auto& [check, count] : counts_) {
-    if (count <= kTold) continue;
-    const size_t omitted = count - kTold;
-    told_.push_back(
-        {.check = check, .text = Concat("and ", omitted, " more like these"), .omitted = omitted});
-  }
+  for (const auto& [check, wrong] : wrong_)
+    CountUntold(check, {wrong.begin(), wrong.end()}, &told_);
   return std::move(told_);
 }
 
-size_t Findings::CountOne(std::string_view check) {
-  for (auto& [name, count] : counts_) {
-    if (name == check) return ++count;
+size_t Findings::CountOne(std::string_view check, size_t wrong) {
+  for (auto& [name, operations] : wrong_) {
+    if (name != check) continue;
+    operations.push_back(wrong);
+    return operations.size();
   }
-  counts_.emplace_back(check, 1);
+  wrong_.emplace_back(check, std::vector{wrong});
   return 1;
+}
+
+void CountUntold(const std::string& check, std::set<size_t> wrong,
+                 std::vector<Violation>* violations) {
+  for (const Violation& told : *violations) {
+    if (told.check != check) continue;
+    for (const size_t operation : told.wrong) wrong.erase(operation);
+  }
+  if (wrong.empty()) return;
+  violations->push_back({.check = check,
+                         .text = Concat("and ", wrong.size(), " more like these"),
+                         .omitted = {wrong.begin(), wrong.end()}});
 }
 
 }  // namespace tidemark::check

@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_CHECK_FINDINGS_H_
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,14 +16,15 @@ namespace tidemark::check {
 
 class Findings {
  public:
-  // For each guarantee, this many violations are described. One more line counts the others.
+  // For each guarantee, this many violations are described. One more line counts the other wrong
+  // operations.
   static constexpr size_t kTold = 5;
 
-  // `text` is a function that returns the Description, which names the wrong operation first. It is
-  // only called when needed, since most findings in a broken history are only counted.
+  // `text` is a function that returns the Description, which names the `wrong` operation first. It
+  // is only called when needed, since most findings in a broken history are only counted.
   template <typename MakeText>
-  void Add(std::string_view check, const MakeText& text) {
-    if (CountOne(check) <= kTold) told_.push_back(BlameFirst(check, text()));
+  void Add(std::string_view check, size_t wrong, const MakeText& text) {
+    if (CountOne(check, wrong) <= kTold) told_.push_back(BlameFirst(check, text()));
   }
 
   bool empty() const { return told_.empty(); }
@@ -30,11 +32,16 @@ class Findings {
 
  private:
   // Returns how many there are so far, including this one.
-  size_t CountOne(std::string_view check);
+  size_t CountOne(std::string_view check, size_t wrong);
 
   std::vector<Violation> told_;
-  std::vector<std::pair<std::string, size_t>> counts_;
+  std::vector<std::pair<std::string, std::vector<size_t>>> wrong_;  // by guarantee
 };
+
+// Adds a line that counts those of the `wrong` operations that `*violations` does not blame for
+// `check` yet, unless there are none.
+void CountUntold(const std::string& check, std::set<size_t> wrong,
+                 std::vector<Violation>* violations);
 
 }  // namespace tidemark::check
 

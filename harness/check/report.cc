@@ -1,12 +1,15 @@
 #include "harness/check/report.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "common/base/concat.h"
 #include "harness/check/describe.h"
+#include "harness/check/findings.h"
 #include "harness/check/operation.h"
 #include "harness/check/search.h"
 #include "harness/check/sessions.h"
@@ -132,18 +135,23 @@ std::vector<Violation> CheckHistory(const History& history, const CheckOptions& 
 
 std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations) {
   std::vector<Violation> kept;
+  std::map<std::string, std::set<size_t>> omitted;  // by guarantee
   for (const Violation& violation : violations) {
+    if (!violation.omitted.empty()) {
+      omitted[violation.check].insert(violation.omitted.begin(), violation.omitted.end());
+      continue;
+    }
     const auto same = std::ranges::find_if(kept, [&](const Violation& other) {
-      if (other.check != violation.check || other.wrong != violation.wrong) return false;
-      return !other.wrong.empty() || (other.omitted != 0 && violation.omitted != 0);
+      return other.check == violation.check && other.wrong == violation.wrong &&
+             !other.wrong.empty();
     });
     if (same == kept.end()) {
       kept.push_back(violation);
-    } else if (violation.operations.size() > same->operations.size() ||
-               violation.omitted > same->omitted) {
+    } else if (violation.operations.size() > same->operations.size()) {
       *same = violation;
     }
   }
+  for (auto& [check, wrong] : omitted) CountUntold(check, std::move(wrong), &kept);
   return kept;
 }
 

@@ -34,7 +34,7 @@ std::vector<Violation> CheckHistory(const History& history, const CheckOptions& 
                                     std::vector<std::string_view>* ran = nullptr);
 
 // Several checks may find the same fault. Keeps one violation for each guarantee and wrong
-// operation, namely the one that names the most operations, and the largest count of omitted ones.
+// operation, namely the one that names the most operations, and counts each omitted one once.
 std::vector<Violation> WithoutRepeats(const std::vector<Violation>& violations);
 
 }  // namespace tidemark::check

@@ -52,6 +52,23 @@ TEST(Report, SessionsThatWereGivenTheirIndexArePromisedSomething) {
   EXPECT_THAT(Names(CheckHistory(build.Done(), {})), ElementsAre("read-your-writes"));
 }
 
+TEST(Report, EachStaleReadIsDescribedOrCountedOnce) {
+  BuildHistory build;
+  build.Write(1, "1", {0, 1}).index = 1;
+  build.Write(1, "2", {2, 3}).index = 2;
+  // The first ten are wrong only by their index, and the last ten only by their value.
+  for (int i = 1; i <= 30; ++i) {
+    Operation& read = build.RywRead(1, i <= 10 ? "2" : "1", {10 * i, 10 * i + 1});
+    read.need = 2;
+    read.index = i <= 20 ? 1 : 0;
+  }
+  std::vector<Violation> found = WithoutRepeats(CheckHistory(build.Done(), {}));
+  std::erase_if(found, [](const Violation& one) { return one.check != "read-your-writes"; });
+  ASSERT_GT(found.size(), 1u);
+  EXPECT_EQ(found.back().text,
+            "and " + std::to_string(30 - (found.size() - 1)) + " more like these");
+}
+
 // So many updates without an answer that no search gets to the end.
 void AddOpenUpdates(BuildHistory* build) {
   for (uint32_t i = 1; i <= 20; ++i) {

@@ -62,20 +62,20 @@ class IndexChecker {
   }
 
   void Report(std::string_view check, size_t i, const Highest& before, std::string_view what) {
-    findings_.Add(check, [&] {
+    findings_.Add(check, i, [&] {
       return Compose(Describe(history_, i), " has index ", history_.operations()[i].index,
                      ", but an earlier ", what, " of the session has index ", before.index, ": ",
                      Describe(history_, before.operation));
     });
   }
   void ReportNeed(size_t i, const Operation& op) {
-    findings_.Add("read-your-writes", [&] {
+    findings_.Add("read-your-writes", i, [&] {
       return Compose(Describe(history_, i), " asked for index ", op.need,
                      " or later and was answered from index ", op.index);
     });
   }
   void ReportEarly(size_t i, const Operation& op) {
-    findings_.Add("writes-follow-reads", [&] {
+    findings_.Add("writes-follow-reads", i, [&] {
       return Compose(Describe(history_, i), " carried index ", op.need,
                      ", but was written at index ", op.index);
     });

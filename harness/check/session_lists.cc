@@ -170,13 +170,13 @@ class ListChecker {
 
   void Report(std::string_view check, TextId key, const Key& lists, const ListElement& element,
               std::string_view what) {
-    findings_.Add(check, [&] {
+    findings_.Add(check, lists.longest_read, [&] {
       return Compose(Describe(history_, lists.longest_read), ": the list at ",
                      KeyText(history_, key), " contains ", element.text, ", ", what);
     });
   }
   void Diverged(uint32_t i, TextId key, const Key& lists) {
-    findings_.Add("strict serializability", [&] {
+    findings_.Add("strict serializability", i, [&] {
       return Compose(Describe(history_, i), " and ", Describe(history_, lists.longest_read),
                      " read lists at ", KeyText(history_, key),
                      ", but neither list begins with the other");
@@ -184,7 +184,7 @@ class ListChecker {
   }
   void Short(std::string_view check, uint32_t i, TextId key, std::string_view what,
              uint32_t before) {
-    findings_.Add(check, [&] {
+    findings_.Add(check, i, [&] {
       return Compose(Describe(history_, i), ": the list at ", KeyText(history_, key), " lacks ",
                      what, " ", Describe(history_, before));
     });

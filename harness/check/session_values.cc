@@ -178,7 +178,7 @@ class ValueChecker {
   }
 
   void Invented(uint32_t i, TextId key, TextId value) {
-    findings_.Add("invented value", [&] {
+    findings_.Add("invented value", i, [&] {
       return Compose(Describe(history_, i), " read ", ValueText(history_, value), " of ",
                      KeyText(history_, key), ", which nobody had written yet",
                      history_.Text(value) == "null"
@@ -187,21 +187,21 @@ class ValueChecker {
     });
   }
   void NotFailed(uint32_t i, TextId key, const Written::Write& write) {
-    findings_.Add("definite errors", [&] {
+    findings_.Add("definite errors", i, [&] {
       return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
                      Describe(history_, write.operation), " wrote, although that was refused");
     });
   }
   void Stale(std::string_view check, uint32_t i, TextId key, const Written::Write& write,
              uint32_t newer, const Heard* heard) {
-    findings_.Add(check, [&] {
+    findings_.Add(check, i, [&] {
       return Compose(Describe(history_, i), " read of ", KeyText(history_, key), " what ",
                      Describe(history_, write.operation), " wrote, but the session ",
                      HowKnown(newer, heard), ", which began after that write had ended");
     });
   }
   void Lost(std::string_view check, uint32_t i, TextId key, uint32_t known, const Heard* heard) {
-    findings_.Add(check, [&] {
+    findings_.Add(check, i, [&] {
       return Compose(Describe(history_, i), " found nothing at ", KeyText(history_, key),
                      ", but the session ", HowKnown(known, heard),
                      ", and no delete can have come after it");

@@ -58,7 +58,7 @@ void CheckSteps(const History& history, const Model& model, uint32_t i, Findings
       continue;
     }
     if (step.kind == TxnStep::Kind::kAppend) return;  // to what is no list
-    return findings->Add("strict serializability", [&] {
+    return findings->Add("strict serializability", i, [&] {
       return Compose(Describe(history, i), Contradiction(history, *known->second.step, step));
     });
   }

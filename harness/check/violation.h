@@ -16,8 +16,8 @@ struct Violation {
   std::string text;  // for the user: what was seen, and why it is wrong
   // The operations of the history that `text` names, in its order and each once.
   std::vector<size_t> operations = {};
-  std::vector<size_t> wrong = {};  // those of `operations` whose results are wrong
-  size_t omitted = 0;              // if not 0, `text` only counts so many further violations
+  std::vector<size_t> wrong = {};    // those of `operations` whose results are wrong
+  std::vector<size_t> omitted = {};  // if not empty, `text` only counts these wrong operations
 };
 
 }  // namespace tidemark::check

@@ -107,7 +107,7 @@ class WitnessChecker {
   void ReportInconsistency(const LogOrder::Inconsistency& inconsistency) {
     const Operation& op = history_.operations()[inconsistency.operation];
     if (inconsistency.why == LogOrder::Inconsistency::Why::kSameIndex) {
-      findings_.Add("linearizability", [&] {
+      findings_.Add("linearizability", inconsistency.operation, [&] {
         return Compose(Describe(history_, inconsistency.operation), " and ",
                        Describe(history_, inconsistency.other), " have the same place in the log");
       });
@@ -120,7 +120,7 @@ class WitnessChecker {
     }
   }
   void ReportOrder(uint32_t i, const Operation& op) {
-    Report(op, doubt_, [&] {
+    Report(i, op, doubt_, [&] {
       return Compose(
           Describe(history_, i),
           " comes in the log before an operation that had already ended when this one began: ",
@@ -140,12 +140,13 @@ class WitnessChecker {
   template <typename MakeText>
   void ReportState(uint32_t i, const Operation& op, const MakeText& text) {
     const std::optional<uint32_t> cause = unplaced_.Explains(op);
-    Report(op, cause && *cause != i ? cause : doubt_, text);
+    Report(i, op, cause && *cause != i ? cause : doubt_, text);
   }
   template <typename MakeText>
-  void Report(const Operation& op, std::optional<uint32_t> cause, const MakeText& text) {
-    if (!cause) return findings_.Add(GuaranteeOf(history_, op), text);
-    unknown_.Add("unknown", [&] {
+  void Report(uint32_t i, const Operation& op, std::optional<uint32_t> cause,
+              const MakeText& text) {
+    if (!cause) return findings_.Add(GuaranteeOf(history_, op), i, text);
+    unknown_.Add("unknown", i, [&] {
       return Compose(text(), ". The reason may be ", Describe(history_, *cause),
                      ", whose place in the log, if it has one, is not known");
     });

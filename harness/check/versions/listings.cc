@@ -51,7 +51,7 @@ void CheckCount(const History& history, uint32_t operation, const KeyLog& log, F
   }
   const uint64_t count = *history.details(op).count;
   if (count >= min && count <= max) return;
-  findings->Add("scans", [&] {
+  findings->Add("scans", operation, [&] {
     return Compose(Describe(history, operation), " counted ", count,
                    ", but at its index there were ", count < min ? "at least " : "at most ",
                    count < min ? min : max);
@@ -79,7 +79,7 @@ void LearnChanges(const History& history, KeyLog* log, Findings* findings) {
     const Item& change = *one.first;
     const Fit fit = log->Learn(one.second, change);
     if (fit.fits()) continue;
-    findings->Add(change.kind == Item::Kind::kExpire ? "expiry" : "changes", [&] {
+    findings->Add(change.kind == Item::Kind::kExpire ? "expiry" : "changes", one.second, [&] {
       return Compose(Describe(history, one.second), " was told of ", ChangeText(history, change),
                      fit.kind == Fit::Kind::kExpiredEarly
                          ? log->EarlyText(*fit.update)
@@ -93,7 +93,8 @@ void CheckPage(const History& history, uint32_t operation, KeyLog* log, Findings
   const Details& page = history.details(op);
   if (page.count) return CheckCount(history, operation, *log, findings);
   const auto report = [&](std::string_view check, const auto&... words) {
-    findings->Add(check, [&] { return Compose(Describe(history, operation), words...); });
+    findings->Add(check, operation,
+                  [&] { return Compose(Describe(history, operation), words...); });
   };
   const KeyRange range = RangeOf(history, op);
   std::set<TextId> listed;
@@ -130,7 +131,8 @@ void CheckChanges(const History& history, uint32_t operation, const KeyLog& log,
   const Operation& op = history.operations()[operation];
   const Details& answer = history.details(op);
   const auto report = [&](const auto&... words) {
-    findings->Add("changes", [&] { return Compose(Describe(history, operation), words...); });
+    findings->Add("changes", operation,
+                  [&] { return Compose(Describe(history, operation), words...); });
   };
   // Without a position in the request, the node chose where to begin.
   const uint64_t since =

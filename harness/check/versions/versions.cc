@@ -189,7 +189,7 @@ class VersionChecker {
   }
   template <typename... Words>
   void Report(std::string_view check, uint32_t i, const Words&... words) {
-    findings_.Add(check, [&] { return Compose(Describe(history_, i), words...); });
+    findings_.Add(check, i, [&] { return Compose(Describe(history_, i), words...); });
   }
 
   const History& history_;
