@@ -141,6 +141,7 @@ bundled_library(
         "export/key_batch.cc",
         "export/large_write.cc",
         "session_file.cc",
+        "terminal/bracketed_paste.cc",
         "terminal/input.cc",
         "terminal/libedit.cc",
         "terminal/plain_prompt.cc",
@@ -162,6 +163,7 @@ bundled_library(
         "node_links.h",
         "session_file.h",
         "terminal/background.h",
+        "terminal/bracketed_paste.h",
         "terminal/input.h",
         "terminal/libedit.h",
         "terminal/plain_prompt.h",
@@ -202,7 +204,6 @@ bundled_library(
         "default_port.cc",
         "export/shell_export.cc",
         "local/harness_program.cc",
-        "local/holds.cc",
         "local/kept_cluster.cc",
         "local/local_cluster.cc",
         "local/local_nodes.cc",
@@ -228,7 +229,6 @@ bundled_library(
         "conversation.h",
         "default_port.h",
         "local/harness_program.h",
-        "local/holds.h",
         "local/kept_cluster.h",
         "local/local_cluster.h",
         "local/local_nodes.h",
@@ -277,6 +277,16 @@ sh_test(
         ":client_cli",
         "//harness",
         "//node",
+    ],
+)
+
+sh_test(
+    name = "plain_node_test",
+    size = "medium",
+    srcs = ["plain_node_test.py"],
+    data = [
+        ":without_harness",
+        "//examples/ryw_nodes:nodes",
     ],
 )
 

@@ -424,7 +424,7 @@ restart n3 --wipe
 write x newer
 record another.jsonl
 record
-hold n2
+hold n2 --until-read
 read x
 heal
 read x
@@ -435,13 +435,18 @@ grep -q '^line 17: this session is being recorded already, from its beginning, i
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
 head -6 session.jsonl | grep -q '"type": "scan_ok"' || fail 'how does it begin?' "$(head session.jsonl)"
 grep -qF '{"note": "write x newer"}' session.jsonl || fail 'commands are not noted' "$(cat session.jsonl)"
-grep -q '^line 19: a transcript cannot say `hold`' <<<"$output" || fail 'held in a transcript?' "$output"
 for quoted in '"key": "$$y", "value": "<any>"' '"value": "<<any>"' '{"note": "get \"$y\""}'; do
   grep -qF "$quoted" session.jsonl || fail "no $quoted" "$(cat session.jsonl)"
 done
 for delay in '21, "link": ["n1", "n2"]' '21, "link": ["n2", "n4"]' 1; do
   grep -qF "{\"delay_ms\": $delay}" session.jsonl || fail "no delay of $delay" "$(cat session.jsonl)"
 done
+session 0 --replayable -c 'hold n2 --until-read; write x 1; use n2; get x; hold n3; write x 2; use n3; get x' \
+  -c 'heal; hold n3; read x; record held.jsonl; diagram held.html'
+line 4 '1   served by n2 at index 4, waited 5[0-9] ms until it had index 4'
+line 8 '2   served by n1 .*: n3 was behind and forwarded the read, .*'
+replayed=$("$harness" replay --match=bytes --node "$node" held.jsonl) || fail "$replayed" "$(cat held.jsonl)"
+grep -q 'gets no entries' held.html || fail 'the hold is not drawn'
 session 1 --nodes 1 <<<'record real.jsonl'
 line 1 'line 1: the nodes of this session have real clocks, .* --replayable'
 session 1 --nodes 1 --replayable <<'COMMANDS'

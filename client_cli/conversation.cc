@@ -77,6 +77,7 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   options.format = FormatOfResults();
   options.raw = flags_.raw;
   options.mode = ModeOf(flags_);
+  options.any_program = !flags_.node.empty();
   options.resumed = resumed;
   options.fail_on_missing = flags_.fail_on_missing;
   options.stale_if_error = flags_.stale_if_error;

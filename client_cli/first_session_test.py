@@ -1,4 +1,4 @@
-"""Types the tutorial's session with `hold` at a terminal, and compares what the client shows."""
+"""Types the tutorial's opening at a terminal, without --replayable, and compares what the client shows."""
 
 import os
 import pty
@@ -19,7 +19,8 @@ def without_times(text):
 class FirstSessionTest(unittest.TestCase):
     def setUp(self):
         page = Path("docs/tutorial.md").read_text(encoding="utf-8")
-        self.session = re.search(r"^```\n(n1 @0> .*?)^```", page, re.MULTILINE | re.DOTALL)[1]
+        opening = page[:page.index("## Kill the leader")]
+        self.session = "".join(re.findall(rf"^({PROMPT}.*?)^```", opening, re.MULTILINE | re.DOTALL))
 
     def start_client(self):
         self.terminal, other_end = pty.openpty()
@@ -50,9 +51,9 @@ class FirstSessionTest(unittest.TestCase):
         self.maxDiff = None
         self.assertEqual(without_times(shown[: shown.rindex("\n") + 1]), without_times(self.session))
 
-    def test_it_has_a_write_a_follower_that_waits_and_one_that_redirects(self):
+    def test_it_has_a_write_a_wait_a_redirect_and_a_stale_read(self):
         self.assertRegex(
-            self.session, r"(?s)ok at index.*waited \d+ ms until it had.*was behind and forwarded"
+            self.session, r"(?s)ok at index.*waited \d+ ms until it had.*was behind and forwarded.*--index 0\n.old"
         )
 
 

@@ -26,7 +26,8 @@ constexpr char kBeforeName[] =
     "With a command after the flags, the client executes it and exits:\n";
 constexpr char kFooter[] =
     " --connect db1:7411,db2:7411 get x. Flags may also follow its last argument. Without\n"
-    "--connect, it goes to `tidemark-node serve --dev` on this machine. `help COMMAND` explains a\n"
+    "--connect, it goes to `tidemark-node serve --dev` on this machine. `COMMAND --help` explains "
+    "a\n"
     "command.\n\n"
     "Without a command, the client reads commands from stdin, one on each line; at a terminal it\n"
     "shows a prompt. Without --connect, these commands go to a temporary cluster.\n\n"
@@ -166,14 +167,12 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
 
 // Names the commands that are not only for the prompt or for a temporary cluster.
 std::string ListOfCommands() {
-  std::string list = "Commands:\n";
-  for (const CommandHelp& command : AllCommands()) {
+  return ListCommands([](const CommandHelp& command) {
     const bool is_of_prompt =
         command.name == "use" || command.name == "clear" || command.name == "exit";
-    if (is_of_prompt || !Works(command, Mode::kRemote)) continue;
-    list += HelpEntry(command.name, command.summary);
-  }
-  return list;
+    if (is_of_prompt || !Works(command, Mode::kRemote)) return std::string();
+    return HelpEntry(command.name, command.summary);
+  });
 }
 
 void Describe(CLI::App* app, Flags* flags) {
@@ -182,7 +181,7 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeSession(app, flags);
   DescribeScripts(app, flags);
   app->prefix_command();
-  app->footer(Concat(ListOfCommands(), "\n", kBeforeName, NameOf(Program::kClient), kFooter));
+  app->footer(Concat(ListOfCommands(), kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
 }
 
@@ -246,6 +245,15 @@ void ConnectByDefault(const CLI::App& app, Flags* flags) {
   CheckCertificate(*flags);
 }
 
+bool AsksForHelp(const std::vector<std::string>& command) {
+  if (command.empty() || command.back() != "--help") return false;
+  std::vector<Word> words;
+  words.reserve(command.size());
+  for (const std::string& word : command) words.push_back({word});
+  const absl::StatusOr<Command> parsed = ParseCommand(std::move(words));
+  return parsed.ok() && std::holds_alternative<Help>(*parsed);
+}
+
 // Takes the command out of the remaining words. Throws if the flags contradict each other.
 void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
@@ -255,7 +263,8 @@ void Finish(const CLI::App& app, Flags* flags) {
   if (!flags->command.empty() && !flags->scripts.empty()) {
     Refuse(Concat("unexpected argument ", first, ": the commands of -c need quotes around them"));
   }
-  if (IsBackupCheck(flags->command)) return;
+  flags->explains_command = AsksForHelp(flags->command);
+  if (flags->explains_command || IsBackupCheck(flags->command)) return;
   const bool keeps = !flags->data_dir.empty();
   if (!keeps && app.count("--data-dir") > 0) Refuse("--data-dir needs the name of a directory");
   if (keeps && !flags->connect.empty()) {

@@ -44,6 +44,7 @@ struct Flags {
   // If both are empty, commands come from stdin.
   std::vector<std::string> command;  // one command, in words
   std::vector<std::string> scripts;  // of -c
+  bool explains_command = false;     // `command` is COMMAND --help
 };
 
 // This command needs no cluster.

@@ -35,7 +35,9 @@ int main(int argc, char** argv) {
     return tidemark::FinishStdout(name, status);
   }
   if (const std::optional<Flags> flags = ReadCommandLine(argc, argv, &status)) {
-    if (IsBackupCheck(flags->command)) {
+    if (flags->explains_command) {
+      std::fputs(HelpText(flags->command.front()).c_str(), stdout);
+    } else if (IsBackupCheck(flags->command)) {
       status = RunBackupCheck(*flags);
     } else if (flags->connect.empty()) {
       status = RunLocalSession(*flags);

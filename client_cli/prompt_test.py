@@ -54,6 +54,11 @@ class Prompt(unittest.TestCase):
         shown = self.until(r"(?s)\n.*" + PROMPT)
         return re.sub(PROMPT, "", shown[shown.index("\n") + 1:]).replace("\r", "")
 
+    def complete(self, keys: str, completed: str) -> str:
+        os.write(self.terminal, keys.encode() + b"\t")
+        self.until(completed)
+        return self.enter("")
+
     def writes(self, keys: str, value: str) -> None:
         self.assertIn("ok at index", self.enter(keys), repr(keys))
         self.assertEqual(self.enter("get k --raw"), value + "\n", repr(keys))
@@ -100,11 +105,26 @@ class Prompt(unittest.TestCase):
 
     def test_tab_completes_what_works(self) -> None:
         self.start(NO_COLOR="1")
-        self.assertIn('"type": "error"', self.enter("get k --j\t"))
+        self.assertIn('"type": "error"', self.complete("get k --j", "son"))
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             self.start("--connect", f"127.0.0.1:{closed.getsockname()[1]}", NO_COLOR="1")
-            self.assertIn("read KEY", self.enter("help rea\t"))
+            self.assertIn("read KEY", self.complete("help rea", "d"))
+
+    def test_pasted_text_is_never_completed(self) -> None:
+        self.start(NO_COLOR="1")
+        self.enter("write kept 1")
+        for begin, end in ("", ""), ("\x1b[200~", "\x1b[201~"):
+            self.writes(f"{begin}write k\tpasted{end}", "pasted")
+            self.assertIn("ok at index", self.enter(f"{begin}delete\t\tk{end}"))
+            self.assertIn("error 20", self.enter(f"{begin}delete k\t{end}"))
+        self.assertEqual(self.enter("get kept --raw"), "1\n")
+
+    def test_the_terminal_marks_pasted_text_until_the_client_exits(self) -> None:
+        self.assertNotIn("\x1b", self.start(TERM="dumb"))
+        self.assertIn("\x1b[?2004h", self.start())
+        os.write(self.terminal, b"exit\r")
+        self.until(r"\x1b\[\?2004l")
 
     def test_a_sequence_may_arrive_in_parts(self) -> None:
         self.start(NO_COLOR="1")

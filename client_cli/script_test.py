@@ -55,6 +55,17 @@ class Commands(Case):
         for command in "cas k 1 --help", "get --version", "write k 1 --help", "get k --version":
             self.assertEqual(self.kept(*command.split(), status=2), "")
 
+    def test_each_command_explains_itself_without_a_cluster(self) -> None:
+        listed = self.local("--nodes=1", "-c", "help")
+        self.assertRegex(listed, r"^Everyday commands:\n  write .*\n  get ")
+        for command in *re.findall(r"^  ([a-z-]+) ", listed, re.MULTILINE), "members add", "backup check":
+            self.assertRegex(self.local(*command.split(), "--help"), rf"^{command.split()[0]}\b.*\n  [A-Z]")
+        self.assertEqual(self.local("--nodes=1", "-c", "DEL --help"), self.local("delete", "--help"))
+
+    def test_help_can_still_be_a_value_or_a_quoted_key(self) -> None:
+        self.kept("write", "--help", "--help")
+        self.assertEqual(self.kept("read", '"--help"'), '"--help"\n')
+
     def test_a_flag_among_the_arguments(self) -> None:
         self.kept("get", "--json", "k", status=2)
         self.assertIn("did you mean --json behind the last argument?", self.errors)
@@ -82,7 +93,7 @@ class Commands(Case):
             return set(names) & {"get", "kill", "hold", "record"}
 
         self.assertEqual(listed(), {"get", "kill", "hold"})
-        self.assertEqual(listed("--replayable"), {"get", "kill", "record"})
+        self.assertEqual(listed("--replayable"), {"get", "kill", "hold", "record"})
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
             self.assertEqual(listed("--connect", f"127.0.0.1:{closed.getsockname()[1]}"), {"get"})

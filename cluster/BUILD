@@ -16,6 +16,7 @@ exports_files(
 bundled_library(
     name = "cluster",
     srcs = [
+        "entry_holds.cc",
         "envelope.cc",
         "network.cc",
         "process.cc",
@@ -26,6 +27,7 @@ bundled_library(
         "world.cc",
     ],
     hdrs = [
+        "entry_holds.h",
         "envelope.h",
         "network.h",
         "process.h",

@@ -24,6 +24,7 @@ void Network::Partition(const std::vector<std::vector<std::string>>& groups) {
 void Network::Drop(const std::string& from, const std::string& to) { dropped_.insert({from, to}); }
 
 void Network::Heal() {
+  entry_holds_.EndAll();
   groups_.clear();
   dropped_.clear();
 }
@@ -45,18 +46,47 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
 }
 
 Time Network::NextDelivery() const {
-  return in_flight_.empty() ? Time::Never() : in_flight_.begin()->first.first;
+  return std::min(entry_holds_.NextDue(),
+                  in_flight_.empty() ? Time::Never() : in_flight_.begin()->first.first);
 }
 
 std::optional<Network::Delivery> Network::TakeDue(Time now) {
+  if (std::optional<Delivery> released = TakeReleasedEntries(now)) return released;
   while (!in_flight_.empty() && in_flight_.begin()->first.first <= now) {
     const uint64_t number = in_flight_.begin()->first.second;
     Delivery delivery = std::move(in_flight_.extract(in_flight_.begin()).mapped());
     if (!IsCut({delivery.from, delivery.to})) {
-      if (observer_ != nullptr) observer_->Arrived(number, delivery, now);
-      return delivery;
+      if (std::optional<Delivery> arrived = Arrive(number, std::move(delivery), now))
+        return arrived;
+      continue;
     }
     if (observer_ != nullptr) observer_->Lost(number, delivery, now);
+  }
+  return std::nullopt;
+}
+
+std::optional<Network::Delivery> Network::Arrive(uint64_t number, Delivery delivery, Time now) {
+  if (entry_holds_.Has(delivery.from) || entry_holds_.Has(delivery.to)) {
+    EntryHolds::Message message{delivery.from, delivery.to, delivery.line, number};
+    if (!entry_holds_.Admit(&message, now)) return std::nullopt;
+    if (message.line != delivery.line) {  // the original is still under way
+      delivery.line = std::move(message.line);
+      number = sent_++;
+      if (observer_ != nullptr) observer_->Sent(number, now);
+    }
+  }
+  if (observer_ != nullptr) observer_->Arrived(number, delivery, now);
+  return delivery;
+}
+
+std::optional<Network::Delivery> Network::TakeReleasedEntries(Time now) {
+  while (std::optional<EntryHolds::Message> kept = entry_holds_.TakeDue(now)) {
+    Delivery delivery{kept->from, kept->to, std::move(kept->line)};
+    if (!IsCut({delivery.from, delivery.to})) {
+      if (observer_ != nullptr) observer_->Arrived(kept->number, delivery, now);
+      return delivery;
+    }
+    if (observer_ != nullptr) observer_->Lost(kept->number, delivery, now);
   }
   return std::nullopt;
 }

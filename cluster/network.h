@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/entry_holds.h"
 #include "common/base/time.h"
 
 namespace tidemark::cluster {
@@ -52,6 +53,8 @@ class Network {
   void Partition(const std::vector<std::vector<std::string>>& groups);
   // Partitions do not cut off `name`, as it is no machine of the cluster.
   void KeepReachable(const std::string& name) { reachable_.insert(name); }
+  // Heal ends these too.
+  EntryHolds& entry_holds() { return entry_holds_; }
   // Loses every message in this direction.
   void Drop(const std::string& from, const std::string& to);
   // Ends partitions and drops; delays stay as they are.
@@ -72,12 +75,16 @@ class Network {
   bool IsCut(const Link& link) const;
   size_t GroupOf(const std::string& name) const;
   Duration DelayOf(const Link& link) const;
+  // Lets a message arrive, or as much of it as `entry_holds_` admits.
+  std::optional<Delivery> Arrive(uint64_t number, Delivery delivery, Time now);
+  std::optional<Delivery> TakeReleasedEntries(Time now);
 
   Duration delay_;
   std::map<Link, Duration> link_delays_;
   std::map<std::string, size_t> groups_;  // empty: no partition
   std::set<std::string> reachable_;
   std::set<Link> dropped_;
+  EntryHolds entry_holds_;
   std::map<Link, Time> last_arrival_;
   Observer* observer_ = nullptr;
   uint64_t sent_ = 0;

@@ -37,6 +37,7 @@ absl::Status RealWorld::Send(const std::string& name, std::string_view line) {
   std::string bytes(line);
   bytes.push_back('\n');
   (*node)->process->Write(bytes);
+  network_.entry_holds().Asked(name, line, Now());
   return absl::OkStatus();
 }
 

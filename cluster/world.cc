@@ -247,6 +247,7 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
   if (early && options_.mutes_early_words) muted_.insert(node.name);
   if (Muted(node.name)) return;
   if (to_peer) network_.Send(node.name, to, line, Now());
+  if (!to_peer) network_.entry_holds().Answered(node.name, Now());
   if (!to_peer || show_peers_) {
     seen_.push_back(Line{Now(), node.name, std::string(to), std::string(line)});
   }

@@ -44,19 +44,26 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   app.require_subcommand(1);
   app.set_help_all_flag("--help-all", "Print the help of all commands");
   int exit_status = 0;
-  AddCheckCommand(&app, &exit_status);
-  verification.add_explore(&app, &exit_status);
-  AddMergeCommand(&app, &exit_status);
-  AddNewCommand(&app, &exit_status);
-  AddRecordCommand(&app, &exit_status);
-  AddReplayCommand(&app, &exit_status);
-  AddRerunCommand(&app, &exit_status);
-  AddReviewCommands(&app, &exit_status);
+  // A command takes the group that `app` has when it is added. packaging/manuals.py knows a heading
+  // by the word "commands".
+  app.group("Everyday commands");
   AddRunCommand(&app, &exit_status);
-  AddSessionCommands(&app, &exit_status);
-  AddShrinkCommand(&app, &exit_status);
+  AddReplayCommand(&app, &exit_status);
+  AddNewCommand(&app, &exit_status);
+  AddReviewCommands(&app, &exit_status);
+  app.group("Commands that examine a failure");
   AddReportCommand(&app, &exit_status);
+  AddShrinkCommand(&app, &exit_status);
+  AddCheckCommand(&app, &exit_status);
+  app.group("Commands for recordings");
+  AddRecordCommand(&app, &exit_status);
+  AddMergeCommand(&app, &exit_status);
+  AddRerunCommand(&app, &exit_status);
+  app.group("Commands that test Tidemark itself");
   verification.add_simulate(&app, &exit_status);
+  verification.add_explore(&app, &exit_status);
+  AddSessionCommands(&app, &exit_status);
+  app.footer("`COMMAND --help` explains a command.");
   GuardValues(&app);
   std::optional<Progress> progress;
   if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {

@@ -26,7 +26,8 @@ constexpr int kCannotWrite = 3;
 
 struct Arguments {
   std::string path;
-  std::string out;  // empty: run.html, run.svg, or stdout for text
+  std::string out;        // empty: run.html, run.svg, or stdout for text
+  std::string time_unit;  // empty: guessed
   bool svg = false;
   bool text = false;
   int64_t from_ms = 0;
@@ -54,12 +55,19 @@ absl::Status Draw(const Arguments& arguments, const report::Run& run) {
                                          picture);
 }
 
+report::TimeUnit TimeUnitNamed(const std::string& name) {
+  if (name == "ns") return report::TimeUnit::kNanos;
+  if (name == "us") return report::TimeUnit::kMicros;
+  return name == "ms" ? report::TimeUnit::kMillis : report::TimeUnit::kGuessed;
+}
+
 int Report(const Arguments& arguments) {
   constexpr int64_t kUsPerMs = 1000;
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
     return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
-  absl::StatusOr<report::Run> run = report::ReadRun(WorkspacePath(arguments.path));
+  absl::StatusOr<report::Run> run =
+      report::ReadRun(WorkspacePath(arguments.path), TimeUnitNamed(arguments.time_unit));
   if (!run.ok()) return Fail(kNoRunToDraw, run.status());
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
     const int64_t to = arguments.to_ms > 0 ? arguments.to_ms * kUsPerMs : run->end_us();
@@ -103,6 +111,10 @@ void AddReportCommand(CLI::App* app, int* exit_status) {
       ->check(CLI::NonNegativeNumber);
   command->add_option("--to-ms", arguments->to_ms, "Leave out what happened later [the end]")
       ->check(AtLeast(1));
+  command
+      ->add_option("--time-unit", arguments->time_unit,
+                   "The unit of a history's times [us, unless that is implausible]")
+      ->check(CLI::IsMember({"ns", "us", "ms"}));
   command->callback([arguments, exit_status] { *exit_status = Report(*arguments); });
 }
 

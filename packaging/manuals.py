@@ -74,11 +74,11 @@ def read_help(program: pathlib.Path, *words: str) -> Command:
         heading, *block = paragraph.split("\n")
         if not (heading.endswith(":") and block and block[0].startswith("  ")):
             command.footer += paragraph + "\n\n"
-        elif heading == "Subcommands:":
+        elif "commands" not in heading.lower():
+            command.options += [option_of(left, text, heading[:-1]) for left, text in entries_in(block)]
+        elif program.name != "tidemark":  # commands_of_client knows more about the client's
             for name, summary in entries_in(block):
                 command.commands.append(dataclasses.replace(read_help(program, *words, name), summary=summary))
-        elif heading != "Commands:":  # those are the client's, and commands_of_client knows more about them
-            command.options += [option_of(left, text, heading[:-1]) for left, text in entries_in(block)]
     return command
 
 

@@ -358,6 +358,13 @@ absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
     return absl::InvalidArgumentError(
         Concat("there is no command ", words.front().text, "; `help` lists all commands"));
   }
+  // After a key, --help may be a value.
+  const bool has_subcommand =
+      words.size() == 3 &&
+      (help->name == "members" || (help->name == "backup" && words[1].text == "check"));
+  if ((words.size() == 2 || has_subcommand) && words.back() == Word{"--help"}) {
+    return Help{std::string(help->name)};
+  }
   words.erase(words.begin());
   Arguments arguments(*help, std::move(words));
   return ParserOf(help->name)(arguments);

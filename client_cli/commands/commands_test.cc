@@ -1,6 +1,5 @@
 #include "client_cli/commands/commands.h"
 
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -265,10 +264,10 @@ TEST(Help, KnowsEachCommand) {
 }
 
 TEST(Help, SummariesStandInOneColumn) {
-  std::istringstream overview(HelpText(""));
-  std::string line;
+  const std::string overview = HelpText("");
   for (const CommandHelp& command : AllCommands()) {
-    ASSERT_TRUE(std::getline(overview, line));
+    const size_t begin = overview.rfind('\n', overview.find(command.summary)) + 1;
+    const std::string line = overview.substr(begin, overview.find('\n', begin) - begin);
     size_t column = 0;
     for (char c : line.substr(0, line.find(command.summary))) column += (c & 0xc0) != 0x80;
     EXPECT_EQ(column, 38u) << line;

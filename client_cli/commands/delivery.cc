@@ -31,6 +31,12 @@ bool Reads(const client::WriteRequest& write) {
                                        });
 }
 
+bool LacksOpen(const client::CallResult& result) {
+  if (result.write || result.validation || !result.attempts.reply) return false;
+  const protocol::Error* const error = client::ErrorIn(result.attempts.reply->typed);
+  return error != nullptr && error->code == protocol::ErrorCode::kNotSupported;
+}
+
 std::string FateCommandOf(const client::WriteId& write) {
   return FateCommand(write.writer, write.seq, write.tag);
 }
@@ -63,12 +69,47 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
                              std::vector<size_t> endpoints) {
   since_ = caller_->Now();
   reads_ = Reads(write);
+  if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
   client::Call call = client::CallOf(write, session_);
   call.plan = {endpoints, since_ + timeout_, timeout_};
   call.plan.then_all = true;
   const client::CallResult result = caller_->Run(std::move(call));
+  has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
+  if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
   once_ = result.once;
   return Conclude(line, result, std::move(endpoints));
+}
+
+// The next node gets the write only if it has certainly had no effect so far.
+ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
+                                      const std::vector<size_t>& endpoints) {
+  client::Call call = client::CallOf(write, session_);
+  call.is_write = false;
+  if (call.level > 0 || std::holds_alternative<client::ChangeMember>(write)) {
+    reporter_->ReportFailure("not_possible",
+                             "this command needs Tidemark's own nodes; nothing was written",
+                             std::nullopt);
+    return kFailed;
+  }
+  client::AttemptsResult attempts;
+  for (const size_t endpoint : endpoints) {
+    call.plan = {{endpoint}, caller_->Now() + timeout_, timeout_};
+    const client::CallResult result = caller_->Run(call);
+    if (!result.problem.empty()) return ReportNotSent(result);
+    // A refusal says more than that the next node is down.
+    if (result.attempts.sent > 0 || !attempts.reply) attempts = result.attempts;
+    if (attempts.decided || attempts.uncertain || result.attempts.cancelled) break;
+  }
+  if (!attempts.reply && !attempts.uncertain) return ReportNotSent({.attempts = attempts});
+  if (attempts.reply) ReportAnswer(attempts);
+  if (!attempts.uncertain) return client::IsError(attempts.reply->typed) ? kFailed : kOk;
+  reporter_->ReportFailure(
+      attempts.reply ? "outcome_not_known" : ReasonOf(attempts),
+      Concat(attempts.reply ? "" : client::DescribeProblems(attempts, words_) + "; ",
+             "the write may or may not have happened. It is not repeated, because these nodes "
+             "could apply it twice"),
+      std::nullopt);
+  return kUnknown;
 }
 
 client::Call Delivery::Repetition(const client::ChangeMember& change) const {

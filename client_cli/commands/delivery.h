@@ -46,6 +46,12 @@ class Delivery {
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
                      std::vector<size_t> endpoints);
 
+  // Plain nodes have no `open`, so they cannot recognise a write that is sent twice.
+  bool has_plain_nodes() const { return has_plain_nodes_; }
+  void ExpectPlainNodes() { has_plain_nodes_ = true; }
+  // From now on, nodes that refuse `open` as unknown are taken for plain ones.
+  void AllowPlainNodes() { allows_plain_nodes_ = true; }
+
   // Returns a call that sends `change`, the last write, again under the same id, and has the node
   // wait until it is carried out. The first request does not wait, so that the user learns at once
   // that the change is accepted.
@@ -57,6 +63,8 @@ class Delivery {
  private:
   enum class Request { kOpen, kWrite, kFate };
 
+  ExitStatus DeliverWithoutId(const client::WriteRequest& write,
+                              const std::vector<size_t>& endpoints);
   ExitStatus Conclude(const std::string& line, const client::CallResult& result,
                       std::vector<size_t> endpoints);
   ExitStatus ReportNotSent(const client::CallResult& result);
@@ -70,6 +78,8 @@ class Delivery {
   Reporter* const reporter_;
   const client::EndpointWords& words_;
   const Duration timeout_;
+  bool allows_plain_nodes_ = false;
+  bool has_plain_nodes_ = false;
   Time since_;                             // when the current write was typed
   std::string once_;                       // its id
   bool reads_ = false;                     // it is a transaction that reads

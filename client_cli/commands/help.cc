@@ -1,15 +1,25 @@
 #include "client_cli/commands/help.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
 #include "common/base/concat.h"
 
 namespace tidemark::cli {
 namespace {
 
+// packaging/manuals.py knows a heading by the word "commands".
+constexpr std::pair<const char*, const char*> kGroups[] = {
+    {"Everyday commands", "write get read delete use status help exit"},
+    {"Commands for many keys", "keys scan count mget watch delete-prefix"},
+    {"Commands for atomic updates", "cas increment take txn lock"},
+    {"Commands that cause faults", "hold lag partition heal kill restart"},
+    {"Commands for this session", "session fate record diagram clear"},
+    {"Commands for operators", "health ping members replicas transfer limit backup export import"}};
+
 constexpr std::string_view kWords =
-    "\n"
     "A key or value that is JSON (1, true, null, \"a b\", {\"a\": 1}, [1, 2]) is taken as\n"
     "such, anything else (x, hello, 007) as a string. Blanks separate words, but not inside\n"
     "\"…\", {…} and […]. Single quotes keep anything together as one word. To write the\n"
@@ -18,7 +28,7 @@ constexpr std::string_view kWords =
     "has seen.\n"
     "Commands may be in capitals. --json, --raw or --fail-on-missing may follow one. A request\n"
     "in the JSON of the protocol is sent as it is, with this session.\n"
-    "help COMMAND explains one command.\n";
+    "help COMMAND or COMMAND --help explains one command.\n";
 
 // Returns the number of columns that the text takes on the screen.
 size_t WidthOf(std::string_view utf8) {
@@ -32,11 +42,10 @@ std::string Padded(std::string_view text, size_t width) {
 
 std::string Overview(Mode mode) {
   constexpr size_t kUsageWidth = 36;
-  std::string text;
-  for (const CommandHelp& command : AllCommands()) {
-    if (!Works(command, mode)) continue;
-    ConcatTo(&text, "  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
-  }
+  std::string text = ListCommands([mode](const CommandHelp& command) {
+    if (!Works(command, mode)) return std::string();
+    return Concat("  ", Padded(command.usage, kUsageWidth), command.summary, "\n");
+  });
   text.append(kWords);
   if (mode == Mode::kLocal) ConcatTo(&text, kHowToRecord, "\n");
   return text;
@@ -341,10 +350,10 @@ const std::vector<CommandHelp>& AllCommands() {
        "Keep new entries from a node until heal",
        "  The node still hears the leader, but falls behind. It forwards a get that needs what it\n"
        "  lacks; a read must wait. If no majority gets the entries, writes must wait too. A hold\n"
-       "  has no effect on a leader. A transcript cannot say it, so --replayable refuses it.\n"
+       "  has no effect on a leader.\n"
        "    --until-read  the entries arrive 50 ms after the next get or read at this node, so\n"
        "                  it waits for them and then answers itself\n",
-       Needs::kRealTime},
+       Needs::kOwnCluster},
       {"heal", {}, "heal", "End the partition, all lags and all holds", "", Needs::kOwnCluster},
       {"record",
        {},
@@ -376,14 +385,24 @@ const std::vector<CommandHelp>& AllCommands() {
   return commands;
 }
 
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry) {
+  std::string text;
+  for (const auto& [heading, names] : kGroups) {
+    std::string entries;
+    for (const absl::string_view name : absl::StrSplit(names, ' ')) {
+      entries += entry(*FindCommand({name.data(), name.size()}));
+    }
+    if (!entries.empty()) ConcatTo(&text, heading, ":\n", entries, "\n");
+  }
+  return text;
+}
+
 bool Works(const CommandHelp& command, Mode mode) {
   switch (command.needs) {
     case Needs::kNothing:
       break;
     case Needs::kOwnCluster:
       return mode != Mode::kRemote;
-    case Needs::kRealTime:
-      return mode == Mode::kAny || mode == Mode::kLocal || mode == Mode::kKept;
     case Needs::kVirtualTime:
       return mode == Mode::kAny || mode == Mode::kReplayable;
   }

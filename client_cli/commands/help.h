@@ -6,10 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+
 namespace tidemark::cli {
 
 // What a command needs of its cluster.
-enum class Needs { kNothing, kOwnCluster, kRealTime, kVirtualTime };
+enum class Needs { kNothing, kOwnCluster, kVirtualTime };
 enum class Mode { kAny, kRemote, kLocal, kKept, kReplayable };  // kept: with --data-dir
 
 struct CommandHelp {
@@ -26,8 +28,11 @@ inline constexpr char kHowToRecord[] =
 inline constexpr char kKeptIsNotRecorded[] =
     "a session with --data-dir has no transcript, because that begins with empty nodes";
 
-// In the order in which `help` lists them.
 const std::vector<CommandHelp>& AllCommands();
+
+// Lists the commands in groups, the everyday ones first, with an empty line after each group.
+// `entry` returns the lines for a command, or an empty text to leave it out.
+std::string ListCommands(absl::FunctionRef<std::string(const CommandHelp&)> entry);
 
 bool Works(const CommandHelp& command, Mode mode);
 

@@ -39,6 +39,7 @@ struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
   bool raw = false;  // see Printer
   Mode mode = Mode::kAny;
+  bool any_program = false;      // the nodes may be of another program than Tidemark
   bool resumed = false;          // the cluster has data of an earlier start
   bool fail_on_missing = false;  // a read that finds no key fails
   std::optional<std::chrono::milliseconds> stale_if_error;  // see client::Call
@@ -149,6 +150,9 @@ class Shell final : public Host, private Reporter {
   // Lets the session see all that a resumed cluster has, unless it has done so. Otherwise a node
   // could miss what was written before the last exit.
   absl::Status CatchUp();
+  // Does the read of AwaitLeader in a way that any node understands, and finds out whether the
+  // nodes are plain ones. These may ignore other requests, or crash on them.
+  client::AttemptsResult ProbeNodes();
   void HintAtSemicolon() const;
   // Returns whether the write has taken effect.
   bool Deliver(const client::WriteRequest& request);
@@ -256,6 +260,7 @@ class Shell final : public Host, private Reporter {
   bool exchanges_ = false;        // the command is an Exchange
   bool was_stale_ = false;        // a reply to this command
   bool expects_silence_ = false;  // a node is asked to wait
+  bool probing_ = false;
   bool has_changed_ = false;
   Streamed stdout_has_ = Streamed::kNothing;
   bool exit_ = false;

@@ -192,7 +192,7 @@ void Shell::Do(const DeleteKeys& command) {
 
 std::optional<KeyPage> Shell::KeysWith(const std::string& prefix) {
   constexpr Duration kMax = Duration::Millis(900);  // before anything is said about a long wait
-  if (!caught_up_) return std::nullopt;
+  if (!caught_up_ || delivery_.has_plain_nodes()) return std::nullopt;
   const client::Scan scan{.prefix = prefix, .limit = 100, .keys_only = true};
   const client::AttemptsResult attempts =
       caller_->Run(PlannedRead(client::CallOf(scan, session_), kMax)).attempts;

@@ -60,7 +60,33 @@ absl::Status Shell::CatchUp() {
              WhyItFailed(attempts, cluster_->words())));
 }
 
+client::AttemptsResult Shell::ProbeNodes() {
+  // At Tidemark's nodes it is linearizable, and its reply has a session token.
+  constexpr char kProbe[] = R"({"type": "ryw_read", "key": "", "last_write_index": 0, )"
+                            R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
+  // Other nodes may drop or refuse a request unless they lead.
+  constexpr Duration kPause = Duration::Millis(50);
+  const Duration patience = std::min(
+      options_.timeout, std::max(Duration::Millis(3'000), Duration{options_.timeout.us / 4}));
+  const Time deadline = caller_->Now() + options_.timeout;
+  client::AttemptsResult attempts;
+  size_t turn = in_use_;
+  probing_ = true;
+  do {
+    attempts = caller_->Run(CallFor(kProbe, {turn++ % nodes().size()}, patience)).attempts;
+    expects_silence_ = true;  // the user is told only once
+    if (attempts.decided || (!attempts.reply && ReasonOf(attempts) != "no_answer")) break;
+  } while (caller_->Now() + kPause < deadline && caller_->PauseUntil(caller_->Now() + kPause));
+  probing_ = expects_silence_ = false;
+  if (attempts.decided && client::HasSeenTheState(attempts.reply->typed) &&
+      !attempts.reply->typed.session) {
+    delivery_.ExpectPlainNodes();
+  }
+  return attempts;
+}
+
 void Shell::AwaitLeader() {
+  if (options_.any_program) delivery_.AllowPlainNodes();
   if (options_.resumed) {
     if (const absl::Status done = CatchUp(); !done.ok()) out_.PrintNote(MessageOf(done));
     return;
@@ -71,7 +97,8 @@ void Shell::AwaitLeader() {
     call.body = R"({"type": "scan", "limit": 1, "max_staleness_ms": 0})";
     cluster_->Type("The client's own first read, which makes the nodes elect a leader");
   }
-  client::AttemptsResult attempts = caller_->Run(call).attempts;
+  const bool probes = options_.any_program && options_.mode != Mode::kReplayable;
+  client::AttemptsResult attempts = probes ? ProbeNodes() : caller_->Run(call).attempts;
   const protocol::Error* const error =
       attempts.reply ? client::ErrorIn(attempts.reply->typed) : nullptr;
   if (error != nullptr &&
@@ -403,9 +430,11 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   const bool failed = error || asked.lacks_result;
   if (out_.format() == OutputFormat::kBare && !failed) {
     const std::optional<client::Seen> seen = session_->seen();
-    return out_.PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : ""));
+    const std::string index = delivery_.has_plain_nodes() ? Concat(commit_index) : "";
+    return out_.PrintLine(RenderBare(asked, reply.typed, seen ? client::ToText(*seen) : index));
   }
   Asked reported = asked;
+  reported.role_is_unknown = delivery_.has_plain_nodes() && reply.body.Find("reason") == nullptr;
   reported.completes = completes_change_;
   reported.recovery_hint = cluster_->RecoveryHint();
   reported.own_cluster = options_.mode != Mode::kRemote;

@@ -77,6 +77,7 @@ bool Shell::IsReadReplica(size_t endpoint) {
 }
 
 void Shell::UpdateWiped() {
+  if (delivery_.has_plain_nodes()) return;
   constexpr Duration kMax = Duration::Millis(500);
   for (const std::string& node : cluster_->wiped()) {
     if (!cluster_->Runs(node)) continue;
@@ -102,6 +103,9 @@ void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
 }
 
 std::string Shell::WhatItWaitsFor(size_t endpoint) {
+  if (probing_ || delivery_.has_plain_nodes()) {
+    return "it may be waiting for other nodes" + cluster_->WhatIsWrong();
+  }
   constexpr Duration kTimeout = Duration::Millis(200);
   const client::AttemptsResult attempts =
       caller_->Run(StatusCall(endpoint, caller_->Now(), kTimeout)).attempts;

@@ -1,11 +1,9 @@
 #include "client_cli/local/local_nodes.h"
 
 #include <algorithm>
-#include <optional>
 #include <variant>
 
 #include "client_cli/output/render.h"
-#include "cluster/envelope.h"
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "common/json/json.h"
@@ -15,11 +13,6 @@ namespace tidemark::cli {
 namespace {
 
 using json::Json;
-
-bool IsRead(const std::string& request) {
-  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(request);
-  return envelope && (envelope->type() == "ryw_read" || envelope->type() == "read");
-}
 
 }  // namespace
 
@@ -99,14 +92,15 @@ void LocalNodes::SetDelay(const std::string& from, const std::string& to) {
   world_->network().SetDelay(from, to, delay);
 }
 
-bool LocalNodes::Hold(const std::string& name, bool until_read) {
-  if (pace_->holds() == nullptr) return false;
-  pace_->holds()->Begin(name, until_read);
-  return true;
+void LocalNodes::Hold(const std::string& name, bool until_read) {
+  std::vector<Json::Member> directive = {{"hold_entries", Json::String(name)}};
+  if (until_read) directive.emplace_back("until_read", Json::Bool(true));
+  Direct(Json::Object(std::move(directive)));
+  world_->network().entry_holds().Begin(name, until_read);
 }
 
 bool LocalNodes::IsHeld(const std::string& name) const {
-  return pace_->holds() != nullptr && pace_->holds()->Has(name);
+  return world_->network().entry_holds().Has(name);
 }
 
 void LocalNodes::Heal() {
@@ -117,9 +111,7 @@ void LocalNodes::Heal() {
     Direct(Json::Object({{"delay_ms", Json::Number(delay_.ToMillis())}}));
     world_->network().SetDelay(delay_);
   }
-  if (pace_->holds() == nullptr) return;
-  pace_->holds()->EndAll(Now());
-  pace_->GoOn();
+  pace_->GoOn();  // held entries arrive before the next request
 }
 
 Time LocalNodes::NextDue() const { return events_.empty() ? pace_->NextDue() : Now(); }
@@ -134,7 +126,6 @@ std::vector<client::Event> LocalNodes::TakeEvents() {
 void LocalNodes::OnLine(const cluster::Line& line) {
   const size_t endpoint = EndpointOf(line.node);
   if (line.to != kClientName || !connected_[endpoint]) return;
-  if (IsHeld(line.node)) pace_->holds()->Answered(line.node, Now());
   events_.emplace_back(client::LineReceived{endpoint, line.text});
 }
 
@@ -170,7 +161,6 @@ void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   line.append(body).push_back('}');
   Hear();
   transcript_->Send(world_->Now(), names_[endpoint], line);
-  if (IsHeld(names_[endpoint]) && IsRead(line)) pace_->holds()->AskedToRead(names_[endpoint]);
   // If the node ends now, its exit is reported soon.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }

@@ -43,8 +43,8 @@ class LocalNodes final : public NodeLinks {
   // Messages between this node and the others take so much longer.
   void Lag(const std::string& name, Duration lag);
   Duration LagOf(const std::string& name) const;
-  // See Holds. Returns false if this session cannot do it.
-  bool Hold(const std::string& name, bool until_read);
+  // See cluster::EntryHolds.
+  void Hold(const std::string& name, bool until_read);
   bool IsHeld(const std::string& name) const;
   // Ends the partition, all lags and all holds.
   void Heal();

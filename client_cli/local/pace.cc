@@ -16,19 +16,7 @@ Time RealTime() {
 
 }  // namespace
 
-RealPace::RealPace(cluster::RealWorld* world) : world_(world) {
-  world_->set_filter([this](Holds::Message* message) { return holds_.Admit(message, Now()); });
-}
-
-RealPace::~RealPace() { world_->set_filter(nullptr); }
-
-Time RealPace::NextDue() const { return std::min(world_->NextDelivery(), holds_.NextDue()); }
-
 void RealPace::GoOn() {
-  // A message for a node that does not run is lost.
-  for (const Holds::Message& kept : holds_.TakeDue(Now())) {
-    static_cast<void>(world_->Send(kept.to, kept.line));
-  }
   // A process that ends is no error here: its end is reported by TakeSeen, as its output is.
   static_cast<void>(world_->Poll(Duration{0}));
 }

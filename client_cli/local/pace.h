@@ -6,7 +6,6 @@
 
 #include <vector>
 
-#include "client_cli/local/holds.h"
 #include "client_cli/local/session_transcript.h"
 #include "cluster/real_world.h"
 #include "cluster/virtual_world.h"
@@ -24,25 +23,20 @@ class Pace {
   virtual Time NextDue() const = 0;
   // Does what is due. What the nodes say then can be taken from the world.
   virtual void GoOn() = 0;
-  // Returns null if entries cannot be held.
-  virtual Holds* holds() = 0;
 };
 
 // The nodes have clocks of their own.
 class RealPace final : public Pace {
  public:
-  explicit RealPace(cluster::RealWorld* world);
-  ~RealPace() override;
+  explicit RealPace(cluster::RealWorld* world) : world_(world) {}
 
   Time Now() const override { return world_->Now(); }
   void AddTo(std::vector<pollfd>* fds) const override { world_->AddTo(fds); }
-  Time NextDue() const override;
+  Time NextDue() const override { return world_->NextDelivery(); }
   void GoOn() override;
-  Holds* holds() override { return &holds_; }
 
  private:
   cluster::RealWorld* const world_;
-  Holds holds_;
 };
 
 // The nodes' time is virtual and keeps pace with the real one, so that a transcript of the session
@@ -57,8 +51,6 @@ class VirtualPace final : public Pace {
   Time NextDue() const override { return world_->NextEvent(); }
   // Stops when a node says something, so that the client can react to it at that time.
   void GoOn() override;
-  // A transcript has no directive for it.
-  Holds* holds() override { return nullptr; }
 
  private:
   cluster::VirtualWorld* const world_;

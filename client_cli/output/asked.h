@@ -20,6 +20,7 @@ struct Asked {
   bool own_cluster = false;        // the client has started it
   bool one_command = false;        // no further command follows
   bool explained_by_replica = false;
+  bool role_is_unknown = false;  // a plain node has not said that a leader served the read
 };
 
 }  // namespace tidemark::cli

@@ -67,8 +67,9 @@ std::string InRows(const std::vector<Row>& rows) {
 
 std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follower) {
   const Index applied = follower.follower_applied_index;
-  std::string text = Concat("served by ", follower.served_by, " at index ",
-                            follower.proved_index.value_or(applied).value());
+  std::string text =
+      Concat("served by ", follower.served_by.empty() ? asked.node : follower.served_by,
+             " at index ", follower.proved_index.value_or(applied).value());
   if (follower.proved_index && follower.waited_ms == 0) {
     return Concat(text, ", which the session's token proves; applied so far: ", applied.value());
   }
@@ -78,6 +79,8 @@ std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follo
 }
 
 std::string ServedBy(const Asked& asked, const protocol::ServedByLeader& leader) {
+  if (leader.served_by.empty()) return Concat("asked ", asked.node, ", ", Took(asked));
+  if (asked.role_is_unknown) return Concat("served by ", leader.served_by, ", ", Took(asked));
   std::string text = Concat("served by ", leader.served_by, " (the leader)");
   if (asked.need > 0) ConcatTo(&text, " at index ", asked.need, " or later");
   if (leader.reason == protocol::Reason::kFollowerBehind) {
@@ -114,6 +117,7 @@ std::string Render(const Asked& asked, const protocol::RywReadOk& ok) {
 // --- Writes ---
 
 std::string OkAt(Index index, const Asked& asked) {
+  if (!index) return "ok, but without an index, so `get` may miss it " + By(asked);
   return Concat("ok at index ", index.value(), " ", By(asked));
 }
 

@@ -179,6 +179,7 @@ int TerminalInput::NextKey(wchar_t* key) {
         ShowNodeEvents();
         break;
       case Pump::Woken::kResumed:  // the shell has used the terminal in the meantime
+        bracketed_paste_.Renew();
         el_set(edit_.get(), EL_PREP_TERM, 1);
         el_set(edit_.get(), EL_REFRESH);
         break;
@@ -259,11 +260,21 @@ void TerminalInput::ShowNodeEvents() {
   el_set(edit_.get(), EL_REFRESH);
 }
 
+// Not every terminal marks pasted text. But whoever wants a completion waits to see it.
+bool TerminalInput::IsTabPasted() {
+  constexpr int kFasterThanTypingMs = 10;
+  const auto text_follows = [this] { return keys_.find_first_not_of('\t') != std::string::npos; };
+  if (pasting_ || text_follows()) return true;
+  pollfd terminal = {STDIN_FILENO, POLLIN, 0};
+  return poll(&terminal, 1, kFasterThanTypingMs) > 0 && ReadKeys() && text_follows();
+}
+
 unsigned char TerminalInput::Complete() {
   const LineInfo* info = el_line(edit_.get());
   const std::string_view before(info->buffer, static_cast<size_t>(info->cursor - info->buffer));
   const bool in_quotes = !SplitWords(before).ok();
-  if (in_quotes || pasting_) return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
+  if (in_quotes || IsTabPasted())
+    return el_insertstr(edit_.get(), "\t") == 0 ? CC_REFRESH : CC_ERROR;
   if (const std::optional<std::string> key = KeyBefore(before)) return CompleteKey(*key);
   const std::vector<std::string> found = Completions(before, host_->nodes(), host_->mode());
   if (found.empty()) return CC_ERROR;

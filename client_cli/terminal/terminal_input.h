@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "client_cli/terminal/bracketed_paste.h"
 #include "client_cli/terminal/input.h"
 #include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/pump.h"
@@ -36,6 +37,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   bool TakeEscape();
   bool ReadKeys();
   void ShowNodeEvents();
+  bool IsTabPasted();
   unsigned char Complete();
   unsigned char CompleteKey(const std::string& typed);
   Input TakeLine(const char* text, int length);
@@ -48,6 +50,7 @@ class TerminalInput final : public LineSource, private TypeAhead {
   std::string prompt_;
   std::string keys_;    // read but not yet processed, in the locale's encoding
   std::string escape_;  // the rest of a sequence for libedit, which comes before `keys_`
+  BracketedPaste bracketed_paste_;
   bool pasting_ = false;
   Stopped stopped_ = Stopped::kNo;
   std::unique_ptr<History, void (*)(History*)> history_;

@@ -311,7 +311,9 @@ TEST_F(TerminalTest, ASessionIsTakenOverByItsToken) {
   ASSERT_TRUE(
       terminal.Shows("error 22: the session belongs to cluster 9f3a1c20, and this is another one"));
   ASSERT_TRUE(terminal.Shows("n1 @12> "));
-  terminal.Type("sess\tr\t\r");
+  terminal.Type("session r\t");
+  ASSERT_TRUE(terminal.Shows("eset"));
+  terminal.Type("\r");
   ASSERT_TRUE(terminal.Shows("no token yet"));
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
 }
@@ -399,9 +401,11 @@ TEST_F(TerminalTest, AfterAPauseTheLineIsThereAgain) {
 TEST_F(TerminalTest, TabCompletes) {
   Terminal terminal(home_.path());
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
-  terminal.Type("sess\t5\r");
+  terminal.Type("sess\t");
+  ASSERT_TRUE(terminal.Shows("ion"));
+  terminal.Type("5\r");
   ASSERT_TRUE(terminal.Shows("last_write_index 5, using n1"));
-  terminal.Type("us\tn\t\t");
+  terminal.Type("use n\t");
   ASSERT_TRUE(terminal.Shows("n1  n2  n3"));
   ASSERT_TRUE(terminal.Shows("use n"));
   terminal.Type("3\r");

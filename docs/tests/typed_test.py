@@ -182,9 +182,8 @@ class Pages(unittest.TestCase):
         self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", *["import "] * 3, "docker "])
 
     def test_tutorial(self):
-        # //node/net/dev:dev_test and //client_cli:first_session_test run these blocks.
-        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")],
-                         ["$ tidemark-node serve --dev", "n1 @0> hold n2 --until-read"])
+        # //node/net/dev:dev_test runs this block.
+        self.assertEqual([block[:27] for block in self.type_page("docs/tutorial.md")], ["$ tidemark-node serve --dev"])
 
     def test_other_output_does_not_match(self):
         shown = ["ok at index 4 (n1, 9 ms)", "…", "by …"]

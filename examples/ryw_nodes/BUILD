@@ -1,5 +1,8 @@
 filegroup(
     name = "nodes",
     srcs = glob(["*.py"]),
-    visibility = ["//harness/run:__pkg__"],
+    visibility = [
+        "//client_cli:__pkg__",
+        "//harness/run:__pkg__",
+    ],
 )

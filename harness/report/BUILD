@@ -92,6 +92,7 @@ bundled_library(
     ],
     deps = [
         ":page_files",
+        "//cluster",
         "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",

@@ -22,7 +22,7 @@ void Links::Cut(int64_t now_us, const std::map<std::string, int64_t>& lanes, std
   });
   for (const auto& [node, lane] : lanes) {
     const bool tell = !split || LosesMajority(node, lanes);
-    Change(now_us, lane, false, tell ? TextFor(node, lanes) : "");
+    Change(now_us, lane, Kind::kCut, tell ? TextFor(node, lanes) : "");
   }
 }
 
@@ -34,19 +34,45 @@ bool Links::LosesMajority(const std::string& node,
   return 2 * static_cast<size_t>(lost) >= lanes.size();
 }
 
-void Links::Down(int64_t now_us, int64_t lane) { Change(now_us, lane, true, "down"); }
+void Links::Down(int64_t now_us, int64_t lane) {
+  SetPaused(now_us, lane, false);
+  Change(now_us, lane, Kind::kDown, "down");
+}
 
-void Links::Up(int64_t now_us, int64_t lane) { Change(now_us, lane, true, ""); }
+void Links::Up(int64_t now_us, int64_t lane) {
+  SetPaused(now_us, lane, false);
+  Change(now_us, lane, Kind::kDown, "");
+}
 
-void Links::Change(int64_t now_us, int64_t lane, bool down, const std::string& text) {
-  const auto open = open_.find({lane, down});
+void Links::SetPaused(int64_t now_us, int64_t lane, bool paused) {
+  Change(now_us, lane, Kind::kPaused, paused ? "paused" : "");
+}
+
+void Links::Hold(int64_t now_us, const std::map<std::string, int64_t>& lanes, std::set<Link> held) {
+  held_ = std::move(held);
+  for (const auto& [node, lane] : lanes) {
+    std::string senders;
+    for (const auto& [from, to] : held_) {
+      if (to == node) AddName(from, &senders);
+    }
+    Change(now_us, lane, Kind::kHeld,
+           senders.empty() ? "" : Concat("messages from ", senders, " are held"));
+  }
+}
+
+void Links::SetEntriesHeld(int64_t now_us, int64_t lane, bool held) {
+  Change(now_us, lane, Kind::kEntriesHeld, held ? "gets no entries" : "");
+}
+
+void Links::Change(int64_t now_us, int64_t lane, Kind kind, const std::string& text) {
+  const auto open = open_.find({lane, kind});
   if (open != open_.end()) {
     if (open->second.text == text) return;
     (*bands_)[open->second.band].to_us = now_us;
     open_.erase(open);
   }
   if (text.empty()) return;
-  open_[{lane, down}] = {bands_->size(), text};
+  open_[{lane, kind}] = {bands_->size(), text};
   bands_->push_back({now_us, kNone, lane, text});
 }
 

@@ -1,4 +1,5 @@
-// Keeps track of which nodes are down and which links are cut, and turns that into bands.
+// Keeps track of which nodes are down or paused and which links are cut or held, and turns that
+// into bands.
 #ifndef TIDEMARK_HARNESS_REPORT_LINKS_H_
 #define TIDEMARK_HARNESS_REPORT_LINKS_H_
 
@@ -27,22 +28,30 @@ class Links {
 
   void Down(int64_t now_us, int64_t lane);
   void Up(int64_t now_us, int64_t lane);
-  bool IsDown(int64_t lane) const { return open_.contains({lane, true}); }
+  bool IsDown(int64_t lane) const { return open_.contains({lane, Kind::kDown}); }
+  void SetPaused(int64_t now_us, int64_t lane, bool paused);
+
+  // The held links replace those that were held before.
+  void Hold(int64_t now_us, const std::map<std::string, int64_t>& lanes, std::set<Link> held);
+  const std::set<Link>& held() const { return held_; }
+  void SetEntriesHeld(int64_t now_us, int64_t lane, bool held);
 
  private:
+  enum class Kind { kDown, kPaused, kCut, kHeld, kEntriesHeld };
   struct Open {
     size_t band = 0;
     std::string text;
   };
 
   // Lets the lane's band under `kind` end, and begins one with `text` if that is not empty.
-  void Change(int64_t now_us, int64_t lane, bool down, const std::string& text);
+  void Change(int64_t now_us, int64_t lane, Kind kind, const std::string& text);
   bool LosesMajority(const std::string& node, const std::map<std::string, int64_t>& lanes) const;
   std::string TextFor(const std::string& node, const std::map<std::string, int64_t>& lanes) const;
 
   std::vector<Band>* const bands_;
   std::set<Link> cut_;
-  std::map<std::pair<int64_t, bool>, Open> open_;  // by lane, and whether it is down
+  std::set<Link> held_;
+  std::map<std::pair<int64_t, Kind>, Open> open_;  // by lane
 };
 
 }  // namespace tidemark::report

@@ -64,6 +64,7 @@ class Encoder {
     ConcatTo(&out_, ",\"hasTimes\":", run_.has_times ? "true" : "false", ",\"nodes\":",
              std::count_if(run_.lanes.begin(), run_.lanes.end(),
                            [](const Lane& lane) { return lane.is_node; }));
+    ConcatTo(&out_, ",\"services\":", std::ranges::count_if(run_.lanes, &Lane::is_service));
     AppendColumn(
         "lanes", run_.lanes, [](const Lane& lane) { return lane.name; }, &out_);
     Events();

@@ -13,12 +13,12 @@
 namespace tidemark::report {
 namespace {
 
-absl::StatusOr<Run> ReadHistoryFile(const std::string& path, std::string_view text) {
+absl::StatusOr<Run> ReadHistoryFile(const std::string& path, std::string_view text, TimeUnit unit) {
   bool has_times = false;
   const absl::StatusOr<check::History> history = check::ParseHistory(path, text, &has_times);
   if (!history.ok()) return history.status();
   return FromHistory(*history, check::WithoutRepeats(CheckHistory(*history, check::CheckOptions())),
-                     has_times);
+                     has_times, unit);
 }
 
 absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view text) {
@@ -29,10 +29,10 @@ absl::StatusOr<Run> ReadTranscriptFile(const std::string& path, std::string_view
 
 }  // namespace
 
-absl::StatusOr<Run> ReadRun(const std::string& path) {
+absl::StatusOr<Run> ReadRun(const std::string& path, TimeUnit of_history) {
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) return text.status();
-  absl::StatusOr<Run> run = check::IsHistory(path, *text) ? ReadHistoryFile(path, *text)
+  absl::StatusOr<Run> run = check::IsHistory(path, *text) ? ReadHistoryFile(path, *text, of_history)
                                                           : ReadTranscriptFile(path, *text);
   if (!run.ok()) return run;
   if (run->lanes.empty()) {

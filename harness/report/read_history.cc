@@ -15,27 +15,40 @@ namespace {
 using check::Function;
 using check::History;
 
-constexpr int64_t kMonthMs = int64_t{31} * 24 * 3600 * 1000;
+// Returns microseconds, unless the store would then be implausibly fast or slow.
+TimeUnit GuessUnit(const History& history) {
+  constexpr int64_t kTooFast = 100;
+  constexpr int64_t kTooSlow = 10'000;
+  constexpr int64_t kHour = 3'600'000'000;
+  int64_t shortest = INT64_MAX;
+  int64_t longest = 0;
+  int64_t span = 0;
+  for (const check::Operation& operation : history.operations()) {
+    if (operation.returned == check::kNever) continue;
+    shortest = std::min(shortest, operation.returned - operation.invoked);
+    longest = std::max(longest, operation.returned - operation.invoked);
+    span = std::max(span, operation.returned - history.operations().front().invoked);
+  }
+  if (shortest >= kTooSlow && span > kHour) return TimeUnit::kNanos;
+  return shortest <= longest && longest < kTooFast ? TimeUnit::kMillis : TimeUnit::kMicros;
+}
 
 // Converts the times of a history to microseconds from its beginning.
 class Clock {
  public:
-  explicit Clock(const History& history) {
-    if (history.operations().empty()) return;
-    first_ = last_ = history.operations().front().invoked;
-    for (const check::Operation& operation : history.operations()) {
-      last_ = std::max(last_, operation.invoked);
-      if (operation.returned != check::kNever) last_ = std::max(last_, operation.returned);
-    }
-  }
+  Clock(const History& history, TimeUnit unit)
+      : unit_(unit == TimeUnit::kGuessed ? GuessUnit(history) : unit),
+        first_(history.operations().empty() ? 0 : history.operations().front().invoked) {}
+
   int64_t Us(int64_t time) const {
     const int64_t since = time - first_;
-    return last_ - first_ > kMonthMs ? since / 1000 : since * 1000;
+    if (unit_ == TimeUnit::kMillis) return std::min(since, INT64_MAX / 4000) * 1000;
+    return unit_ == TimeUnit::kNanos ? since / 1000 : since;
   }
 
  private:
-  int64_t first_ = 0;
-  int64_t last_ = 0;
+  const TimeUnit unit_;
+  const int64_t first_;
 };
 
 std::vector<std::string> KeysIn(const History& history, const check::Operation& operation) {
@@ -100,10 +113,10 @@ Problem Convert(const check::Violation& violation, Run* run) {
 }  // namespace
 
 Run FromHistory(const History& history, const std::vector<check::Violation>& violations,
-                bool has_times) {
+                bool has_times, TimeUnit unit) {
   Run run;
   run.has_times = has_times;
-  const Clock clock(history);
+  const Clock clock(history, has_times ? unit : TimeUnit::kMillis);  // a step is a millisecond
   std::map<uint64_t, int64_t> lanes;
   for (const check::Operation& operation : history.operations()) lanes[operation.session] = kNone;
   for (auto& [session, lane] : lanes) {

@@ -10,11 +10,13 @@
 
 namespace tidemark::report {
 
+// Of the times in a history, which does not name it. docs/histories.md says how it is guessed.
+enum class TimeUnit { kGuessed, kNanos, kMicros, kMillis };
+
 // Operation i of the history becomes operation i of the run. `violations` are the checkers' about
-// this history. `has_times` is false if the history only has an order. Its times are taken for
-// milliseconds, or for nanoseconds if it would last for more than a month otherwise.
+// this history. `has_times` is false if the history only has an order.
 Run FromHistory(const check::History& history, const std::vector<check::Violation>& violations,
-                bool has_times);
+                bool has_times, TimeUnit unit = TimeUnit::kGuessed);
 
 }  // namespace tidemark::report
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
@@ -67,9 +68,12 @@ class Reader {
   absl::Status Take(const TextLine& line) {
     line_before_ = std::exchange(line_, line.number);
     if (!line.problem.empty()) return Wrong(line.problem);
-    const absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
+    absl::StatusOr<Json> json = json::ParseJson(line.text, json::kNestedLimits);
     if (!json.ok()) return Wrong(MessageOf(json.status()));
     if (!json->is_object()) return Wrong("expected an object, which is a message or a directive");
+    for (auto& [name, value] : json->mutable_members()) {
+      if (name != "roles" && !roles_.empty()) ResolveRoles(&value);
+    }
     if (json->Find("src") == nullptr) return TakeDirective(*json);
     return TakeMessage(*json);
   }
@@ -165,11 +169,12 @@ class Reader {
       event.lost |= links_.IsDown(event.to);
       StopAfter(event);
       states_.Infer(event, *body);
-    } else if (IsNode(to)) {
+    } else if (IsNode(to) && !cluster::IsServiceName(from)) {
       Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
     } else if (body->Find("in_reply_to") != nullptr) {
       Answer(event, {to, from, NumberAt(*body, "in_reply_to")}, *body);
     }
+    EndHoldAfterRead(event, *body);
     run_.events.push_back(std::move(event));
     return absl::OkStatus();
   }
@@ -229,11 +234,16 @@ class Reader {
       return absl::OkStatus();
     }
     if (name == "note") return TakeNote(value);
+    if (name == "roles") return Roles(value, json.Find("among"));
     if (name == "start") return Start(json);
     if (name == "unanswered" || name == "show") return absl::OkStatus();
     Tick();
     if (name == "partition") return Partition(value);
     if (name == "drop") return Drop(value);
+    if (name == "hold" || name == "overtake" || name == "release") return Hold(name, value);
+    if (name == "hold_entries")
+      HoldEntries(TextAt(json, name), TextAt(json, "until_read") == "true");
+    if (name == "pause" || name == "resume") Pause(TextAt(json, name), name == "pause");
     if (name == "heal") Heal();
     if (name == "kill" && value.is_string()) Stop(value.string_value(), "is killed");
     if (name == "restart" && value.is_string()) Restart(value.string_value());
@@ -253,6 +263,34 @@ class Reader {
       for (const Json& name : names->items()) LaneOf(name.string_value(), true);
     }
     return absl::OkStatus();
+  }
+
+  // Only a replay knows which node gets which role. Here the nodes get them in their order.
+  absl::Status Roles(const Json& roles, const Json* among) {
+    if (!IsStrings(roles) || (among != nullptr && !IsStrings(*among))) {
+      return Wrong(R"("roles" and "among" must be lists of names)");
+    }
+    std::vector<Json> nodes;
+    nodes.reserve(nodes_.size());
+    for (const auto& [node, lane] : nodes_) nodes.push_back(Json::String(node));
+    if (among != nullptr) nodes.assign(among->items().begin(), among->items().end());
+    std::string words = "roles, for example:";
+    for (size_t i = 0; i < std::min(roles.items().size(), nodes.size()); ++i) {
+      const std::string& role = roles.items()[i].string_value();
+      roles_[role] = nodes[i];
+      ConcatTo(&words, i == 0 ? " " : ", ", role, " = ", nodes[i].string_value());
+    }
+    Tick();
+    AddWords(kNone, "note", std::move(words));
+    return absl::OkStatus();
+  }
+
+  void ResolveRoles(Json* names) const {
+    if (names->is_array()) {
+      for (Json& name : names->mutable_items()) ResolveRoles(&name);
+    } else if (names->is_string() && roles_.contains(names->string_value())) {
+      *names = roles_.at(names->string_value());
+    }
   }
 
   // Nothing of one test lasts into the next.
@@ -298,9 +336,70 @@ class Reader {
     return absl::OkStatus();
   }
 
+  // `which` is a link, a node for all of its links, or true for all links.
+  absl::Status Hold(std::string_view directive, const Json& which) {
+    const bool is_link = IsStrings(which) && which.items().size() == 2;
+    if (!is_link && !which.is_string() && which != Json::Bool(true)) {
+      return Wrong(Concat("\"", directive, "\" must be one name or two"));
+    }
+    const std::string node = which.is_string() ? which.string_value() : "";
+    const Links::Link link =
+        is_link ? Links::Link(which.items()[0].string_value(), which.items()[1].string_value())
+                : Links::Link();
+    std::set<Links::Link> held = links_.held();
+    for (const auto& [a, lane_a] : nodes_) {
+      for (const auto& [b, lane_b] : nodes_) {
+        const bool meant =
+            is_link ? link == Links::Link(a, b) : node.empty() || node == a || node == b;
+        if (!meant || a == b) continue;
+        if (directive == "hold") held.emplace(a, b);
+        if (directive == "release") held.erase({a, b});
+      }
+    }
+    if (directive == "release" && held == links_.held()) return absl::OkStatus();
+    links_.Hold(now_us_, nodes_, std::move(held));
+    std::string words = "messages";
+    if (is_link) ConcatTo(&words, " from ", link.first, " to ", link.second);
+    if (!node.empty()) ConcatTo(&words, " to and from ", node);
+    if (directive == "overtake") {
+      AddWords(kNone, "fault", Concat("new ", words, " overtake the held ones"));
+    } else {
+      AddWords(kNone, "fault", words + (directive == "hold" ? " are held" : " are released"));
+    }
+    return absl::OkStatus();
+  }
+
+  void HoldEntries(const std::string& node, bool until_read) {
+    if (!IsNode(node)) return;
+    entry_holds_[lanes_[node]] = until_read;
+    links_.SetEntriesHeld(now_us_, lanes_[node], true);
+    AddWords(lanes_[node], "fault", Concat(node, " is held", until_read ? " until a read" : ""));
+  }
+
+  // No directive ends such a hold. It is over when entries arrive, or the node answers a read.
+  void EndHoldAfterRead(const Event& message, const Json& body) {
+    if (entry_holds_.empty() || message.lost) return;
+    const bool answers = message.kind.ends_with("read_ok") || NumberAt(body, "code") == 20;
+    if (!answers && TextAt(body, "entries").size() <= std::string_view("[]").size()) return;
+    const auto hold = entry_holds_.find(answers ? message.from : message.to);
+    if (hold == entry_holds_.end() || !hold->second) return;
+    links_.SetEntriesHeld(message.at_us, hold->first, false);
+    entry_holds_.erase(hold);
+  }
+
+  void Pause(const std::string& node, bool paused) {
+    if (!IsNode(node)) return;
+    links_.SetPaused(now_us_, lanes_[node], paused);
+    AddWords(lanes_[node], "fault", node + (paused ? " is paused" : " resumes"));
+  }
+
   void Heal() {
+    if (!links_.cut().empty()) AddFault(kNone, "the partition ends");
     links_.Cut(now_us_, nodes_, {});
-    AddFault(kNone, "the partition ends");
+    for (const auto& [lane, until_read] : std::exchange(entry_holds_, {})) {
+      links_.SetEntriesHeld(now_us_, lane, false);
+      AddWords(lane, "fault", "the hold ends");
+    }
   }
 
   void Stop(const std::string& node, std::string_view how) {
@@ -402,8 +501,10 @@ class Reader {
   States states_;
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
+  std::map<std::string, Json> roles_;  // the names of their nodes
   std::map<RequestName, size_t> open_;
   std::map<int64_t, std::pair<size_t, size_t>> stops_;  // by lane: the last one's event and band
+  std::map<int64_t, bool> entry_holds_;                 // by lane: whether a read ends it
   size_t line_ = 0;
   size_t line_before_ = 0;  // the last one above it that is not empty
   int64_t now_us_ = 0;

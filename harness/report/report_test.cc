@@ -146,6 +146,15 @@ TEST(ReadTranscript, MessagesShowWhoLeads) {
   EXPECT_EQ(follower.commit, 5u);  // it has no more of what is committed
 }
 
+TEST(ReadTranscript, AHeartbeatCommitsOnlyWhatTheFollowerHas) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1", "n2"]}
+{"src": "n2", "dest": "n1", "body": {"type": "append_reply", "term": 3, "match_index": 4}}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "term": 3, "prev_index": 9, "commit_index": 9, "entries": []}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_EQ(run->states.back().commit, 4u);
+}
+
 TEST(ReadTranscript, NothingLastsIntoTheNextTest) {
   const absl::StatusOr<report::Run> run = ReadTranscript(
       R"({"start": ["n1", "n2"]}
@@ -172,6 +181,57 @@ TEST(ReadTranscript, ANodeIsKilledAfterItsLastMessage) {
   ASSERT_TRUE(run.ok()) << run.status();
   EXPECT_EQ(run->events[0].at_us, 5701);
   EXPECT_EQ(run->bands[0].from_us, 5701);
+}
+
+TEST(ReadTranscript, AServiceIsNoClient) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(
+      R"({"start": ["n1"], "services": ["lin-kv"]}
+{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 1}}
+{"src": "n1", "dest": "lin-kv", "body": {"type": "read", "msg_id": 1}}
+{"src": "lin-kv", "dest": "n1", "body": {"type": "read_ok", "in_reply_to": 1}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_EQ(run->lanes[1].name, "lin-kv");
+  EXPECT_TRUE(run->lanes[1].is_service);
+  EXPECT_EQ(run->operations.size(), 1u);
+  EXPECT_THAT(GroupsOf(*run), ElementsAre(Group::kClients, Group::kOther, Group::kOther));
+}
+
+std::vector<std::string> BandsIn(std::string_view transcript) {
+  const report::Run run = ReadTranscript(transcript).value();
+  std::vector<std::string> bands;
+  bands.reserve(run.bands.size());
+  for (const Band& band : run.bands) {
+    bands.push_back(Concat(run.lanes[static_cast<size_t>(band.lane)].name, " ", band.from_us / 1000,
+                           "-", band.to_us / 1000, ": ", band.text));
+  }
+  return bands;
+}
+
+TEST(ReadTranscript, EntriesAreHeldUntilHealOrARead) {
+  EXPECT_THAT(BandsIn(R"({"start": ["n1", "n2", "n3"]}
+{"hold_entries": "n2", "until_read": true}
+{"hold_entries": "n3"}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": []}}
+{"src": "n1", "dest": "n2", "body": {"type": "append_entries", "entries": [{}]}}
+{"src": "n3", "dest": "c1", "body": {"type": "ryw_read_ok"}}
+{"heal": true})"),
+              ElementsAre("n2 1-4: gets no entries", "n3 2-6: gets no entries"));
+}
+
+TEST(ReadRun, TimesOfAHistoryAreMicrosecondsUnlessThatIsImplausible) {
+  const auto end_us = [](int64_t took, int64_t end, TimeUnit unit = TimeUnit::kGuessed) {
+    const std::string path = testing::TempDir() + "/times.history";
+    const char* const read = R"({"session": 1, "f": "read", "outcome": "ok", "invoked": )";
+    std::ofstream(path) << read << R"(0, "returned": )" << took << "}\n"
+                        << read << end - took << R"(, "returned": )" << end << "}\n";
+    return ReadRun(path, unit).value().end_us();
+  };
+  EXPECT_EQ(end_us(800, 1'000'000), 1'000'000);
+  EXPECT_EQ(end_us(800, 9'000'000'000), 9'000'000'000);
+  EXPECT_EQ(end_us(800'000, 9'000'000'000), 9'000'000);
+  EXPECT_EQ(end_us(12, 50), 50'000);
+  EXPECT_EQ(end_us(12, 50, TimeUnit::kMicros), 50);
+  EXPECT_EQ(end_us(800, 2'000, TimeUnit::kMillis), 2'000'000);
 }
 
 TEST(ReadTranscript, AValueIsNotTakenForATime) {

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "cluster/service.h"
 #include "common/base/concat.h"
 
 namespace tidemark::report {
@@ -51,12 +52,16 @@ int64_t Run::end_us() const {
 }
 
 void PutNodesFirst(Run* run) {
+  for (Lane& lane : run->lanes) {
+    if (!lane.is_node && cluster::IsServiceName(lane.name)) lane.is_node = lane.is_service = true;
+  }
   std::vector<size_t> order(run->lanes.size());
   std::iota(order.begin(), order.end(), size_t{0});
   std::stable_sort(order.begin(), order.end(), [run](size_t a, size_t b) {
     const Lane& left = run->lanes[a];
     const Lane& right = run->lanes[b];
     if (left.is_node != right.is_node) return left.is_node;
+    if (left.is_service != right.is_service) return right.is_service;
     return left.is_node && left.name < right.name;
   });
   std::vector<int64_t> places(order.size());

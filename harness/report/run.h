@@ -14,10 +14,11 @@ namespace tidemark::report {
 // Stands for "no lane", "no event" and "no such time".
 constexpr int64_t kNone = -1;
 
-// A row of the picture: a node, or a client's session.
+// A row of the picture: a node, a service such as lin-kv, or a client's session.
 struct Lane {
   std::string name;
-  bool is_node = false;
+  bool is_node = false;  // also of a service, which is drawn like a node
+  bool is_service = false;
 };
 
 // A message, or something that happened at one place.
@@ -99,7 +100,8 @@ struct Run {
   int64_t end_us() const;
 };
 
-// Reorders the lanes: nodes by their names, then sessions in the order in which they appeared.
+// Marks the services, and reorders the lanes: nodes and then services by their names, then sessions
+// in the order in which they appeared.
 void PutNodesFirst(Run* run);
 
 // Returns the part of the run that touches this span of time. Numbers in `problems` stay right.

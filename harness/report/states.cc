@@ -26,6 +26,9 @@ void States::Infer(const Event& message, const json::Json& body) {
   if (!known_.empty() || TextAt(body, "ballot") == "pre_vote") return;
   const uint64_t term = NumberAt(body, "term");
   TakeTerm(message.sent_us, message.from, term);
+  if (message.kind == "append_reply" && body.Find("match_index") != nullptr) {
+    matched_[message.from] = NumberAt(body, "match_index");
+  }
   if (!IsFromLeader(message.kind)) return;
   State& leader = last_[message.from];
   if (!leader.leads && leader.term == term) {
@@ -39,7 +42,8 @@ void States::Infer(const Event& message, const json::Json& body) {
   if (message.lost) return;
   TakeTerm(message.at_us, message.to, term);
   const json::Json* const entries = body.Find("entries");
-  if (entries != nullptr && entries->is_array()) {
+  // The prev_index of a heartbeat may be that of entries which have not arrived.
+  if (entries != nullptr && entries->is_array() && !entries->items().empty()) {
     matched_[message.to] = NumberAt(body, "prev_index") + entries->items().size();
   }
   TakeCommit(message.at_us, message.to, std::min(committed, matched_[message.to]));

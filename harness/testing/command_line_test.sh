@@ -42,6 +42,7 @@ expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node
 expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node" --update empty.jsonl
 expect 3 '/no/such/node' replay --node /no/such/node all/b
 expect 0 'replay' --help
+expect 0 '^Everyday commands:$' --help
 
 expect 0 '^updated all/wrong\.jsonl\. Check each changed line, because the test now expects it:$' replay --node "$node" --update all
 cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))

@@ -195,6 +195,10 @@ class Player {
     if (init_) Check(world_->Init(node));
   }
 
+  void Do(const HoldEntries& hold) {
+    if (Directive()) world_->network().entry_holds().Begin(ValueOf(hold.node), hold.until_read);
+  }
+
   void Do(const CloseStdin& close) {
     if (!Directive()) return;
     const std::string node = ValueOf(close.node);

@@ -79,7 +79,8 @@ function fillHeader() {
   $('title').textContent = title;
   /** @type {(number: number, what: string) => string} */
   const count = (number, what) => `${number.toLocaleString('en')} ${what}${number === 1 ? '' : 's'}`;
-  const parts = [run.title && run.source, run.nodes ? count(run.nodes, 'node') : '', count(run.lanes.length - run.nodes, 'session'),
+  const parts = [run.title && run.source, run.nodes ? count(run.nodes - run.services, 'node') : '',
+    run.services ? count(run.services, 'service') : '', count(run.lanes.length - run.nodes, 'session'),
     run.groups.length ? count(run.groups.length, 'event') : '', count(run.operations.at.length, 'operation')];
   const times = run.hasTimes ? '' : ' The file only says in which order things happened, so the distances are no times.';
   $('about').textContent = `${parts.filter(Boolean).join(' · ')}.${times} ${run.leftOut}`;

@@ -24,7 +24,7 @@ export function drawNames(picture) {
     picture.pen('--faint');
     picture.line(gutter - 8, y, picture.width, y);
     labels.reserved.push({left: gutter, top: y - 2, right: picture.width, bottom: y + 2});
-    const lines = [run.lanes[lane], ...(picture.isNode(lane) && picture.showsStates ? stateWords(picture, lane) : [])];
+    const lines = [run.lanes[lane], ...(lane < run.nodes - run.services && picture.showsStates ? stateWords(picture, lane) : [])];
     lines.forEach((text, line) => {
       if (line && 14 * line + 22 > picture.nodeHeight) return;
       labels.add({

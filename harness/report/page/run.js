@@ -35,6 +35,7 @@ export class Run {
     /** @type {string} */ this.leftOut = data.leftOut;
     /** @type {boolean} */ this.hasTimes = data.hasTimes;
     /** @type {number} */ this.nodes = data.nodes;
+    /** @type {number} */ this.services = data.services; // the last ones of the nodes
     /** @type {string[]} */ this.lanes = data.lanes;
     /** @type {string[]} */ this.texts = data.texts;
     /** @type {[lane: number, from: number, to: number, text: string][]} */ this.bands = data.bands;

@@ -59,6 +59,11 @@ absl::StatusOr<Step> ParseDrop(Fields& fields) {
   return Drop{link[0], link[1]};
 }
 
+absl::StatusOr<Step> ParseHoldEntries(Fields& fields) {
+  return HoldEntries{fields.String("hold_entries"),
+                     fields.Has("until_read") && fields.Bool("until_read")};
+}
+
 absl::StatusOr<Step> ParseHeal(Fields& fields) {
   if (!fields.Bool("heal")) return absl::InvalidArgumentError(R"("heal" must be true)");
   return Heal{};
@@ -187,6 +192,7 @@ const std::map<std::string_view, DirectiveParser>& Parsers() {
       {"drop", ParseDrop},
       {"exit", ParseExit},
       {"heal", ParseHeal},
+      {"hold_entries", ParseHoldEntries},
       {"kill", ParseKill},
       {"never", ParseNever},
       {"note", ParseNote},

@@ -169,6 +169,7 @@ class Parser {
     return status;
   }
   absl::Status Check(const Drop& drop) { return Mention({drop.from, drop.to}); }
+  absl::Status Check(const HoldEntries& hold) { return CheckNode(hold.node); }
   absl::Status Check(const Heal&) { return absl::OkStatus(); }
   absl::Status Check(const Show&) { return absl::OkStatus(); }
   absl::Status Check(const Start& start) {

@@ -86,6 +86,11 @@ struct Drop {
   std::string from;
   std::string to;
 };
+// See cluster::EntryHolds.
+struct HoldEntries {
+  std::string node;
+  bool until_read = false;
+};
 struct Heal {};
 struct Kill {
   std::string node;
@@ -101,9 +106,9 @@ struct CloseStdin {
   std::string node;
 };
 
-using Step =
-    std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal, Kill,
-                 Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs>;
+using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal,
+                          Kill, Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact,
+                          RetryMs, HoldEntries>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1

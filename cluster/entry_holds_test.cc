@@ -1,4 +1,4 @@
-#include "client_cli/local/holds.h"
+#include "cluster/entry_holds.h"
 
 #include <string>
 #include <vector>
@@ -6,64 +6,68 @@
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
 
-namespace tidemark::cli {
+namespace tidemark::cluster {
 namespace {
 
-class HoldsTest : public testing::Test {
+class EntryHoldsTest : public testing::Test {
  protected:
   using Lines = std::vector<std::string>;
 
   static Time At(int64_t ms) { return Time{ms * 1000}; }
-  static Holds::Message Between(const std::string& from, const std::string& to,
-                                const std::string& type, const std::string& more = "") {
+  static EntryHolds::Message Between(const std::string& from, const std::string& to,
+                                     const std::string& type, const std::string& more = "") {
     return {from, to,
             Concat(R"({"src": ")", from, R"(", "dest": ")", to, R"(", "body": {"type": ")", type,
                    "\"", more, "}}")};
   }
-  static Holds::Message Append(const std::string& to, int prev, const std::string& entries) {
+  static EntryHolds::Message Append(const std::string& to, int prev, const std::string& entries) {
     return Between("n1", to, "append_entries",
-                   Concat(R"(, "prev_index": )", prev, R"(, "entries": [)", entries, "]"));
+                   Concat(R"(, "incarnation": "a1", "prev_index": )", prev, R"(, "entries": [)",
+                          entries, "]"));
   }
 
   // Returns what the receiver gets at once.
-  std::string Admitted(Holds::Message message, int64_t ms = 0) {
+  std::string Admitted(EntryHolds::Message message, int64_t ms = 0) {
     return holds_.Admit(&message, At(ms)) ? message.line : "";
+  }
+  void Read(const std::string& node) {
+    holds_.Asked(node, Between("c1", node, "ryw_read").line, At(0));
   }
   Lines Due(int64_t ms) {
     Lines lines;
-    for (const Holds::Message& message : holds_.TakeDue(At(ms))) lines.push_back(message.line);
+    while (const auto message = holds_.TakeDue(At(ms))) lines.push_back(message->line);
     return lines;
   }
 
-  Holds holds_;
+  EntryHolds holds_;
 };
 
-TEST_F(HoldsTest, OnlyTheHeldNodeLacksEntriesAndItStillHearsTheLeader) {
+TEST_F(EntryHoldsTest, OnlyTheHeldNodeLacksEntriesAndItStillHearsTheLeader) {
   holds_.Begin("n2", /*until_read=*/false);
   EXPECT_EQ(Admitted(Append("n2", 3, "4")), Append("n2", 3, "").line);
   EXPECT_EQ(Admitted(Append("n3", 3, "4")), Append("n3", 3, "4").line);
   EXPECT_EQ(Admitted(Between("n1", "n2", "install_snapshot")), "");
-  holds_.AskedToRead("n2");
+  Read("n2");
   EXPECT_NE(Admitted(Between("n2", "n1", "forward_read")), "");
   EXPECT_NE(Admitted(Between("n1", "n2", "read_served")), "");
   EXPECT_EQ(holds_.NextDue(), Time::Never());
 }
 
-TEST_F(HoldsTest, AtTheEndTheEntriesComeInOrderAndRepetitionsOnce) {
+TEST_F(EntryHoldsTest, AtTheEndTheEntriesComeInOrderAndRepetitionsOnce) {
   holds_.Begin("n2", /*until_read=*/false);
   Admitted(Append("n2", 3, "4"));
   Admitted(Append("n2", 5, "6"));
   Admitted(Append("n2", 3, "4, 5"));
-  holds_.EndAll(At(7));
+  holds_.EndAll();
   EXPECT_EQ(Due(7), (Lines{Append("n2", 3, "4, 5").line, Append("n2", 5, "6").line}));
   EXPECT_FALSE(holds_.Has("n2"));
 }
 
-TEST_F(HoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
+TEST_F(EntryHoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
   holds_.Begin("n2", /*until_read=*/true);
   Admitted(Append("n2", 3, "4"));
   holds_.Answered("n2", At(1));  // no read
-  holds_.AskedToRead("n2");
+  Read("n2");
   EXPECT_EQ(holds_.NextDue(), Time::Never()) << "the node has not begun to wait";
   Admitted(Between("n2", "n1", "catch_up"), 1000);
   Admitted(Between("n2", "n1", "forward_read"), 1010);
@@ -74,12 +78,22 @@ TEST_F(HoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
   EXPECT_EQ(Due(2050), Lines{Between("n1", "n2", "read_served").line});
 }
 
-TEST_F(HoldsTest, AReadThatNeedsNoEntriesEndsItToo) {
+TEST_F(EntryHoldsTest, AReadThatNeedsNoEntriesEndsItToo) {
   holds_.Begin("n2", /*until_read=*/true);
-  holds_.AskedToRead("n2");
+  Read("n2");
   holds_.Answered("n2", At(10));
   EXPECT_EQ(holds_.NextDue(), At(60));
 }
 
+TEST_F(EntryHoldsTest, MessagesOfAnotherProgramAreKeptWhole) {
+  holds_.Begin("n2", /*until_read=*/true);
+  const EntryHolds::Message append = Between("n1", "n2", "append_entries", R"(, "entries": [4])");
+  EXPECT_EQ(Admitted(append), "");
+  EXPECT_NE(Admitted(Between("n1", "n2", "append_entries", R"(, "entries": [])")), "");
+  Read("n2");
+  EXPECT_EQ(Due(49), Lines{});
+  EXPECT_EQ(Due(50), Lines{append.line});
+}
+
 }  // namespace
-}  // namespace tidemark::cli
+}  // namespace tidemark::cluster

@@ -1,34 +1,42 @@
-// Keeps log entries from nodes, for the command `hold`. Does no I/O.
+// Keeps log entries from nodes, for the prompt's `hold` and the directive `hold_entries`.
 //
 // A held node gets the leader's messages without their entries. If it got none at all, it would
-// forget who leads, and could not forward a read.
-#ifndef TIDEMARK_CLIENT_CLI_LOCAL_HOLDS_H_
-#define TIDEMARK_CLIENT_CLI_LOCAL_HOLDS_H_
+// forget who leads, and could not forward a read. Nodes of other programs may take the reply to
+// such a message for an acknowledgement of its entries, so their messages are kept whole.
+#ifndef TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
+#define TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "cluster/network.h"
 #include "common/base/time.h"
 
-namespace tidemark::cli {
+namespace tidemark::cluster {
 
-class Holds {
+class EntryHolds {
  public:
-  using Message = cluster::Network::Delivery;
+  struct Message {
+    std::string from;
+    std::string to;
+    std::string line;
+    uint64_t number = 0;  // see Network::Observer
+  };
 
   // How long a hold lasts after the read that ends it. Less than a node waits for entries.
   static constexpr Duration kAfterRead = Duration::Millis(50);
 
   // Replaces an earlier hold of this node.
   void Begin(const std::string& node, bool until_read);
-  void EndAll(Time now);
+  // All that was kept is due at once.
+  void EndAll();
   bool Has(const std::string& node) const { return held_.contains(node); }
 
-  // The client has sent this node a read.
-  void AskedToRead(const std::string& node);
+  // A client has sent this node a line, which may be a read.
+  void Asked(const std::string& node, std::string_view line, Time now);
   // The node has said something to the client.
   void Answered(const std::string& node, Time now);
 
@@ -37,8 +45,8 @@ class Holds {
   bool Admit(Message* message, Time now);
   // Returns when TakeDue has something to do; Never if that is not foreseen.
   Time NextDue() const;
-  // Returns the messages that were kept and are to be delivered now, in their order.
-  std::vector<Message> TakeDue(Time now);
+  // Returns the next message that was kept and is to be delivered now.
+  std::optional<Message> TakeDue(Time now);
 
  private:
   struct Held {
@@ -47,15 +55,17 @@ class Holds {
     Time ends = Time::Never();
     // By the index before their first entry, so that a repeated message needs no more memory.
     std::map<int64_t, Message> entries;
+    std::vector<Message> whole;    // of another program
     std::vector<Message> answers;  // of the leader, about the read
   };
 
+  void Release(Held* held, Time entries_at, Time answers_at);
   void NoteReaction(const std::string& node, Time now);
 
   std::map<std::string, Held> held_;
   std::multimap<Time, Message> later_;
 };
 
-}  // namespace tidemark::cli
+}  // namespace tidemark::cluster
 
-#endif  // TIDEMARK_CLIENT_CLI_LOCAL_HOLDS_H_
+#endif  // TIDEMARK_CLUSTER_ENTRY_HOLDS_H_

@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""The prompt with nodes that have only `write` and `ryw_read`: variants of examples/ryw_nodes/right.py."""
+
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+NODE = """#!{python} -B
+import sys
+sys.path.insert(0, "examples/ryw_nodes")
+import right
+
+class Node(right.Node):
+    def handle(self, src, body):
+        kind = body["type"] if src == "c1" else None
+        def answer(**reply):
+            self.send(src, dict(reply, in_reply_to=body["msg_id"]))
+        if kind == "write":
+            with open("{folder}/writes", "a") as writes:
+                print(self.name, file=writes)
+        {quirk}
+        super().handle(src, body)
+
+Node().run()
+"""
+CRASHES_ON_OTHERS = 'assert kind in (None, "write", "ryw_read")'
+
+
+class PlainNodes(unittest.TestCase):
+    def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000):
+        """Returns the output. `self.writes` names the nodes that were sent a write."""
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "writes").touch()
+        (folder / "node").write_text(NODE.format(python=sys.executable, folder=folder, quirk=quirk))
+        (folder / "node").chmod(0o755)
+        done = subprocess.run(["client_cli/client_cli", f"--node={folder}/node", f"--timeout-ms={timeout_ms}", "-c", commands],
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done)
+        self.writes = (folder / "writes").read_text().split()
+        return done.stdout
+
+    def test_a_read_carries_the_index_of_the_last_write(self):
+        shown = self.session("hold n3; write x new; use n3; get x; get x --index 0")
+        self.assertRegex(shown, r'ok at index 1 .*\n.*\n"new"   served by n1 .* forwarded .*\nnull   served by n3 at index 0')
+
+    def test_a_refused_write_goes_to_the_next_node(self):
+        quirk = 'if kind and self.name != "n3": return answer(type="error", code=11, text="not here")'
+        self.assertIn("ok at index 1 (n3", self.session("write x 1", quirk))
+        self.assertEqual(self.writes, ["n1", "n2", "n3"])
+
+    def test_a_write_with_an_unknown_outcome_is_never_repeated(self):
+        for reaction in 'answer(type="error", code=0)', 'answer(type="error", code=13, text="lost")', "sys.exit()":
+            self.assertIn("may or may not", self.session("write x 1", f'if kind == "write": return {reaction}', status=4))
+            self.assertEqual(self.writes, ["n1"])
+
+    def test_nor_is_one_that_gets_no_reply(self):
+        self.assertIn("may or may not", self.session("write x 1", 'if kind == "write": return', status=4, timeout_ms=3000))
+        self.assertEqual(self.writes, ["n1"])
+
+    def test_a_condition_that_the_node_would_ignore_is_not_sent(self):
+        self.assertEqual(self.session("write x 1 --if-index 7; write x 1 --ttl 1s", status=1).count("nothing was written"), 2)
+        self.assertEqual(self.writes, [])
+
+    def test_a_node_is_also_recognised_by_refusing_open(self):
+        self.assertIn("ok at index 1", self.session("write x 1", 'if kind == "ryw_read": return answer(type="error", code=12)'))
+
+    def test_no_node_is_called_the_leader_unless_it_says_so(self):
+        for fields, origin in ("", "asked n1"), ("served_by=self.name", "served by n1"):
+            shown = self.session("get x", f'if kind: return answer(type="ryw_read_ok", value=1, {fields})')
+            self.assertRegex(shown, rf"^1   {origin}, \d+ ms\n$")
+
+
+if __name__ == "__main__":
+    unittest.main()

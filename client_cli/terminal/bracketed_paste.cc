@@ -1,0 +1,59 @@
+#include "client_cli/terminal/bracketed_paste.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <string_view>
+
+namespace tidemark::cli {
+namespace {
+
+bool UnderstandsEscapes() {
+  const char* const term = std::getenv("TERM");
+  return term != nullptr && *term != '\0' && std::string_view(term) != "dumb";
+}
+
+void SetPasteMode(bool on) {
+  const pid_t foreground = tcgetpgrp(STDOUT_FILENO);
+  if (foreground > 0 && foreground != getpgrp()) return;  // the mode is another program's
+  const std::string_view sequence = on ? "\033[?2004h" : "\033[?2004l";
+  [[maybe_unused]] const ssize_t written = write(STDOUT_FILENO, sequence.data(), sequence.size());
+}
+
+// Some shells would take the brackets for typed text.
+void StopWithoutPasteMode(int /*signal*/) {
+  const int saved_errno = errno;
+  SetPasteMode(false);
+  signal(SIGTSTP, SIG_DFL);
+  sigset_t stop;
+  sigemptyset(&stop);
+  sigaddset(&stop, SIGTSTP);
+  sigprocmask(SIG_UNBLOCK, &stop, nullptr);
+  raise(SIGTSTP);
+  signal(SIGTSTP, StopWithoutPasteMode);
+  SetPasteMode(true);
+  errno = saved_errno;
+}
+
+}  // namespace
+
+BracketedPaste::BracketedPaste() : supported_(UnderstandsEscapes()) {
+  if (!supported_) return;
+  on_stop_ = signal(SIGTSTP, StopWithoutPasteMode);
+  if (on_stop_ == SIG_IGN) signal(SIGTSTP, SIG_IGN);
+  SetPasteMode(true);
+}
+
+BracketedPaste::~BracketedPaste() {
+  if (!supported_) return;
+  signal(SIGTSTP, on_stop_);
+  SetPasteMode(false);
+}
+
+void BracketedPaste::Renew() const {
+  if (supported_) SetPasteMode(true);
+}
+
+}  // namespace tidemark::cli

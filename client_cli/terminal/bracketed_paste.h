@@ -1,0 +1,25 @@
+// Asks the terminal to put kPasteBegins and kPasteEnds (escapes.h) around pasted text.
+#ifndef TIDEMARK_CLIENT_CLI_TERMINAL_BRACKETED_PASTE_H_
+#define TIDEMARK_CLIENT_CLI_TERMINAL_BRACKETED_PASTE_H_
+
+namespace tidemark::cli {
+
+// The mode is on while this object lives, except while Ctrl-Z has stopped the client.
+class BracketedPaste {
+ public:
+  BracketedPaste();
+  ~BracketedPaste();
+  BracketedPaste(const BracketedPaste&) = delete;
+  BracketedPaste& operator=(const BracketedPaste&) = delete;
+
+  // To be called when another program may have used the terminal.
+  void Renew() const;
+
+ private:
+  const bool supported_;
+  void (*on_stop_)(int) = nullptr;  // the earlier handler of SIGTSTP
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_TERMINAL_BRACKETED_PASTE_H_

@@ -1,0 +1,116 @@
+#include "cluster/entry_holds.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "cluster/envelope.h"
+#include "common/json/json.h"
+#include "common/json/nested_limits.h"
+
+namespace tidemark::cluster {
+namespace {
+
+json::Json* MemberOf(json::Json* object, std::string_view name) {
+  if (object == nullptr || !object->is_object()) return nullptr;
+  for (auto& [key, value] : object->mutable_members()) {
+    if (key == name) return &value;
+  }
+  return nullptr;
+}
+
+// Further ones are lost.
+constexpr size_t kMaxWholeMessages = 1'000;
+
+}  // namespace
+
+void EntryHolds::Begin(const std::string& node, bool until_read) {
+  Held& held = held_[node];
+  held.until_read = until_read;
+  held.asked = false;
+  held.ends = Time::Never();
+}
+
+void EntryHolds::EndAll() {
+  for (auto& [node, held] : std::exchange(held_, {})) Release(&held, Time{0}, Time{0});
+}
+
+void EntryHolds::Release(Held* held, Time entries_at, Time answers_at) {
+  for (auto& [index, message] : held->entries) later_.emplace(entries_at, std::move(message));
+  for (Message& message : held->whole) later_.emplace(entries_at, std::move(message));
+  for (Message& answer : held->answers) later_.emplace(answers_at, std::move(answer));
+}
+
+void EntryHolds::Asked(const std::string& node, std::string_view line, Time now) {
+  const auto held = held_.find(node);
+  if (held == held_.end() || !held->second.until_read) return;
+  const std::optional<Envelope> request = ParseEnvelope(line);
+  if (!request || (request->type() != "ryw_read" && request->type() != "read")) return;
+  held->second.asked = true;
+  if (!held->second.whole.empty()) NoteReaction(node, now);  // such a node may wait silently
+}
+
+void EntryHolds::Answered(const std::string& node, Time now) { NoteReaction(node, now); }
+
+// The time counts from when the node is seen to work on the read. If it counted from the request, a
+// node on a busy machine could get the read and the entries at once, and would not wait.
+void EntryHolds::NoteReaction(const std::string& node, Time now) {
+  const auto held = held_.find(node);
+  if (held == held_.end() || !held->second.asked) return;
+  held->second.ends = std::min(held->second.ends, now + kAfterRead);
+}
+
+bool EntryHolds::Admit(Message* message, Time now) {
+  if (held_.empty()) return true;
+  const std::optional<Envelope> envelope = ParseEnvelope(message->line);
+  if (!envelope) return true;
+  const std::string_view type = envelope->type();
+  if (type == "catch_up" || type == "forward_read" || type == "read_index_request") {
+    NoteReaction(message->from, now);
+  }
+  const auto found = held_.find(message->to);
+  if (found == held_.end()) return true;
+  Held& held = found->second;
+  if (type == "install_snapshot") return false;  // the leader repeats it
+  // With these the node would give up waiting before the entries come.
+  if (held.ends != Time::Never() && (type == "catch_up_reply" || type == "read_served")) {
+    held.answers.push_back(*message);
+    return false;
+  }
+  absl::StatusOr<json::Json> json = json::ParseJson(message->line, json::kNestedLimits);
+  json::Json* const body = json.ok() ? MemberOf(&*json, "body") : nullptr;
+  json::Json* const entries = MemberOf(body, "entries");
+  if (entries == nullptr || !entries->is_array() || entries->items().empty()) return true;
+  const bool is_of_tidemark = type == "append_entries" && body->Find("incarnation") != nullptr;
+  if (!is_of_tidemark) {
+    if (held.whole.size() < kMaxWholeMessages) held.whole.push_back(*message);
+    return false;
+  }
+  held.entries[envelope->Integer("prev_index").value_or(0)] = *message;
+  entries->mutable_items().clear();
+  message->line = json->Spaced();
+  return true;
+}
+
+Time EntryHolds::NextDue() const {
+  Time next = later_.empty() ? Time::Never() : later_.begin()->first;
+  for (const auto& [node, held] : held_) next = std::min(next, held.ends);
+  return next;
+}
+
+std::optional<EntryHolds::Message> EntryHolds::TakeDue(Time now) {
+  for (auto at = held_.begin(); at != held_.end();) {
+    Held& held = at->second;
+    if (held.ends > now) {
+      ++at;
+      continue;
+    }
+    Release(&held, now, now + kAfterRead);
+    at = held_.erase(at);
+  }
+  if (later_.empty() || later_.begin()->first > now) return std::nullopt;
+  return std::move(later_.extract(later_.begin()).mapped());
+}
+
+}  // namespace tidemark::cluster
