@@ -61,6 +61,11 @@ absl::StatusOr<Step> ParseDrop(Fields& fields) {
   return Drop{link[0], link[1]};
 }
 
+absl::StatusOr<Step> ParseHoldEntries(Fields& fields) {
+  return HoldEntries{fields.String("hold_entries"),
+                     fields.Has("until_read") && fields.Bool("until_read")};
+}
+
 absl::StatusOr<Step> ParseHeal(Fields& fields) {
   if (!fields.Bool("heal")) return absl::InvalidArgumentError(R"("heal" must be true)");
   return Heal{};
@@ -262,6 +267,7 @@ const std::map<std::string_view, DirectiveParser>& Parsers() {
       {"exit", ParseExit},
       {"heal", ParseHeal},
       {"hold", ParseLinks<Hold>},
+      {"hold_entries", ParseHoldEntries},
       {"if_served", ParseIfServed},
       {"in_turn", ParseInTurn},
       {"kill", ParseKill},

@@ -87,6 +87,11 @@ struct Drop {
   std::string from;
   std::string to;
 };
+// See cluster::EntryHolds.
+struct HoldEntries {
+  std::string node;
+  bool until_read = false;
+};
 struct Heal {};
 struct Kill {
   std::string node;
@@ -161,7 +166,7 @@ struct ReadBack {
 using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal,
                           Kill, Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact,
                           RetryMs, Hold, Overtake, Release, Pause, Resume, InTurn, Roles, Await,
-                          CheckReplies, CheckedRequest, Burst, IfServed, ReadBack>;
+                          CheckReplies, CheckedRequest, Burst, IfServed, ReadBack, HoldEntries>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1
