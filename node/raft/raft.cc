@@ -45,7 +45,8 @@ Raft::Raft(Identity identity, const Options& options, Restored restored, Random*
       log_(LogOf(&restored)),
       snapshot_(std::move(restored.snapshot)),
       removed_at_(restored.removed_at),
-      timeouts_({options.election_timeout_min, options.election_timeout_max}, options.adapts) {
+      timeouts_({options.election_timeout_min, options.election_timeout_max},
+                /*adapts=*/options.behavior >= Behavior::kRelease03) {
   TM_ASSERT(std::is_sorted(identity_.node_ids.begin(), identity_.node_ids.end()));
   TM_ASSERT(identity_.self.incarnation);
   TM_ASSERT(identity_.boot_id);

@@ -38,6 +38,23 @@
 
 namespace tidemark::raft {
 
+// The release whose rules a node follows. A recording is rerun by the rules of the release that
+// made it, so a change to what a step puts out needs a new value. Each includes those before it.
+enum class Behavior : uint8_t {
+  kRelease02 = 2,
+  // A leader pings peers that are late, and the election timeouts adapt (timeouts.h).
+  kRelease03,
+  // Commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
+  // majority that can do without it. A leader ticks more often at both ends of its term.
+  kRelease04,
+  // A snapshot comes sooner if short entries are costly to replay. Forwarded reads have a window. A
+  // peer's state is compared after it has connected.
+  kRelease05,
+  // A poll begins before the writes that arrive after it, and reports its progress before it fails.
+  kRelease06,
+  kNewest = kRelease06,
+};
+
 struct Options {
   Duration heartbeat = Duration::Millis(50);
   // Each election timeout is drawn from [min, max] (§5.2). A follower refuses to vote for min
@@ -81,12 +98,7 @@ struct Options {
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest level that this node knows. Only tests choose another one than their program has.
   Level newest_level = kNewestLevel;
-  // Whether a leader pings peers that are late, and the election timeouts above are only the
-  // lower bound (timeouts.h). Off for the explorer, and in recordings of format 3.
-  bool adapts = true;
-  // Whether commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
-  // majority that can do without it. Off in recordings of the releases that did neither.
-  bool reserves_room = true;
+  Behavior behavior = Behavior::kNewest;
   // Whether the entries that have left memory (Retention) are on a disk, which answers a LogRead.
   bool log_on_disk = false;
 };
@@ -298,7 +310,7 @@ class Raft {
   bool HasRoomFor(uint64_t bytes) const { return room_.Has(bytes); }
   // The same for new commands, which must leave kReservedRoom free.
   bool HasRoomForCommands(uint64_t bytes) const {
-    return HasRoomFor(bytes + (options_.reserves_room ? kReservedRoom : 0));
+    return HasRoomFor(bytes + (options_.behavior >= Behavior::kRelease04 ? kReservedRoom : 0));
   }
   // Returns whether a command of `bytes` bytes may be appended to the uncommitted entries. Options
   // limits these, but one command is always allowed, and there is no limit for a node that is

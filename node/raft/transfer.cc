@@ -55,7 +55,7 @@ void Raft::LeaveFullDisk(Time now) {
   const Progress* successor = ChooseSuccessor(now, NodeId());
   if (successor == nullptr) return;
   Index held = successor->match_index();
-  if (options_.reserves_room) held = std::min(held, HeldByOthers(now));
+  if (options_.behavior >= Behavior::kRelease04) held = std::min(held, HeldByOthers(now));
   if (held < log_.last_index()) return;
   leader.may_leave_full_disk_at = now + kBetweenFullDisks;
   TransferLeadership(now, successor->peer().id);

@@ -16,6 +16,14 @@
 
 namespace tidemark::raft {
 
+// Up to release 0.5, a recording had a flag for each new rule instead of the number of its release.
+template <typename Visitor>
+void DescribeFlagOf(Visitor& visit, std::string_view name, Behavior release, auto& behavior) {
+  bool is_set = false;
+  DescribeAddedFlag(visit, name, is_set);
+  if constexpr (Visitor::kFills) behavior = is_set ? release : behavior;
+}
+
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   auto& [heartbeat, election_timeout_min, election_timeout_max, max_entries_per_message,
@@ -23,7 +31,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          max_uncommitted_entries, keep_log_bytes, max_log_bytes, snapshot_piece_bytes,
          snapshot_window, limits, silent_until_contacted, may_bootstrap, peer_address,
          client_address, learners, heartbeats_to_catch_up, readmit, readmit_interval, newest_level,
-         adapts, reserves_room, log_on_disk] = options;
+         behavior, log_on_disk] = options;
   AsMicros{}(visit, "heartbeat", heartbeat);
   AsMicros{}(visit, "election_timeout_min", election_timeout_min);
   AsMicros{}(visit, "election_timeout_max", election_timeout_max);
@@ -46,10 +54,16 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   visit.Bool("readmit", readmit);
   AsMicros{}(visit, "readmit_interval", readmit_interval);
   visit.Bits("newest_level", newest_level);
-  if constexpr (Visitor::kFills) adapts = reserves_room = false;
-  if (HasVersion(visit, 2)) visit.Bool("adapts", adapts);
-  DescribeAddedFlag(visit, "reserves_room", reserves_room);
+  bool adapts = HasVersion(visit, 2);
+  if (adapts) visit.Bool("adapts", adapts);
+  if constexpr (Visitor::kFills) behavior = adapts ? Behavior::kRelease03 : Behavior::kRelease02;
+  DescribeFlagOf(visit, "reserves_room", Behavior::kRelease04, behavior);
   DescribeAddedFlag(visit, "log_on_disk", log_on_disk);
+  if (!visit.Has("behavior", true)) return;
+  auto release = static_cast<uint64_t>(behavior);
+  visit.Count("behavior", release, static_cast<uint64_t>(Behavior::kRelease02),
+              static_cast<uint64_t>(Behavior::kNewest));
+  if constexpr (Visitor::kFills) behavior = static_cast<Behavior>(release);
 }
 
 template <typename Visitor>
@@ -70,11 +84,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
-         request_catch_up, snapshot_state_percent, counts_short_terms, keep_fresh, paces_by_work,
-         limits_forwarded_reads, checks_connected_peers] = options;
+         request_catch_up, snapshot_state_percent, keep_fresh] = options;
   visit.Object("raft", raft);
-  if constexpr (Visitor::kFills) counts_short_terms = false;
-  DescribeAddedFlag(visit, "counts_short_terms", counts_short_terms);
+  DescribeFlagOf(visit, "counts_short_terms", raft::Behavior::kRelease04, raft.behavior);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
   DescribeOptional(visit, "bootstrap_after", bootstrap_after, AsMicros{});
   visit.Bool("reads_in_order", reads_in_order);
@@ -91,8 +103,6 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   AsMicros{}(visit, "audit_interval", state_check_interval);
   visit.Bool("proved_reads", proved_reads);
   visit.Bool("request_catch_up", request_catch_up);
-  if constexpr (Visitor::kFills)
-    paces_by_work = limits_forwarded_reads = checks_connected_peers = false;
   if (!HasVersion(visit, 3)) return;
   visit.Bits("max_waiting_changes", max_waiting_changes);
   visit.Bits("change_history_bytes", change_history_bytes);
@@ -100,9 +110,8 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
       visit, "snapshot_state_percent", snapshot_state_percent,
       [](auto& added, std::string_view name, auto& percent) { added.Count(name, percent); });
   DescribeAdded(visit, "keep_fresh", keep_fresh, AsMicros{});
-  DescribeAddedFlag(visit, "paces_by_work", paces_by_work);
-  DescribeAddedFlag(visit, "limits_forwarded_reads", limits_forwarded_reads);
-  DescribeAddedFlag(visit, "checks_connected_peers", checks_connected_peers);
+  for (const char* name : {"paces_by_work", "limits_forwarded_reads", "checks_connected_peers"})
+    DescribeFlagOf(visit, name, raft::Behavior::kRelease05, raft.behavior);
 }
 
 template <typename Visitor>

@@ -93,19 +93,19 @@ TEST_F(RecorderTest, ACompleteFileEndsWithItsMark) {
   EXPECT_THAT(Times(*file), ElementsAre(5, 6));
 }
 
-// Options that are off take no bytes, as in the recordings of releases that did not have them.
-TEST(RecordedStart, IsRerunWithoutTheRulesThatItsReleaseLacked) {
-  for (const bool had_them : {false, true}) {
+TEST(RecordedStart, KeepsItsBehaviorAndRefusesThatOfALaterRelease) {
+  using raft::Behavior;
+  const auto later = static_cast<Behavior>(static_cast<int>(Behavior::kNewest) + 1);
+  for (const Behavior behavior :
+       {Behavior::kRelease02, Behavior::kRelease05, Behavior::kNewest, later}) {
     Start start;
     start.parameters.identity.self = {"n1", Incarnation(1)};
-    start.options.raft.reserves_room = start.options.counts_short_terms = had_them;
+    start.options.raft.behavior = behavior;
     std::string bytes;
     AppendStart(start, &bytes);
-    EXPECT_EQ(bytes.find("reserves_room") != std::string::npos, had_them);
     const absl::StatusOr<Start> read = ReadStart(std::string_view(bytes).substr(1));
-    ASSERT_EQ(read.status(), absl::OkStatus());
-    EXPECT_EQ(read->options.raft.reserves_room, had_them);
-    EXPECT_EQ(read->options.counts_short_terms, had_them);
+    ASSERT_EQ(read.ok(), behavior != later) << read.status();
+    EXPECT_TRUE(!read.ok() || read->options.raft.behavior == behavior);
   }
 }
 

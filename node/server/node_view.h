@@ -25,6 +25,7 @@ class NodeView : public StoreView {
       : StoreView(state), options_(options), raft_(raft), state_(state) {}
 
   const Options& options() const { return *options_; }
+  bool Follows(raft::Behavior release) const { return options_->raft.behavior >= release; }
   const raft::Raft& raft() const { return *raft_; }
   const raft::Log& log() const { return raft_->log(); }
   // The state after the entry at applied().

@@ -59,18 +59,9 @@ struct Options {
   // If set, snapshots follow the size of the state: the log between two may have this percentage of
   // it. snapshot_log_bytes is then the least distance, and what stays in memory.
   std::optional<uint64_t> snapshot_state_percent;
-  // Whether a leader ticks more often early in its term, and before it hands over. Off in
-  // recordings of the releases that did neither.
-  bool counts_short_terms = true;
   // If set, the node renews its freshness for this bound even while no reads come. Otherwise a
   // quiet node is hours old when an outage begins.
   std::optional<Duration> keep_fresh;
-  // These are off in recordings of the releases that lacked them. A snapshot comes sooner if short
-  // entries are costly to replay. On a network, forwarded reads have a window (read_window.h). A
-  // peer's state is compared after it has connected.
-  bool paces_by_work = true;
-  bool limits_forwarded_reads = true;
-  bool checks_connected_peers = true;
 };
 
 }  // namespace tidemark::server

@@ -19,7 +19,7 @@ constexpr uint64_t kCopiedPerReplayed = 16;
 }  // namespace
 
 void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
-  if (!node_.options().paces_by_work || !node_.options().snapshot_state_percent) return;
+  if (!node_.Follows(raft::Behavior::kRelease05) || !node_.options().snapshot_state_percent) return;
   applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
   replay_.Applied(node_, bytes);
 }

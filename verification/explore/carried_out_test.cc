@@ -65,7 +65,7 @@ class HostedNode final : private host::Ports {
   void Start() {
     unsynced_.clear();
     options_.raft.max_entries_per_message = Options().entries_per_message;
-    options_.raft.adapts = false;  // as in the explorer
+    options_.raft.behavior = raft::Behavior::kRelease02;  // as in the explorer
     server::StartParameters parameters;
     parameters.identity.self = MemberOf(number_);
     for (size_t n = 0; n < kNodes; ++n) parameters.identity.node_ids.push_back(NameOf(n));

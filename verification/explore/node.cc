@@ -21,8 +21,9 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   // Waiting longer would only need more steps.
   out.heartbeats_to_catch_up = 1;
   out.readmit_interval = Duration();
-  // A timeout may pass at any moment here, so its length makes no difference.
-  out.adapts = false;
+  // A timeout may pass at any moment here, so its length makes no difference. No disk is ever
+  // full either, and later releases have changed nothing else in consensus.
+  out.behavior = raft::Behavior::kRelease02;
   return out;
 }
 

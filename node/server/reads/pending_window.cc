@@ -20,7 +20,8 @@ bool PendingRywReads::EnterWindow(Pending* read) {
   const Options& options = node_.options();
   const RequestClass kind = PortFor(*read).kind();
   ReadWindow& window = windows_[kind];
-  const bool is_limited = options.limits_forwarded_reads && options.applied_bytes_per_step > 0;
+  const bool is_limited =
+      node_.Follows(raft::Behavior::kRelease05) && options.applied_bytes_per_step > 0;
   const size_t initial = kind == RequestClass::kScan ? kInitialScans : kInitialReads;
   if (is_limited && !window.Admit(read->number, initial)) {
     read->asked = Pending::Asked::kNothing;

@@ -103,7 +103,7 @@ void StateCheck::NotifyLeaderOfDoubt() {
 }
 
 void StateCheck::Connected(const NodeId& peer) {
-  if (node_.options().checks_connected_peers) unchecked_.insert(peer);
+  if (node_.Follows(raft::Behavior::kRelease05)) unchecked_.insert(peer);
 }
 
 void StateCheck::Received(const Member& peer, const StateHash& hash) {
