@@ -5,8 +5,7 @@
 
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
-#include "node/replica/coverage.h"
-#include "node/server/reads/listing.h"
+#include "node/server/reads/demand.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
 
@@ -21,8 +20,6 @@ namespace {
 constexpr uint64_t kMaxHops = 16;
 constexpr uint32_t kMaxRepeats = 4;
 constexpr Duration kFirstRepeatAfter = Duration::Millis(50);
-// The upstream does not learn that a client has left, so its places must become free by themselves.
-constexpr Duration kLongestForwardedWait = Duration::Millis(5'000);
 constexpr size_t kLargeWriteBytes = size_t{16} << 10;
 // Beside two round trips, for the upstream's refusal of a write to arrive.
 constexpr Duration kReplyMargin = Duration::Millis(200);
@@ -31,10 +28,6 @@ constexpr size_t kBytesAroundWrite = 1'024;
 
 bool IsWrite(const protocol::ClientRequest& request) {
   return std::holds_alternative<protocol::WriteRequest>(request.body);
-}
-
-bool IsWatch(const protocol::ClientRequest& request) {
-  return std::holds_alternative<protocol::ChangesRequest>(request.body);
 }
 
 bool IsLarge(const protocol::WriteRequest& write) {
@@ -51,8 +44,8 @@ bool IsWorthRepeating(const OpenRequest& open, const ReplyBody& reply) {
   if (error == nullptr || error->code != ErrorCode::kUnavailable) return false;
   if (IsWrite(open.request) || open.request.hops > 0 || open.repeats >= kMaxRepeats) return false;
   if (error->reason == Reason::kStale) {
-    const std::optional<Demand> demand = DemandWithin("", open.request.body);
-    return open.repeats == 0 && demand && !demand->max_wait && !demand->bounds->if_behind;
+    const std::optional<server::Read> read = server::ReadIn(open.request.body);
+    return open.repeats == 0 && read && !read->demand.max_wait && !read->demand.bounds->if_behind;
   }
   return error->reason == Reason::kTimedOut || error->reason == Reason::kNoLeader ||
          (error->reason == Reason::kOverloaded && error->retry_after_ms == 0);
@@ -102,7 +95,7 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
             return holds_alternative<protocol::MembersOk>(reply);
           },
           [&](const protocol::ScanRequest& scan) {
-            return scanned != nullptr && server::Answers(*scanned, scan.scan);
+            return scanned != nullptr && server::Answers(*scanned, server::QueryIn(scan.scan));
           },
           [&](const protocol::ChangesRequest& changes) {
             const auto has_since = [](const protocol::Change& change) {
@@ -122,8 +115,12 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
 }  // namespace
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
-                   const server::ReplyPort& clients, const Upstreams* upstreams)
-    : options_(*options), store_(*store), clients_(clients), upstreams_(*upstreams) {}
+                   const server::ReplyPort& clients, const Upstreams* upstreams, Polls* polls)
+    : options_(*options),
+      store_(*store),
+      clients_(clients),
+      upstreams_(*upstreams),
+      polls_(*polls) {}
 
 void Forwards::Add(OpenRequest&& open) {
   if (open.request.hops >= kMaxHops) {
@@ -131,23 +128,24 @@ void Forwards::Add(OpenRequest&& open) {
                 Concat("the request has passed ", kMaxHops, " replicas without reaching a node"));
   }
   const Time expires = open.expires;
-  Forward forward{std::move(open), expires, upstreams_.route()};
-  const int64_t number = forward.upstream != nullptr ? Send(&forward) : next_unsent_++;
-  Enter(number, std::move(forward));
+  Forward forward{std::move(open), upstreams_.route()};
+  if (forward.upstream != nullptr) Send(&forward);
+  Enter(std::move(forward), expires);
 }
 
-int64_t Forwards::Send(Forward* forward) {
+void Forwards::Send(Forward* forward) {
   Upstream& upstream = *forward->upstream;
   protocol::ClientRequest onward = forward->request;
   ++onward.hops;
   onward.time_left = Duration();
-  // It gets its position first. Otherwise "now" would be later at the next upstream.
-  if (forward->PollWithoutPosition() != nullptr)
-    std::get<protocol::ChangesRequest>(onward.body).max_wait = Duration();
-  if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
-    poll->max_wait = std::min(poll->max_wait, kLongestForwardedWait);
-  }
-  Lane lane = IsProbe(onward.body) ? Lane::kControl : upstream.Usable(Lane::kReads);
+  // A poll may have to begin just before this write, which takes the write's token.
+  if (forward->later_write != 0) onward.from.in_session = true;
+  // A poll gets its position first. Otherwise "now" would be later at the next upstream.
+  if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body))
+    poll->max_wait =
+        forward->LacksPosition() ? Duration() : std::min(poll->max_wait, kLongestForwardedWait);
+  const std::optional<server::Read> read = server::ReadIn(onward.body);
+  Lane lane = read && IsProbe(read->query) ? Lane::kControl : upstream.Usable(Lane::kReads);
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
     // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
@@ -163,23 +161,20 @@ int64_t Forwards::Send(Forward* forward) {
   }
   ++(IsWrite(onward) ? writes_ : reads_);
   ++upstream.forwarded;
-  const int64_t number = upstream.Send(lane, std::move(onward));
+  forward->number = upstream.Send(lane, std::move(onward));
   forward->connection = upstream.connection(lane);
-  return number;
 }
 
-void Forwards::Enter(int64_t number, Forward&& forward) {
-  bytes_ += server::HeldBytes(forward.request);
-  if (IsWatch(forward.request)) watches_.emplace(forward.request.from.client, number);
-  by_time_.emplace(forward.wake_at, number);
-  open_.emplace(number, std::move(forward));
+void Forwards::Enter(Forward&& forward, Time wake_at) {
+  if (forward.connection == 0) forward.number = next_unsent_++;
+  const size_t bytes = server::HeldBytes(forward.request);
+  Forward* const open = open_.Add(std::move(forward), bytes);
+  by_time_.Set(open, wake_at);
+  if (open->poll) polls_by_client_.Set(open, open->request.from.client);
 }
 
-Forwards::Forward Forwards::Remove(Table::iterator at) {
-  by_time_.erase({at->second.wake_at, at->first});
-  watches_.erase({at->second.request.from.client, at->first});
-  Forward forward = std::move(open_.extract(at).mapped());
-  bytes_ -= server::HeldBytes(forward.request);
+Forwards::Forward Forwards::Remove(const Forward* open) {
+  Forward forward = std::move(*open_.Remove(open));
   if (forward.connection == 0) return forward;
   --forward.upstream->forwarded;
   if (IsWrite(forward.request)) {
@@ -191,15 +186,12 @@ Forwards::Forward Forwards::Remove(Table::iterator at) {
 
 // What was sent stays where it is, unless it is a read and only the new route reaches a leader.
 void Forwards::RouteChanged() {
-  for (auto at = open_.begin(); at != open_.end();) {
-    const auto here = at++;
-    const Forward& forward = here->second;
-    if (forward.connection == 0) {
-      returned_.push_back(Remove(here));
-    } else if (!IsWrite(forward.request) && forward.repeats < kMaxRepeats &&
-               upstreams_.can_forward() && forward.upstream != upstreams_.route() &&
-               forward.upstream->suspect()) {
-      RepeatOrFail(Remove(here), "the upstream was left before it had answered");
+  for (const Forward* const open : open_.All()) {
+    if (open->connection == 0) {
+      returned_.push_back(Remove(open));
+    } else if (!IsWrite(open->request) && open->repeats < kMaxRepeats && upstreams_.can_forward() &&
+               open->upstream != upstreams_.route() && open->upstream->suspect()) {
+      RepeatOrFail(Remove(open), "the upstream was left before it had answered");
     }
   }
 }
@@ -216,73 +208,54 @@ void Forwards::RepeatOrFail(Forward&& forward, const std::string& why) {
 
 std::vector<OpenRequest> Forwards::TakeIf(const std::function<bool(const OpenRequest&)>& selects) {
   std::vector<OpenRequest> taken;
-  for (auto at = open_.begin(); at != open_.end();) {
-    const auto here = at++;
-    if (selects(here->second)) taken.push_back(Remove(here));
+  for (const Forward* const open : open_.All()) {
+    if (selects(*open)) taken.push_back(Remove(open));
   }
   return taken;
 }
 
 void Forwards::EndWatchesOf(const std::string& client) {
-  auto at = watches_.lower_bound({client, INT64_MIN});
-  while (at != watches_.end() && at->first == client)
-    Fail(Remove(open_.find(at++->second)), "the client has left while it waited");
+  while (const Forward* const open = polls_by_client_.Find(client))
+    Fail(Remove(open), "the client has left while it waited");
 }
 
 // The reply never changes the copy or its history, because a proof by token may be forged.
 void Forwards::Handle(UpstreamReply&& input) {
   protocol::Reply& reply = input.reply;
-  const auto found = open_.find(reply.to.request);
-  if (found == open_.end() || found->second.connection != input.connection) return;
+  const Forward* const found = open_.Find(reply.to.request);
+  if (found == nullptr || found->connection != input.connection) return;
   Forward forward = Remove(found);
   if (!Answers(reply.body, forward.request.body)) {
     return Fail(std::move(forward), "the upstream has sent a reply that does not fit the request");
   }
-  if (TakePosition(&forward, &reply.body)) return returned_.push_back(std::move(forward));
+  if (forward.poll && polls_.GoesOn(&forward, &reply))
+    return returned_.push_back(std::move(forward));
   if (IsWorthRepeating(forward, reply.body)) {
     const Time at = store_.now() + kFirstRepeatAfter * (int64_t{1} << forward.repeats++);
     OpenRequest& open = forward;
-    if (at < open.expires) return Enter(next_unsent_++, {std::move(open), at});
+    if (at < open.expires) return Enter({std::move(open)}, at);
   }
   // A verdict that is given at once has no explanation.
   if (!reply.explanation) forward.explanation.reset();
+  Reply(std::move(forward), std::move(reply));
+}
+
+void Forwards::Reply(Forward&& forward, protocol::Reply&& reply) {
+  polls_.Finish(&forward, &reply);
   clients_.Reply(std::move(forward.request.from), std::move(reply.body), reply.session,
                  forward.explanation);
 }
 
-// Returns whether the request is a long poll that has yet to wait, from the position that it has
-// now.
-bool Forwards::TakePosition(Forward* forward, ReplyBody* reply) const {
-  protocol::ChangesRequest* const poll = forward->PollWithoutPosition();
-  auto* const ok = std::get_if<protocol::ChangesOk>(reply);
-  if (ok == nullptr) return false;
-  if (poll == nullptr) {
-    auto& sliced = std::get<protocol::ChangesRequest>(forward->request.body);
-    const size_t seen = std::erase_if(ok->page.changes, [&](const protocol::Change& one) {
-      return one.index <= forward->seen_to;
-    });
-    const bool goes_on = seen > 0 || (sliced.max_wait > kLongestForwardedWait && ok->page.complete);
-    if (!goes_on || !ok->page.changes.empty()) return false;
-    sliced.watch.since = ok->page.since;
-    sliced.watch.from_start = false;
-    return true;
-  }
-  if (forward->TakePositionIfOverdue(store_.now())) return true;
-  poll->watch.since = ok->page.since;
-  return ok->page.changes.empty();
-}
-
 void Forwards::Handle(const ConnectionLost& lost) {
-  for (auto at = open_.upper_bound(0); at != open_.end();) {
-    const auto here = at++;
-    if (here->second.connection != lost.connection) continue;
-    RepeatOrFail(Remove(here), Concat("the connection to the upstream was lost (", lost.why, ")"));
+  for (const Forward* const open : open_.All()) {
+    if (open->connection == 0 || open->connection != lost.connection) continue;
+    RepeatOrFail(Remove(open), Concat("the connection to the upstream was lost (", lost.why, ")"));
   }
 }
 
 void Forwards::Expire(Time until, const std::string& problem) {
-  while (!by_time_.empty() && by_time_.begin()->first <= until) {
-    Forward forward = Remove(open_.find(by_time_.begin()->second));
+  while (const Forward* const open = by_time_.TakeUpTo(until)) {
+    Forward forward = Remove(open);
     if (forward.expires > until) {
       returned_.push_back(std::move(forward));
       continue;
@@ -296,8 +269,7 @@ void Forwards::Expire(Time until, const std::string& problem) {
 }
 
 void Forwards::RefuseWaiting(const std::string& problem) {
-  while (!open_.empty() && open_.begin()->second.connection == 0)
-    Fail(Remove(open_.begin()), problem);
+  while (size() > 0 && open_.first()->connection == 0) Fail(Remove(open_.first()), problem);
 }
 
 void Forwards::Fail(Forward&& forward, const std::string& why) {
@@ -316,11 +288,23 @@ void Forwards::Fail(Forward&& forward, const std::string& why) {
   } else {
     error.text += "; nothing was done: try again, or ask another node";
     error.applied_index = store_.applied();
-    if (const Index need = NeedOf(forward.request); need && write == nullptr) error.need = need;
+    if (const Index need = server::SeenBy(forward.request); need && write == nullptr)
+      error.need = need;
     error = server::OfThisTry(std::move(error), write != nullptr && write->once);
   }
-  clients_.Reply(std::move(forward.request.from), std::move(error), std::nullopt,
-                 forward.explanation);
+  Reply(std::move(forward), {.body = std::move(error)});
+}
+
+void Forwards::CheckInvariants() const {
+  open_.CheckInvariants();
+  size_t sent_writes = 0;
+  for (const Forward* const open : open_.All()) {
+    TM_ASSERT(by_time_.Has(open) && by_time_.KeyOf(open) <= open->expires);
+    TM_ASSERT((open->connection == 0) == (open->number < 0));
+    sent_writes += open->connection != 0 && IsWrite(open->request) ? 1 : 0;
+  }
+  for (const auto& [client, writes] : writes_by_client_) sent_writes -= writes.count;
+  TM_ASSERT(sent_writes == 0 && returned_.empty());
 }
 
 }  // namespace tidemark::replica

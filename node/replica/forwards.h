@@ -2,21 +2,15 @@
 #ifndef TIDEMARK_NODE_REPLICA_FORWARDS_H_
 #define TIDEMARK_NODE_REPLICA_FORWARDS_H_
 
-#include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "node/replica/io.h"
-#include "node/replica/open_request.h"
-#include "node/replica/options.h"
-#include "node/replica/upstreams.h"
+#include "node/replica/polls.h"
+#include "node/server/reads/waiting_reads.h"
 #include "node/server/reply_port.h"
-#include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
@@ -24,7 +18,7 @@ class Forwards {
  public:
   // All must outlive this object.
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
-           const Upstreams* upstreams);
+           const Upstreams* upstreams, Polls* polls);
 
   // While there is no route, the request waits for one.
   void Add(OpenRequest&& open);
@@ -43,17 +37,18 @@ class Forwards {
   // Answers the requests that wait for a connection.
   void RefuseWaiting(const std::string& problem);
 
-  Time deadline() const { return by_time_.empty() ? Time::Never() : by_time_.begin()->first; }
+  Time deadline() const { return by_time_.deadline(); }
   size_t size() const { return open_.size(); }
-  size_t bytes() const { return bytes_; }
-  size_t watches() const { return watches_.size(); }
+  size_t bytes() const { return open_.bytes(); }
+  size_t watches() const { return open_.polls().count; }
+  void CheckInvariants() const;
   // How many were sent.
   uint64_t reads() const { return reads_; }
   uint64_t writes() const { return writes_; }
 
  private:
+  // Its number is that of the request upstream, or negative if it was not sent.
   struct Forward : OpenRequest {
-    Time wake_at;  // before `expires` if it is to be repeated then
     Upstream* upstream = nullptr;
     ConnectionId connection = 0;  // zero: it was not sent
   };
@@ -61,28 +56,27 @@ class Forwards {
     Lane lane = Lane::kControl;
     size_t count = 0;
   };
-  // By the number of the request upstream. Those that were not sent have negative ones.
-  using Table = std::map<int64_t, Forward>;
 
-  int64_t Send(Forward* forward);
-  void Enter(int64_t number, Forward&& forward);
-  Forward Remove(Table::iterator at);
+  void Send(Forward* forward);
+  // `wake_at` is before its expiry if it is to be repeated then.
+  void Enter(Forward&& forward, Time wake_at);
+  Forward Remove(const Forward* open);
   void Fail(Forward&& forward, const std::string& why);
   void RepeatOrFail(Forward&& forward, const std::string& why);
-  bool TakePosition(Forward* forward, protocol::ReplyBody* reply) const;
+  void Reply(Forward&& forward, protocol::Reply&& reply);
 
   const Options& options_;
   const server::StoreView& store_;
   server::ReplyPort clients_;
   const Upstreams& upstreams_;
+  Polls& polls_;
 
-  Table open_;
-  std::set<std::pair<Time, int64_t>> by_time_;
+  server::WaitingReads<Forward> open_;
+  server::WaitingReads<Forward>::Queue<Time> by_time_{&open_};
+  server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
   int64_t next_unsent_ = INT64_MIN;
-  size_t bytes_ = 0;
-  std::set<std::pair<std::string, int64_t>> watches_;  // by client
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;
 };

@@ -2,40 +2,46 @@
 #ifndef TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
 #define TIDEMARK_NODE_REPLICA_OPEN_REQUEST_H_
 
-#include <cstdint>
+#include <memory>
 #include <optional>
 
+#include "node/server/reads/poll.h"
 #include "node/server/reads/staleness.h"
-#include "protocol/requests.h"
 
 namespace tidemark::replica {
 
-// Health checks, the judging of tokens and the checks of upstreams read the key "".
-bool IsProbe(const protocol::RequestBody& request);
+struct Poll : server::Poll {
+  using server::Poll::Poll;
+
+  // Without `since`: the position of the copy on arrival, if that was fresh, or the session if that
+  // was ahead. A long poll begins there if it has not learned the present by `position_due`.
+  server::Token position_at_arrival;
+  Time position_due = Time::Never();
+  // A bare index is no position, so the poll may begin before it. It leaves those changes out.
+  protocol::LogIndex seen_to = 0;
+  // Nothing that it selects has changed up to here. The request keeps its own `since`, because the
+  // client must not get a verdict on a position that it has never seen.
+  server::Token quiet_to;
+  std::optional<protocol::Error> compacted;  // the upstream's answer to that `since`
+};
 
 struct OpenRequest {
   protocol::ClientRequest request;
   Time expires;  // it gets an error then
-  Time arrived;  // or was repeated; for a request for changes: when it last stopped waiting for one
+  Time arrived;  // or was repeated; for a poll: when it last stopped waiting for a change
   server::Moment to_confirm;  // if it is linearizable
+  int64_t number = 0;         // in the table where it waits
+  uint64_t later_write = 0;   // its number among the LaterWrites, if it is one
   bool was_forwarded = false;
   bool copy_may_catch_up = false;  // with the read, while that is forwarded
   uint32_t repeats = 0;            // how often it has come back without an answer
   std::optional<protocol::Explanation> explanation;
+  std::unique_ptr<Poll> poll;  // if it asks for changes
 
-  // Of a long poll without a position: that of the copy at its arrival, if the copy was fresh, or
-  // its session if that was ahead. The poll begins there if it has got no other position by
-  // `position_due`.
-  std::optional<protocol::Session> position_at_arrival;
-  Time position_due;
-  // The client has seen the log up to here. A bare index is no position, so the poll may begin
-  // earlier, and must then leave those changes out.
-  protocol::LogIndex seen_to = 0;
-
-  // Returns the request if it is a long poll for the changes from now on, and otherwise null.
-  protocol::ChangesRequest* PollWithoutPosition();
-  // Returns whether it has taken `position_at_arrival`.
-  bool TakePositionIfOverdue(Time now);
+  protocol::ChangesRequest& changes() { return std::get<protocol::ChangesRequest>(request.body); }
+  bool LacksPosition() const {
+    return poll && poll->start && !std::get<protocol::ChangesRequest>(request.body).watch.since;
+  }
 };
 
 }  // namespace tidemark::replica

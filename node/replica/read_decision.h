@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "node/replica/forward_reason.h"
+#include "node/server/reads/demand.h"
 #include "node/server/reads/staleness.h"
-#include "protocol/requests.h"
 
 namespace tidemark::replica {
 
@@ -25,10 +25,7 @@ struct ReadSituation {
   // Of the upstreams:
   bool can_forward = true;  // one is known to reach a leader
   bool in_outage = false;   // the freshness has not been renewed for long
-  // Of the time that the read has waited:
-  bool wait_over = false;      // forwarding is expected to be faster by now
-  bool max_wait_over = false;  // its own `max_wait` has passed, or its whole time
-  bool wait_expired = false;   // it has waited as long as it may for freshness
+  server::Waits<bool> ended;
 };
 
 struct ReadDecision {

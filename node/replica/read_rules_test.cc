@@ -23,7 +23,7 @@ class ReplicaAfterRestore : public ::testing::Test {
     store_.set_applied(Index(position.index));
   }
   std::optional<Index> Need(const protocol::ClientRequest& request) {
-    return NeedIn(store_, request, *DemandWithin("", request.body));
+    return NeedIn(store_, request, *server::ReadIn(request.body));
   }
 
   Copy copy_;
@@ -60,7 +60,7 @@ bool IsAllowed(ReadDecision::Action action, const ReadSituation& s) {
     case kWaitForEntries:
     case kWaitForFreshness:
     case kWaitForConfirmation:
-      return !(s.wait_over && s.max_wait_over && s.wait_expired);
+      return !(s.ended.before_redirect && s.ended.client_max && s.ended.for_freshness);
     case kForward:
       return !must_stay || !s.prefer_follower || s.confirmation || s.has_all_before_arrival;
     case kRefuseBehind:
@@ -68,16 +68,17 @@ bool IsAllowed(ReadDecision::Action action, const ReadSituation& s) {
     case kRefuseStale:
       break;
   }
-  return !s.fresh && (must_stay || !s.can_forward || !s.wait_over);
+  return !s.fresh && (must_stay || !s.can_forward || !s.ended.before_redirect);
 }
 
 TEST(ReplicaReadDecision, KeepsTheGuaranteesAndEndsEachWaitInEverySituation) {
   for (unsigned number = 0; number < 1u << 15; ++number) {
     ReadSituation s;
     unsigned bits = number;
-    for (bool* const flag : {&s.prefer_follower, &s.accepts_stale, &s.behind, &s.fresh,
-                             &s.stale_will_do, &s.has_all_before_arrival, &s.can_forward,
-                             &s.in_outage, &s.wait_over, &s.max_wait_over, &s.wait_expired}) {
+    for (bool* const flag :
+         {&s.prefer_follower, &s.accepts_stale, &s.behind, &s.fresh, &s.stale_will_do,
+          &s.has_all_before_arrival, &s.can_forward, &s.in_outage, &s.ended.before_redirect,
+          &s.ended.client_max, &s.ended.for_freshness}) {
       *flag = bits % 2 == 1;
       bits /= 2;
     }

@@ -3,26 +3,14 @@
 #ifndef TIDEMARK_NODE_REPLICA_READS_H_
 #define TIDEMARK_NODE_REPLICA_READS_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
-#include <utility>
+#include <vector>
 
-#include "node/replica/coverage.h"
 #include "node/replica/forwards.h"
-#include "node/replica/freshness.h"
 #include "node/replica/lazy_copy.h"
-#include "node/replica/options.h"
 #include "node/replica/read_decision.h"
-#include "node/replica/upstreams.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/reads/read_counters.h"
-#include "node/server/reads/watched_keys.h"
-#include "node/server/reply_port.h"
-#include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
@@ -31,7 +19,8 @@ class Reads {
   // All must outlive this object. `lazy` may be null.
   Reads(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const server::ReplyPort& clients,
-        const Upstreams* upstreams, Freshness* freshness, Forwards* forwards, LazyCopy* lazy);
+        const Upstreams* upstreams, Freshness* freshness, Subscription* subscription, Polls* polls,
+        Forwards* forwards, LazyCopy* lazy);
 
   // Answers the request, lets it wait, or forwards it.
   void Add(OpenRequest&& open);
@@ -53,8 +42,9 @@ class Reads {
   // The earliest time at which Advance has work, if nothing else happens.
   Time deadline() const;
   size_t size() const { return waiting_.size(); }
-  size_t bytes() const { return bytes_; }
-  size_t watches() const { return watches_.size(); }
+  size_t bytes() const { return waiting_.bytes(); }
+  size_t watches() const { return waiting_.polls().count; }
+  void CheckInvariants() const;
   // `redirected` counts the reads that were forwarded, of the kinds that a copy can answer.
   const server::ReadCounters& counters() const { return counters_; }
   // These also count `read` and `changes`.
@@ -62,54 +52,35 @@ class Reads {
   const ForwardCounts& forward_reasons() const { return forward_reasons_; }
 
  private:
-  // What a read waits for. It is also decided again at `until`.
-  struct Wait {
-    enum class For { kIndex, kFreshness, kConfirmation, kChange, kBudget } what;
-    Time until;
-    Index index;
-    Time fresh_as_of;
-  };
-  struct Read : OpenRequest {
-    Index applied_at_first;
-    // Of a request for changes: nothing that it selects has changed from its `since` to here.
-    protocol::LogIndex quiet_to = 0;
-    Wait wait{};
-  };
-  // When the fields of ReadSituation with these names become true.
-  struct Deadlines {
-    Time wait_over;
-    Time max_wait_over;
-    Time wait_expired;
-  };
-  using Table = std::map<uint64_t, Read>;
+  using Read = server::Read;
+  template <typename Key>
+  using Queue = server::WaitingReads<OpenRequest>::Queue<Key>;
 
-  // These return nullopt if the read has been answered or forwarded.
-  std::optional<Wait> Decide(Read* read);
-  std::optional<Wait> Serve(Read* read, const Demand& demand, Index need,
-                            const protocol::ReadBounds& bounds);
-  std::optional<Wait> ServeChanges(Read* read, Index need, protocol::Served&& served);
-  std::optional<Wait> Forward(Read* read, ForwardReason reason);
-  std::optional<Wait> Refuse(Read* read, protocol::Reason reason, const std::string& why,
-                             std::optional<Index> need = {});
-  Deadlines DeadlinesOf(const OpenRequest& read, const Demand& demand) const;
-  ReadSituation SituationOf(const OpenRequest& read, const Demand& demand, Index need,
-                            const Deadlines& deadlines);
-  Wait Await(Wait::For what, Read* read, const Demand& demand, Index need,
-             const Deadlines& deadlines);
-  void Explain(protocol::Explanation::Decision decision, Index need, Read* read) const;
-  bool IsLazy(const Demand& demand) const;
+  // These take a request that is not in the table, and answer it, forward it or let it wait. `read`
+  // points into it.
+  void Decide(OpenRequest* open);
+  void Serve(OpenRequest* open, const Read& read, Index need, const protocol::ReadBounds& bounds);
+  void ServePoll(OpenRequest* open, Index need);
+  void AwaitLaterWrites(OpenRequest* open);
+  void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
+  void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
+  void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,
+              std::optional<Index> need = {});
+  // Moves it into the table. It is decided again at `until`, if not before.
+  OpenRequest* Enter(OpenRequest* open, Time until);
+
+  bool HasCopyFor(const OpenRequest& open, const Read& read) const;
+  server::Waits<Time> EndsOfWaits(const OpenRequest& open, const server::Demand& demand) const;
+  ReadSituation SituationOf(const OpenRequest& open, const server::Demand& demand, Index need);
+  bool IsLazy(const Read& read) const;
   // The state from which the read is served.
-  const server::StoreView& StateFor(const Read& read, const Demand& demand, Index need);
-  bool HasCopyFor(const Demand& demand) const;
+  const server::StoreView& StateFor(const OpenRequest& open, const Read& read, Index need);
+  void Reply(OpenRequest* open, const server::Query& query, server::ReadServed* found,
+             const protocol::ReadBounds& bounds);
+  void Explain(protocol::Explanation::Decision decision, Index need, OpenRequest* open) const;
+  std::unique_ptr<OpenRequest> Remove(OpenRequest* open);
+  void DecideAgain(OpenRequest* open) { Decide(Remove(open).get()); }
   void RecallForwarded();
-  void NotePosition(Read* poll) const;
-  // Until when a request for changes waits for one.
-  Time WatchEnds(const Read& read) const;
-  bool IsCounted(const Read& read) const;
-
-  void Enter(uint64_t number, Read&& read, const Wait& wait);
-  Read Remove(uint64_t number);
-  void DecideAgain(uint64_t number);
 
   const Options& options_;
   const server::StoreView& store_;
@@ -117,23 +88,23 @@ class Reads {
   server::ReplyPort clients_;
   const Upstreams& upstreams_;
   Freshness& freshness_;
+  Subscription& subscription_;
+  Polls& polls_;
   Forwards& forwards_;
   LazyCopy* const lazy_;
 
-  uint64_t next_number_ = 0;
-  Table waiting_;
-  std::set<std::pair<Time, uint64_t>> by_time_;
-  std::set<std::pair<Index, uint64_t>> by_index_;
-  std::set<std::pair<Time, uint64_t>> by_freshness_;
-  std::set<std::pair<server::Moment, uint64_t>> by_confirmation_;
-  server::WatchedKeys by_key_;
-  server::PerClass<std::set<uint64_t>> postponed_;
+  int64_t next_number_ = 0;
+  server::WaitingReads<OpenRequest> waiting_;
+  Queue<Time> by_time_{&waiting_};
+  Queue<Index> by_index_{&waiting_};
+  Queue<Time> by_freshness_{&waiting_};
+  Queue<server::Moment> by_confirmation_{&waiting_};
+  Queue<uint64_t> by_write_{&waiting_};               // PollStart::AwaitedWrite
+  Queue<server::RequestClass> postponed_{&waiting_};  // until a step has room for their answer
+  Queue<std::string> polls_by_client_{&waiting_};
   // The position up to which all that wait for a change have been told of the changes.
-  protocol::LogIndex watched_to_ = 0;
-  size_t bytes_ = 0;
-  std::set<std::pair<std::string, uint64_t>> watches_;  // by client
+  server::Token watched_to_;
   Time next_recall_;
-  bool draining_ = false;
   server::ReadCounters counters_;
   uint64_t total_ = 0;
   ForwardCounts forward_reasons_{};

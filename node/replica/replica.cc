@@ -80,6 +80,7 @@ void Replica::Advance() {
   UpdateUpstream();
   failback_.Advance(subscription_.receives() && !subscription_.loads() ? copy() : nullptr);
   if (reporter_.IsDue()) Report();
+  data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
   reads_.Advance();
   // A read may have been forwarded at the very end of its time.
   forwards_.Expire(store_.now(), upstreams_.problem());
@@ -93,6 +94,7 @@ void Replica::UpdateUpstream() {
   if (upstreams_.TakeFeederChange()) {
     subscription_.UpstreamChanged();
     reporter_.UpstreamChanged();
+    data_limit_.UpstreamChanged(upstreams_.feeder());
   }
   for (const ConnectionLost& lost : upstreams_.TakeLost()) forwards_.Handle(lost);
   if (const std::optional<std::string> why = upstreams_.TakeReasonToDrop())
@@ -128,7 +130,8 @@ void Replica::Report() {
 void Replica::Handle(UpstreamReply& reply) {
   if (lazy_ != nullptr) lazy_->NoteFreshAsOf(freshness_.FreshAsOf());
   const bool is_own = upstreams_.Handle(reply) || subscription_.Handle(reply) ||
-                      failback_.Handle(reply) || reporter_.Handle(reply);
+                      failback_.Handle(reply) || reporter_.Handle(reply) ||
+                      data_limit_.Handle(reply.reply);
   if (!is_own) forwards_.Handle(std::move(reply));
   UpdateUpstream();
 }
@@ -161,6 +164,9 @@ void Replica::Handle(Stopping& /*stopping*/) {
 
 void Replica::CopyAdvanced(const protocol::FeedOk& page) {
   if (lazy_ != nullptr) lazy_->Queue(page);
+  if (options_.prefix.empty() &&
+      page.changes.size() + page.ticks.size() < page.position.index - page.after)
+    data_limit_.AskSoon();
   reads_.CopyAdvanced(page);
 }
 
@@ -178,11 +184,7 @@ void Replica::Handle(ClientRequest& request) {
   std::visit(
       Overloaded{[&](protocol::RywReadRequest& read) { pass(read); },
                  [&](protocol::ScanRequest& scan) { pass(scan); },
-                 [&](protocol::ChangesRequest& changes) {
-                   // A watcher would take a stale `complete` for a fresh one.
-                   changes.bounds.stale_if_error.reset();
-                   pass(changes);
-                 },
+                 [&](protocol::ChangesRequest& changes) { pass(changes); },
                  [&](protocol::ReadRequest& read) { pass(read); },
                  [&](protocol::MembersRequest& members) { pass(members); },
                  [&](protocol::WriteRequest& write) {
@@ -227,7 +229,6 @@ bool Replica::HasRoomFor(const ClientRequest& request) const {
 }
 
 void Replica::Pass(ClientRequest& request) {
-  const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
   while (!half_closed_.empty() && !HasRoomFor(request))
     EndWatchesOf(half_closed_.extract(half_closed_.begin()).value());
   if (!HasRoomFor(request)) {
@@ -241,14 +242,12 @@ void Replica::Pass(ClientRequest& request) {
                           server::OfThisTry(std::move(error), write != nullptr && write->once));
   }
   Time expires = store_.now() + options_.request_timeout;
-  if (changes != nullptr)
-    expires = expires + std::min(changes->max_wait, server::kMaxWaitForChanges);
   if (request.time_left > Duration() &&
       std::holds_alternative<protocol::WriteRequest>(request.body))
     expires = std::min(expires, store_.now() + request.time_left);
-  const uint64_t refused = reads_.counters().behind;
-  reads_.Add({std::move(request), expires});
-  if (reads_.counters().behind > refused) subscription_.Hurry();
+  OpenRequest open{std::move(request), expires};
+  polls_.Arrived(&open);
+  reads_.Add(std::move(open));
 }
 
 void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
@@ -285,10 +284,11 @@ protocol::StatusOk Replica::Status(bool meta) const {
                             .applied_index = store_.applied(),
                             .uptime_ms = (store_.now() - started_).ToMillis(),
                             .learner = true};
+  status.max_data_bytes = data_limit_.max_bytes();
+  if (meta || status.max_data_bytes != 0) status.data_bytes = store_.keyspace().data_bytes();
   if (!meta) return status;
   status.level = freshness_.level();
   status.knows_level = kKnownLevel;
-  status.data_bytes = store_.keyspace().data_bytes();
   return status;
 }
 

@@ -15,6 +15,7 @@
 
 #include "common/base/random.h"
 #include "node/replica/copy.h"
+#include "node/replica/data_limit.h"
 #include "node/replica/failback.h"
 #include "node/replica/forward_reason.h"
 #include "node/replica/forwards.h"
@@ -117,12 +118,14 @@ class Replica final : private Subscription::Listener {
   Upstreams upstreams_{&options_, &store_, self_, &random_, &port_};
   Freshness freshness_{&options_, &store_, self_.incarnation};
   Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
-  Forwards forwards_{&options_, &store_, clients_, &upstreams_};
-  Reads reads_{&options_,   &store_,     &changes_,  clients_,
-               &upstreams_, &freshness_, &forwards_, lazy_.get()};
+  Polls polls_{&options_, &store_, &changes_, &freshness_, &subscription_};
+  Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_};
+  Reads reads_{&options_,   &store_,        &changes_, clients_,   &upstreams_,
+               &freshness_, &subscription_, &polls_,   &forwards_, lazy_.get()};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
   Failback failback_{&options_, &upstreams_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};
+  DataLimit data_limit_{&port_};
 
   // These clients send no more. Their waits for changes go on until the room is needed.
   std::set<std::string> half_closed_;

@@ -49,6 +49,8 @@ class Subscription {
   // The copy that may be served, or null.
   const Copy* copy() const { return copy_.get(); }
   bool loads() const { return loading_ != nullptr; }
+  // The same, or an upstream lacks the changes since the copy's position.
+  bool may_reload() const { return loads() || compacted_at_; }
   // Whether pages come from the present upstream.
   bool receives() const { return credits_.received() > 0; }
   // Those of the cluster. REQUIRES: receives().

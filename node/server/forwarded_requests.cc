@@ -9,7 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "node/kv/commands/command_bytes.h"
-#include "node/server/reads/listing.h"
+#include "node/server/reads/query.h"
 #include "node/server/reads/verdict.h"
 #include "node/server/replies.h"
 
@@ -203,8 +203,8 @@ void ForwardedRequests::AskedToCatchUp(const Requester& requester, const CatchUp
 }
 
 void ForwardedRequests::AskedToServe(const Requester& requester, const ForwardRead& ask) {
-  const bool refused =
-      VerdictOn(node_, Deciding(node_, ask.session, ask.watch)) != protocol::Verdict::kHolds;
+  const bool refused = VerdictOn(node_, Deciding(node_, ask.session, WatchIn(QueryIn(ask)))) !=
+                       protocol::Verdict::kHolds;
   if (!refused && !IsFreshFor(ask)) return StartRead(requester, ask);
   if (refused || node_.applied() >= ask.need) return ServeOrRefuse(requester, ask);
   StartRead(requester, ask);
@@ -234,12 +234,14 @@ void ForwardedRequests::ForgetGivenUp() {
 }
 
 void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardRead& ask) {
-  const protocol::Verdict verdict = VerdictOn(node_, Deciding(node_, ask.session, ask.watch));
+  const protocol::Verdict verdict =
+      VerdictOn(node_, Deciding(node_, ask.session, WatchIn(QueryIn(ask))));
   if (verdict != protocol::Verdict::kHolds) {
     return Answer(requester, ReadRefused{verdict, node_.applied()});
   }
   TM_ASSERT(node_.applied() >= ask.need);
-  const RequestClass kind = budget_.Effective(ClassOf(ask.scan, ask.watch));
+  const Query query = QueryIn(ask);
+  const RequestClass kind = budget_.Effective(ClassOf(query));
   if (budget_.spent(kind)) {
     waiting_.insert(requester);
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
@@ -248,23 +250,12 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
   // The entry that raises the level is not applied yet. The node asks again.
   if (ask.needs_level_2() && !node_.has_versions())
     return Answer(requester, NotLeader{node_.leader()});
-  if (ask.scan || ask.watch) return ServeListing(requester, ask, kind);
-  ReadServed served;
-  served.value = node_.state().Get(ask.key);
-  served.session = node_.session();
-  if (ask.meta) served.meta = node_.state().MetaOf(ask.key);
-  Answer(requester, std::move(served));
-}
-
-void ForwardedRequests::ServeListing(const Requester& requester, const ForwardRead& ask,
-                                     RequestClass kind) {
   size_t work = 0;
-  ReadServed served = ask.scan ? ListKeys(node_, *ask.scan, &work)
-                               : ListChanges(node_, history_, *ask.watch, ask.need, &work);
+  ReadServed served = Evaluate(query, node_, ChangesFor(query, history_, ask.need), &work);
   budget_.Spend(kind, work);
   // An entry is never split, and a page has at least one key, so either may be more than a message
   // can hold. The node answers itself when it has caught up.
-  if (!FitIntoMessage(&served, node_.state().limits())) {
+  if (!served.value && !FitIntoMessage(&served, node_.state().limits())) {
     return Answer(requester, NotLeader{node_.leader()});
   }
   Answer(requester, std::move(served), kind);
@@ -310,7 +301,7 @@ bool ForwardedRequests::Confirmed(uint64_t read_id, Index committed) {
 void ForwardedRequests::ServeConfirmed(const Requester& requester, ForwardRead serve,
                                        Index committed) {
   if (serve.need > committed) {
-    const Token& token = Deciding(node_, serve.session, serve.watch);
+    const Token& token = Deciding(node_, serve.session, WatchIn(QueryIn(serve)));
     return Answer(requester,
                   ReadRefused{VerdictBeyond(committed, node_.cluster(), token), committed});
   }

@@ -102,7 +102,6 @@ class ForwardedRequests {
   void ServeConfirmed(const Requester& requester, ForwardRead serve, Index committed);
   // Serves a read whose index is applied, or refuses its session.
   void ServeOrRefuse(const Requester& requester, const ForwardRead& ask);
-  void ServeListing(const Requester& requester, const ForwardRead& ask, RequestClass kind);
   template <typename Result>
   void Answer(const Requester& requester, Result result, RequestClass kind = RequestClass::kRead) {
     waiting_.erase(requester);

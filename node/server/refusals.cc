@@ -354,6 +354,15 @@ Error Compacted(const Served& served, Index horizon) {
       .reason = Reason::kCompacted};
 }
 
+Error NoPosition(const NodeId& node) {
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(
+              node,
+              " cannot tell where this request for changes has to begin to include the writes that "
+              "came after it; nothing was done: scan, and pass the scan's position as since"),
+          .reason = Reason::kBehind};
+}
+
 Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, const NodeId& leader,
                   Index committed) {
   Error error{.code = ErrorCode::kPreconditionFailed,

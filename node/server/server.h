@@ -98,6 +98,8 @@ class Server {
     return feeds_.reports().List(now);
   }
   const ReadCounters& read_counters() const { return ryw_reads_.counters(); }
+  // For tests, because it visits every waiting read.
+  void CheckReads() const { ryw_reads_.CheckInvariants(); }
   // The approximate memory that the limited ones take.
   size_t held_bytes() const {
     return writes_.bytes() + reads_.bytes() + ryw_reads_.bytes() + transfers_.bytes() +
@@ -221,6 +223,7 @@ class Server {
 
   Freshness freshness_;
   ChangeHistory history_;
+  LaterWrites later_writes_;
   PendingWrites writes_;
   PendingReads reads_;
   PendingRywReads ryw_reads_;

@@ -116,6 +116,7 @@ void Server::Handle(SnapshotReceived& received) {
   state_check_.Replaced(node_.applied(), state_->Hash());
   snapshots_.Replaced();
   writes_.Replaced();
+  later_writes_.LoseTrack();
   ServeApplied();
 }
 

@@ -94,7 +94,7 @@ void Server::Serve(ClientRequest* request, WriteRequest& write) {
 }
 
 void Server::Serve(ClientRequest* request, RywReadRequest& read) {
-  ryw_reads_.Add(std::move(request->from), std::move(read), request->session);
+  ryw_reads_.Add(request, AsRead(read));
 }
 
 void Server::Serve(ClientRequest* request, StatusRequest& asked) {
@@ -118,12 +118,10 @@ void Server::Serve(ClientRequest* request, MembersRequest&) {
 }
 
 void Server::Serve(ClientRequest* request, ScanRequest& scan) {
-  ryw_reads_.Add(std::move(request->from), std::move(scan), request->session);
+  ryw_reads_.Add(request, AsRead(scan));
 }
 
-void Server::Serve(ClientRequest* request, ChangesRequest& changes) {
-  ryw_reads_.Add(std::move(request->from), std::move(changes), request->session);
-}
+void Server::Serve(ClientRequest* request, ChangesRequest&) { ryw_reads_.AddPoll(request); }
 
 void Server::Serve(ClientRequest* request, BackupRequest& backup) {
   backups_.Add(std::move(request->from), backup);

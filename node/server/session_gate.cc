@@ -82,6 +82,13 @@ Error ParentsUnknown(const NodeView& node) {
 }  // namespace
 
 bool SessionGate::AdmitSlowly(ClientRequest* request) {
+  // Writes would overtake a poll that waits here. Its own table keeps track of them.
+  auto* const poll = std::get_if<ChangesRequest>(&request->body);
+  if (poll != nullptr && !poll->watch.since && !poll->watch.from_start &&
+      NeedAtGate(*request) > node_.applied() && node_.Follows(raft::Behavior::kRelease06) &&
+      !node_.state().history().Skipped(poll->last_write_index.value())) {
+    poll->last_write_index = *request->seen_index;
+  }
   const Moment now = freshness_.RequiredFreshness(Duration());
   const Decision decision = Judge(request, now);
   if (decision == Decision::kWaits) Wait({std::move(*request), now, node_.NewExpiry()});

@@ -27,10 +27,6 @@ class StoreView {
     if (keyspace_->history().empty()) return std::nullopt;
     return keyspace_->history().At(applied_.value());
   }
-  // The session for the reply to `to`; nullopt if its request had none.
-  std::optional<protocol::Session> SessionFor(const protocol::ClientRef& to) const {
-    return to.in_session ? session() : std::nullopt;
-  }
 
   void set_now(Time now) { now_ = now; }
   void set_applied(Index applied) { applied_ = applied; }

@@ -155,9 +155,11 @@ bool Conversation::Advance() {
   while (!over_) {
     const State state = exchange_.state_;
     TM_ASSERT(state != State::kInStep);
+    // A node that stops answers its polls, and a watcher needs that position to resume.
+    const bool awaits_position = exchange_.waits_silently_ && state == State::kAsked && !revoked_;
     if (state == State::kEnded) {
       EndExchange();
-    } else if (state != State::kIdle && ((exchange_.waits_long_ && finish_) ||
+    } else if (state != State::kIdle && ((exchange_.waits_long_ && finish_ && !awaits_position) ||
                                          (exchange_.waits_silently_ && input_ended_))) {
       Break(finish_ ? *finish_ : Malformed("the client has closed its side while it waited"));
     } else if (revoked_ && exchange_.in_body()) {

@@ -261,6 +261,27 @@ TEST_F(ConversationTest, AStreamThatHasNotCaughtUpSendsNoKeepAlive) {
   EXPECT_THAT(client_.Take(), HasSubstr("event: keep-alive"));
 }
 
+TEST_F(ConversationTest, AStopLetsALongPollHaveItsPosition) {
+  Ask("GET /v1/changes?max_wait_ms=1000");
+  client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
+  client_.conversation.Advance();
+  client_.Answer(protocol::ChangesOk{{{}, kToken, true}, protocol::ServedByLeader{"n1"}}, kToken);
+  EXPECT_THAT(client_.output, AllOf(StartsWith("HTTP/1.1 200"), HasSubstr("Connection: close")));
+  EXPECT_TRUE(client_.conversation.over());
+}
+
+TEST_F(ConversationTest, AStopLetsAStreamHaveItsPositionEvenIfThatIsNotComplete) {
+  Ask("GET /v1/changes", "Accept: text/event-stream\r\n");
+  AnswerWithAChange(11);
+  client_.Take();
+  client_.conversation.Finish(ProblemOf({ErrorCode::kUnavailable, "stops"}));
+  client_.conversation.Advance();
+  client_.Answer(protocol::ChangesOk{{{}, kToken, false}, protocol::ServedByLeader{"n1"}}, kToken);
+  EXPECT_THAT(client_.output, AllOf(HasSubstr("id: 9f3a1c20:12:"), HasSubstr("event: problem"),
+                                    Not(HasSubstr("keep-alive"))));
+  EXPECT_TRUE(client_.conversation.over());
+}
+
 TEST_F(ConversationTest, ARevokedLongPollGetsAChallenge) {
   Ask("GET /v1/changes?max_wait_ms=1000");
   client_.conversation.Revoke(Unsupported(401, "revoked"));

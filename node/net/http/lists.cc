@@ -143,6 +143,12 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     if (ok.page.complete && (events.empty() || !has_caught_up)) {
       AppendEvent(ok.page.since, {}, &events);
       next().max_wait = keep_alive_;
+    } else if (events.empty() && has_caught_up) {
+      // A keep-alive would say that nothing is missing. The next event, probably a problem, takes
+      // this id.
+      events = "id: ";
+      protocol::AppendSessionText(ok.page.since, &events);
+      events += '\n';
     }
     exchange->WriteEvents(events);
     next().watch.since = ok.page.since;

@@ -2,22 +2,16 @@
 
 #include <iterator>
 #include <memory>
-#include <optional>
-#include <string_view>
 #include <utility>
 
 #include "common/base/assert.h"
-#include "common/base/in_place.h"
+#include "node/server/reads/query.h"
 #include "node/server/refusals.h"
-#include "node/server/replies.h"
 
 namespace tidemark::server {
 
 using protocol::ClientRef;
-using protocol::Error;
-using protocol::ReadOk;
 using protocol::ReadRequest;
-using protocol::ReplyBody;
 
 PendingReads::PendingReads(const NodeView* node, const PendingWrites* writes, ReplyPort* clients,
                            PeerPort* peers, ReadIndexPort* read_index)
@@ -167,18 +161,11 @@ void PendingReads::Serve(Pending* pending) {
   if (read->meta && !node_.has_versions()) {
     return clients_.Reply(std::move(read->from), LevelTooLow(node_));
   }
-  const std::optional<std::string_view> value = node_.state().Get(read->key);
-  const std::optional<protocol::Session> session = node_.SessionFor(read->from);
-  if (!value) {
-    Error error = KeyMissing(read->key);
-    if (read->meta) error.mod_index = 0;
-    return clients_.Reply(std::move(read->from), std::move(error), session);
-  }
-  const auto ok = [&] {
-    return ReadOk{std::string(*value), read->meta ? node_.state().MetaOf(read->key) : std::nullopt};
-  };
-  clients_.ReplyWith(
-      std::move(read->from), [&] { return MakeVariant<ReplyBody>(ok); }, session);
+  const Query query = KeyRead{&read->key, read->meta, /*is_plain=*/true};
+  size_t work = 0;
+  ReadServed found = Evaluate(query, node_, {}, &work);
+  const auto body = [&] { return ReplyTo(query, &found, {}, {}, node_.state().limits()); };
+  clients_.ReplyWith(std::move(read->from), body, found.session);
 }
 
 void PendingReads::Suspend() {

@@ -1,48 +1,37 @@
-// The read-your-writes reads of this node's clients: of a key, of a page of keys, or of changes.
-// Each is decided on arrival; only those that cannot be answered at once are kept here.
+// The reads of this node's clients, other than a plain `read`. query.h says what is read, demand.h
+// what the reader demands, and ryw_decision.h what to do. This class gathers the facts for that
+// decision and carries it out. A read that has to wait is decided again when a fact changes.
 #ifndef TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 #define TIDEMARK_NODE_SERVER_READS_PENDING_RYW_READS_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
-#include <string_view>
-#include <utility>
 
-#include "common/base/time.h"
-#include "node/server/node_view.h"
-#include "node/server/outstanding.h"
 #include "node/server/ports.h"
 #include "node/server/reads/catch_up_forecast.h"
 #include "node/server/reads/catch_up_requests.h"
-#include "node/server/reads/change_history.h"
 #include "node/server/reads/freshness.h"
-#include "node/server/reads/listing.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
 #include "node/server/reads/read_window.h"
 #include "node/server/reads/ryw_decision.h"
-#include "node/server/reads/verdict.h"
 #include "node/server/reads/watchers.h"
-#include "protocol/requests.h"
 
 namespace tidemark::server {
 
 class PendingRywReads {
  public:
   PendingRywReads(const NodeView* node, ReplyPort* clients, PeerPort* peers,
-                  ReadIndexPort* read_index, Freshness* freshness, const ChangeHistory* history);
+                  ReadIndexPort* read_index, Freshness* freshness, const ChangeHistory* history,
+                  LaterWrites* writes);
+  ~PendingRywReads();
 
   // Call this at the beginning of each step.
   void BeginStep() { proved_.BeginStep(); }
-  // With a `listing`, that is read instead of the request's key.
-  void Add(protocol::ClientRef&& from, protocol::RywReadRequest&& request, const Token& token,
-           std::unique_ptr<Listing> listing = nullptr);
-  void Add(protocol::ClientRef&& from, protocol::ScanRequest&& request, const Token& token);
-  void Add(protocol::ClientRef&& from, protocol::ChangesRequest&& request, const Token& token);
+  // `what` points into `request`, which is moved from. Only AddPoll takes a request for changes.
+  void Add(protocol::ClientRequest* request, const Read& what,
+           std::unique_ptr<Poll> poll = nullptr);
+  void AddPoll(protocol::ClientRequest* request);
 
   // About the read that raft calls `read_id`: a quorum has confirmed that this node leads, or the
   // leadership was lost before that. Returns false if the read does not belong to this table.
@@ -62,11 +51,14 @@ class PendingRywReads {
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
-  // Forwards the reads for which their window has room now. Returns whether there were any.
+  // Goes on with the reads that waited for their window or for writes. Returns whether there were
+  // any.
   bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);
-  bool HasPostponed(RequestClass kind) const { return !postponed_[kind].empty(); }
+  bool HasPostponed(RequestClass kind) const {
+    return !postponed_.empty() && postponed_.Find(kind) != nullptr;
+  }
 
   // The requests that wait for a change. After some were woken, DecideWoken or Advanced must be
   // called.
@@ -84,131 +76,103 @@ class PendingRywReads {
 
   Time deadline() const;
   // Requests for changes have their own limits, and are not among these.
-  size_t size() const { return pending_.size() - watches_; }
-  size_t bytes() const { return bytes_; }
-  size_t watches() const { return watches_ + watchers_.size(); }
+  size_t size() const { return waiting_.others().count; }
+  size_t bytes() const { return waiting_.others().bytes; }
+  size_t watches() const { return waiting_.polls().count + watchers_.size(); }
   // How many cannot be answered without a cluster: their answer names it, or has a bound.
   size_t need_cluster() const { return need_cluster_; }
   const ReadCounters& counters() const { return counters_; }
+  void CheckInvariants() const;
 
  private:
-  // What deciding and answering a read needs. It only refers to the request, because most reads are
-  // answered when they arrive, and need no copy.
-  struct Read {
-    protocol::ClientRef& from;
-    protocol::RywReadRequest& request;
-    const Token& token;
-    Index need;
+  enum class Asked { kNothing, kCatchUpRequest, kServe };
+  struct OpenRead : Read {
+    protocol::ClientRequest* request;
+    std::unique_ptr<Poll> poll;
+    uint64_t number;
     Time arrived;
-    Time wait_until;
-    std::optional<protocol::Explanation> explanation;
-    std::unique_ptr<Listing> listing;
-    Moment fresh_as_of;                   // what its bound demands, if it has one
-    Time fresh_deadline = Time::Never();  // so long it waits for that
-    // If it had to wait: the version that its key had here when it arrived.
-    std::optional<protocol::LogIndex> mod_index_before;
-
-    bool watches() const { return listing != nullptr && listing->watch; }
-    // Health checks and the judging of tokens read the key "".
-    bool IsCounted() const { return !watches() && std::string_view(request.key) != R"("")"; }
-    bool NeedsLevel2() const {
-      return listing != nullptr || request.meta || request.bounds != protocol::ReadBounds();
-    }
-    // REQUIRES: NeedsLevel2().
-    raft::Level level() const {
-      return listing && listing->scan ? LevelFor(*listing->scan) : kQueryLevel;
-    }
-    bool NeedsCluster() const {
-      return from.in_session || listing != nullptr || request.bounds.max_staleness;
-    }
-  };
-  // The request of a read that waits.
-  struct Kept {
-    protocol::ClientRef kept_from;
-    protocol::RywReadRequest kept_request;
-    Token kept_token;
-  };
-  struct Pending : OutstandingRequest, private Kept, Read {
-    // Takes the request that `read` refers to.
-    explicit Pending(Read* read);
-    Pending(const Pending&) = delete;
-    Pending& operator=(const Pending&) = delete;
-
-    // The question about this read that the leader has not answered yet.
-    enum class Asked { kNothing, kCatchUpRequest, kServe } asked = Asked::kNothing;
-    uint64_t read_id = 0;  // raft's id, if this node leads; otherwise zero
+    Index need;
+    Waits<Time> ends;
+    Moment fresh_as_of;  // what its bound demands, if it has one
+    // Once it waits:
+    std::unique_ptr<protocol::ClientRequest> kept;  // owns `request`
+    Asked asked = Asked::kNothing;                  // what the leader has not answered yet
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
-    bool wait_deadline_set = false;
+    bool wait_was_limited = false;
     Time first_forwarded = Time::Never();
+    // For the observers:
+    std::optional<protocol::Explanation> explanation;
+    std::optional<protocol::LogIndex> mod_index_before;  // of its key here, when it began to wait
 
-    size_t SizeBytes() const;
+    const Token& token() const { return request->session; }
+    const std::optional<Duration>& bound() const { return demand.bounds->max_staleness; }
+    const KeyRead* get() const { return std::get_if<KeyRead>(&query); }
+    protocol::ChangesRequest& changes() const {
+      return std::get<protocol::ChangesRequest>(request->body);
+    }
+    bool HasBounds() const {
+      return bound() || demand.bounds->if_behind || demand.bounds->stale_if_error;
+    }
+    bool NeedsLevel2() const { return get() == nullptr || get()->meta || HasBounds(); }
+    bool NeedsCluster() const { return request->from.in_session || get() == nullptr || bound(); }
   };
-  using ByIndex = std::set<std::pair<Index, uint64_t>>;
+  template <typename Key>
+  using Queue = WaitingReads<OpenRead>::Queue<Key>;
 
-  ReplyPort PortFor(const Read& read) const {
-    return read.listing ? clients_.For(ClassOf(read.listing->scan, read.listing->watch)) : clients_;
-  }
-  Pending* Enter(uint64_t number, Read* incoming);
-  // Removes the read and returns it.
-  std::unique_ptr<Pending> Remove(Pending* read);
-  bool Full() const;
-  // Notes what the read's bound demands.
-  void Bound(Read* read);
-  // Whether the node meets that bound, or an outage lets stale_if_error take its place.
-  bool IsFreshFor(const Read& read) const;
-  std::optional<protocol::ReadBounds> BoundsIfStale(const Read& read) const;
-  // For a read that is served now.
-  void MarkIfStale(Read* read);
+  void NoteBound(OpenRead* read);
+  RywSituation SituationOf(const OpenRead& read) const;
   // The token by which the read is judged.
-  const Token& Judged(const Read& read) const;
-  RywSituation SituationOf(const Read& read) const;
-  RywDecision Decide(const Read& read);
-  Prediction PredictionOf(const Read& read) const;
-  // Decides about a pending read again.
-  void DecideAgain(Pending* read);
-  void DecideReached(ByIndex* reads);
-  void DecideAwaitingEntries();
-  void Explain(RywDecision decision, Read* read) const;
+  const Token& Judged(const OpenRead& read) const;
+  Prediction PredictionOf(const OpenRead& read) const;
+  // The bounds of its reply, if an outage lets stale_if_error take the place of its bound.
+  std::optional<protocol::ReadBounds> BoundsIfStale(const OpenRead& read) const;
+  bool MayBeTooOld(const OpenRead& read) const;
+  RywDecision Decide(const OpenRead& read);
+  void DecideAgain(OpenRead* read);
+  // REQUIRES: the read is in the table exactly if the decision lets it wait.
+  void CarryOut(RywDecision decision, OpenRead* read);
+  void Serve(OpenRead* read, const StoreView& state, protocol::Served&& served);
+  void ServeProved(OpenRead* read);
+  protocol::ServedByFollower ServedHere(const OpenRead& read) const;
+  void Reply(OpenRead* read, ReadServed* found, protocol::Served&& served,
+             const protocol::ReadBounds& bounds);
+  void Refuse(OpenRead* read, protocol::Verdict verdict, const NodeId& leader, Index committed);
+  void Fail(OpenRead* read, protocol::Error&& error);
+  // The same for a read that has waited in vain.
+  void GiveUp(OpenRead* read, protocol::Error&& error);
+  ReplyPort PortFor(const OpenRead& read) const { return clients_.For(ClassOf(read.query)); }
+  Time ExpiryOf(const OpenRead& read) const {
+    return read.arrived + node_.options().request_timeout;
+  }
+  bool Full() const;
+  OpenRead* Enter(OpenRead&& incoming);
+  std::unique_ptr<OpenRead> Remove(OpenRead* read);
+  void AwaitDeadline(OpenRead* read, Time after);
 
-  // Answers a read that is not, or no longer, in the table. REQUIRES: AnsweredAtOnce(decision).
-  void Answer(RywDecision decision, Read* read);
-  protocol::ServedByFollower ServedHere(const Read& read) const;
-  void Serve(Read* read, protocol::Served&& served);
-  void ServeProved(Read* read);
-  void Refuse(Read* read, protocol::Verdict verdict, const NodeId& leader, Index committed);
-  // Replies with `value`, or with an error if the key is missing.
-  void ReplyValue(Read* read, std::optional<std::string_view> value, protocol::Served&& served,
-                  const std::optional<protocol::Session>& session,
-                  const std::optional<protocol::KeyMeta>& meta);
-  // Count a read that is served, or refused, in this way.
-  void CountServed(const Read& read, uint64_t* way);
-  static void CountRefused(const Read& read, uint64_t* way) { *way += read.IsCounted() ? 1 : 0; }
-  // Counts the read if this node's state at its arrival would not have given `value`.
-  void CountIfPrevented(const Read& read, std::optional<std::string_view> value);
-  protocol::LogIndex ModIndexOf(const Read& read) const;
-  protocol::Error Overdue(const Read& read);
-  void Reply(Read* read, protocol::ReplyBody&& body,
-             const std::optional<protocol::Session>& session = {});
+  // pending_questions.cc
+  void AwaitEntries(OpenRead* read);
+  void AwaitFreshness(OpenRead* read);
+  void Forward(OpenRead* read, protocol::Reason reason);
+  bool MayAsk(const OpenRead* read, Asked what) const;
 
-  // pending_listings.cc
-  void ServeListing(Read* read, protocol::Served&& served);
+  // pending_polls.cc
+  void ServePoll(OpenRead* read, protocol::Served&& served);
+  void LeaderServedPoll(OpenRead* read, ReadServed* found, protocol::Served&& served);
   // `is_fresh`: the bound holds for what was `found` even if it counts back from now.
-  void ReplyListing(Read* read, ReadServed&& found, protocol::Served&& served, bool is_fresh);
-  void AwaitChange(Read* read, const protocol::Session& since);
+  void ReplyOrAwaitChange(OpenRead* read, ReadServed* found, protocol::Served&& served,
+                          bool is_fresh);
+  void AwaitLaterWrites(OpenRead* read);
+  void RepeatFrom(const protocol::Session& since, OpenRead* read);
   // Takes the place of a client that has left, if there is no other.
-  bool MayWatch(const Read& read);
+  bool MayWatch(const OpenRead& read);
 
-  // REQUIRES: not AnsweredAtOnce(decision).
-  void AwaitWhatIsMissing(RywDecision decision, Pending* read);
-  void Confirm(Pending* read);
-  void AwaitEntries(Pending* read);
-  void AwaitFreshness(Pending* read);
-  void LimitWait(Pending* read);
-  void Forward(Pending* read, protocol::Reason reason);
-  // Returns false if the read has to wait for its window. Otherwise notes that it is forwarded.
-  bool EnterWindow(Pending* read);
-  bool MayAsk(const Pending& read, Pending::Asked what) const;
-  void SetAsked(Pending* read, Pending::Asked what);
+  // pending_observers.cc
+  void Explain(RywDecision decision, OpenRead* read) const;
+  // The read is answered as this decision says.
+  void Count(RywDecision decision, const OpenRead& read);
+  // Counts the read if this node's state at its arrival would not have given what was `found`.
+  void CountIfPrevented(const OpenRead& read, const ReadServed& found);
+  std::optional<protocol::LogIndex> ModIndexOf(const OpenRead& read) const;
 
   const NodeView& node_;
   ReplyPort& clients_;
@@ -216,26 +180,26 @@ class PendingRywReads {
   ReadIndexPort& read_index_;
   Freshness& freshness_;
   const ChangeHistory& history_;
+  LaterWrites& later_writes_;
 
-  Outstanding<Pending> pending_;
-  size_t bytes_ = 0;
+  WaitingReads<OpenRead> waiting_;
+  Queue<Index> by_need_{&waiting_};           // while that is not applied
+  Queue<Index> by_token_{&waiting_};          // the same for the index of the session token
+  Queue<Index> awaiting_entries_{&waiting_};  // by need: those that were not redirected
+  Queue<Moment> by_freshness_{&waiting_};
+  Queue<Time> by_deadline_{&waiting_};
+  Queue<Time> by_retry_{&waiting_};           // of the question to the leader
+  Queue<uint64_t> by_read_id_{&waiting_};     // of the round that confirms that this node leads
+  Queue<uint64_t> by_write_{&waiting_};       // PollStart::AwaitedWrite
+  Queue<RequestClass> postponed_{&waiting_};  // until a step has room for their answer
   size_t need_cluster_ = 0;
-  size_t watches_ = 0;        // how many of them ask for changes
-  size_t watch_bytes_ = 0;    // of their texts
-  ByIndex by_need_;           // reads whose `need` is not applied yet
-  ByIndex by_token_;          // reads whose session's index is not applied yet
-  ByIndex awaiting_entries_;  // by need: reads that wait for entries, not for the leader's answer
-  std::set<std::pair<Time, uint64_t>> by_wait_;
-  std::set<std::pair<Moment, uint64_t>> by_freshness_;
-  PerClass<std::set<uint64_t>> postponed_;  // wait only for a step that has room for their answer
-  std::map<uint64_t, uint64_t> by_read_id_;
   PerClass<ReadWindow> windows_;
 
   CatchUpForecast forecast_;
-  CatchUpRequests catch_up_requests_;
-  ProvedState proved_;
+  CatchUpRequests catch_up_requests_{&node_, &peers_};
+  ProvedState proved_{&node_};
   raft::LogPosition log_seen_;
-  Watchers watchers_;
+  Watchers watchers_{&node_};
   bool draining_ = false;
   ReadCounters counters_;
 };

@@ -98,10 +98,10 @@ bool ProvedState::Reach(const protocol::Session& session) {
   return true;
 }
 
-std::optional<std::string_view> ProvedState::Get(const protocol::Session& session,
-                                                 const std::string& key) const {
-  TM_ASSERT(at_.index == Index(session.index));
-  return machine_->Get(key);
+StoreView ProvedState::state() const {
+  StoreView view(machine_.get());
+  view.set_applied(at_.index);
+  return view;
 }
 
 void ProvedState::Begin() {

@@ -6,9 +6,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <string>
-#include <string_view>
 
 #include "node/kv/state_machine.h"
 #include "node/raft/types.h"
@@ -32,14 +29,8 @@ class ProvedState {
   // Executes the entries up to session.index. Returns false if this step has executed enough before
   // it got there. REQUIRES: Proves(node, session).
   bool Reach(const protocol::Session& session);
-  // Returns the value of `key` after the entry at session.index, or nullopt if it has none. The
-  // result is valid until the next call or step. REQUIRES: Reach(session) has just returned true.
-  std::optional<std::string_view> Get(const protocol::Session& session,
-                                      const std::string& key) const;
-  // The same for its version.
-  std::optional<protocol::KeyMeta> MetaOf(const std::string& key) const {
-    return machine_->MetaOf(key);
-  }
+  // The state there, until the next call or step. REQUIRES: Reach has just returned true.
+  StoreView state() const;
 
  private:
   void Begin();

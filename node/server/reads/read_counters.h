@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "common/base/time.h"
+#include "protocol/requests.h"
 
 namespace tidemark::server {
 
@@ -37,6 +37,11 @@ struct ReadCounters {
   std::array<uint64_t, kWaitBoundsUs.size() + 1> waits{};
   uint64_t waited_us = 0;  // their sum
 
+  void AddRefusal(const protocol::Error& error) {
+    stale += error.reason == protocol::Reason::kStale ? 1 : 0;
+    behind += error.reason == protocol::Reason::kBehind ? 1 : 0;
+    verdicts += error.code == protocol::ErrorCode::kPreconditionFailed ? 1 : 0;
+  }
   void AddWait(Duration wait) {
     size_t i = 0;
     while (i < kWaitBoundsUs.size() && wait.us > kWaitBoundsUs[i]) ++i;

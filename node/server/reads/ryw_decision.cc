@@ -1,36 +1,51 @@
 #include "node/server/reads/ryw_decision.h"
 
-#include "common/base/assert.h"
-
 namespace tidemark::server {
 
-using protocol::Explanation;
 using protocol::IfBehind;
 
 namespace {
 
-RywDecision DecideAsLeader(const RywSituation& s) {
-  if (s.applied >= s.need && !s.fresh) return RywDecision::kWaitForFreshness;
-  return s.applied >= s.need ? RywDecision::kServeAsLeader : RywDecision::kConfirm;
+bool CanProve(const RywSituation& s);
+bool CanAskLeader(const RywSituation& s);
+RywDecision Redirect(const RywSituation& s);
+
+// Read-your-writes at a follower. It serves the read only if it has the client's last write.
+// Otherwise it waits for that entry, unless the leader would answer sooner or the wait has ended.
+// Then it redirects: it asks the leader, and passes the answer on to the client.
+RywDecision ServeWaitOrRedirect(const RywSituation& s) {
+  if (s.applied >= s.need) return RywDecision::kServeAsFollower;
+  if (CanProve(s)) return RywDecision::kServeProved;
+  const bool worth_waiting = s.waiting_helps || !CanAskLeader(s);
+  if (worth_waiting && !s.ended.before_redirect) return RywDecision::kWaitForEntries;
+  return Redirect(s);
 }
+
+bool CanProve(const RywSituation& s) {
+  return s.proved && s.reads_one_key && s.state_has_level && !s.proof_too_costly;
+}
+
+bool CanAskLeader(const RywSituation& s) { return s.leader_known && s.log_has_level; }
 
 RywDecision Redirect(const RywSituation& s) {
-  return s.leader_known ? RywDecision::kForwardBehind : RywDecision::kWaitForLeader;
+  return CanAskLeader(s) ? RywDecision::kForwardBehind : RywDecision::kWaitForLeader;
 }
 
-// The follower has what the read needs. To ask the leader for a read index takes as long as to
-// redirect the read, and serves the next reads too. Not to know yet is not to be behind, so `fail`
-// waits for the leader's answer if there is a leader.
+bool MayBeTooOld(const RywSituation& s) { return !s.fresh && !s.stale_will_do; }
+
+// To ask the leader how fresh this node is takes as long as to redirect the read, and serves the
+// next reads too. Not knowing yet is not being behind, so `fail` waits for that answer.
 RywDecision DecideUnconfirmed(const RywSituation& s) {
-  if (s.if_behind == IfBehind::kRedirect || (!s.if_behind && s.wait_over)) return Redirect(s);
-  const bool fails = s.max_wait_over || (s.if_behind == IfBehind::kFail && !s.leader_known);
+  if (s.if_behind ? s.if_behind == IfBehind::kRedirect : s.ended.before_redirect)
+    return Redirect(s);
+  const bool fails = s.ended.client_max || (s.if_behind == IfBehind::kFail && !CanAskLeader(s));
   return fails ? RywDecision::kRefuseStale : RywDecision::kWaitForFreshness;
 }
 
-RywDecision DecideAsChosen(const RywSituation& s) {
+RywDecision DecideAsClientChose(const RywSituation& s) {
   switch (*s.if_behind) {
     case IfBehind::kWait:
-      return s.max_wait_over ? RywDecision::kRefuseBehind : RywDecision::kWaitForEntries;
+      return s.ended.client_max ? RywDecision::kRefuseBehind : RywDecision::kWaitForEntries;
     case IfBehind::kRedirect:
       return Redirect(s);
     case IfBehind::kFail:
@@ -39,33 +54,34 @@ RywDecision DecideAsChosen(const RywSituation& s) {
   return RywDecision::kRefuseBehind;
 }
 
-RywDecision DecidePreferred(const RywSituation& s) {
-  if ((s.applied >= s.need || s.proved) && !s.fresh) return DecideUnconfirmed(s);
-  if (s.applied >= s.need) return RywDecision::kServeAsFollower;
-  if (s.proved) return RywDecision::kServeProved;
-  if (s.if_behind) return DecideAsChosen(s);
-  // Without a leader no other node could answer faster.
-  const bool may_wait = s.waiting_helps || !s.leader_known;
-  if (may_wait && !s.wait_over) return RywDecision::kWaitForEntries;
-  return Redirect(s);
-}
-
 RywDecision DecideAsFollower(const RywSituation& s) {
-  if (s.prefer_follower) return DecidePreferred(s);
-  return s.leader_known ? RywDecision::kForwardPreferred : RywDecision::kWaitForLeader;
+  // During an outage, no leader would serve a read that prefers one.
+  if (!s.prefer_follower && !s.stale_will_do)
+    return CanAskLeader(s) ? RywDecision::kForwardPreferred : RywDecision::kWaitForLeader;
+  const bool has_last_write = s.applied >= s.need || CanProve(s);
+  if (has_last_write && MayBeTooOld(s)) return DecideUnconfirmed(s);
+  if (!has_last_write && s.if_behind) return DecideAsClientChose(s);
+  return ServeWaitOrRedirect(s);
 }
 
-bool GivesUp(const RywSituation& s) {
-  return !s.fresh && (s.wait_expired || (s.max_wait_over && !s.leader_known));
+RywDecision DecideAsLeader(const RywSituation& s) {
+  if (s.applied < s.need) return RywDecision::kConfirm;
+  return MayBeTooOld(s) ? RywDecision::kWaitForFreshness : RywDecision::kServeAsLeader;
+}
+
+bool IsLevelTooLow(const RywSituation& s) {
+  return (!s.log_has_level && !s.log_is_empty) ||
+         (!s.state_has_level && s.applied && s.applied >= s.need);
 }
 
 }  // namespace
 
-RywDecision DecideRyw(const RywSituation& situation) {
-  if (situation.refused) return RywDecision::kRefuse;
-  if (situation.level_too_low) return RywDecision::kRefuseLevel;
-  if (GivesUp(situation)) return RywDecision::kRefuseStale;
-  return situation.leads ? DecideAsLeader(situation) : DecideAsFollower(situation);
+RywDecision DecideRyw(const RywSituation& s) {
+  if (s.refused) return RywDecision::kRefuse;
+  if (IsLevelTooLow(s)) return RywDecision::kRefuseLevel;
+  if (MayBeTooOld(s) && (s.ended.for_freshness || (s.ended.client_max && !CanAskLeader(s))))
+    return RywDecision::kRefuseStale;
+  return s.leads ? DecideAsLeader(s) : DecideAsFollower(s);
 }
 
 bool AnsweredAtOnce(RywDecision decision) {
@@ -84,38 +100,9 @@ bool AnsweredAtOnce(RywDecision decision) {
     case RywDecision::kForwardBehind:
     case RywDecision::kForwardPreferred:
     case RywDecision::kWaitForLeader:
-      return false;
-  }
-  TM_ASSERT(false && "every decision is one of these");
-  return false;
-}
-
-std::optional<Explanation::Decision> Explained(RywDecision decision) {
-  using Decision = Explanation::Decision;
-  switch (decision) {
-    case RywDecision::kServeProved:
-      return Decision::kProve;
-    case RywDecision::kWaitForEntries:
-    case RywDecision::kWaitForFreshness:
-      return Decision::kWait;
-    case RywDecision::kForwardBehind:
-      return Decision::kRedirect;
-    case RywDecision::kForwardPreferred:
-      return Decision::kLeaderPreferred;
-    case RywDecision::kServeAsLeader:
-    case RywDecision::kConfirm:
-      return Decision::kLead;
-    case RywDecision::kWaitForLeader:
-      return Decision::kNoLeader;
-    case RywDecision::kServeAsFollower:
-      return Decision::kServe;
-    case RywDecision::kRefuse:
-    case RywDecision::kRefuseLevel:
-    case RywDecision::kRefuseStale:
-    case RywDecision::kRefuseBehind:
       break;
   }
-  return std::nullopt;
+  return false;
 }
 
 }  // namespace tidemark::server

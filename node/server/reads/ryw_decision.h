@@ -1,32 +1,33 @@
-// The decision table for read-your-writes reads (docs/protocol.md, ryw_read). At the node that the
-// client has asked, only this function decides whether such a read may be served; ForwardedRequests
-// decides about one that is forwarded. It depends on its argument only, so tests can try every
-// case.
+// Decides whether a node serves a read, lets it wait, or redirects it to the leader. This is the
+// decision table of docs/protocol.md. It depends on its argument only, so tests can try every case.
 #ifndef TIDEMARK_NODE_SERVER_READS_RYW_DECISION_H_
 #define TIDEMARK_NODE_SERVER_READS_RYW_DECISION_H_
 
 #include <optional>
 
-#include "node/raft/types.h"
-#include "protocol/requests.h"
+#include "node/server/reads/demand.h"
 
 namespace tidemark::server {
 
 struct RywSituation {
   bool refused = false;  // the read's session does not belong to the history applied here
   bool leads = false;
-  Index applied;  // what this node's state machine has applied
-  Index need;     // the index that the client has seen
+  Index applied;  // the last log entry that this node has applied
+  Index need;     // the last one that the client has seen: its last_write_index, or its token's
   bool prefer_follower = false;
-  bool proved = false;         // the session proves that the log's entry at `need` is committed
-  bool waiting_helps = true;   // the missing entries are expected before the leader's answer
-  bool wait_over = false;      // the reader has waited here as long as it may
-  bool leader_known = false;   // another node leads and is known
-  bool level_too_low = false;  // the cluster does not know all that the read asks for yet
+  bool proved = false;  // the token proves that this log's entry at `need` is committed (proof.h)
+  bool waiting_helps = true;  // the missing entries are expected before the leader's answer
+  Waits<bool> ended;
+  bool leader_known = false;
+  bool reads_one_key = true;
+  bool proof_too_costly = false;  // this step could not execute all entries up to `need`
   std::optional<protocol::IfBehind> if_behind;
-  bool max_wait_over = false;  // the read has a `max_wait` of its own, and that has passed
-  bool fresh = true;           // the node is as fresh as the read's bound demands
-  bool wait_expired = false;   // the read has waited as long as it may for that
+  bool fresh = true;           // the node is as fresh as the read's max_staleness demands
+  bool stale_will_do = false;  // there is an outage, and the node's age is within stale_if_error
+  // Whether the cluster's level allows all that the read asks for, by the log and by the state.
+  bool log_has_level = true;
+  bool state_has_level = true;
+  bool log_is_empty = false;
 };
 
 // The rows of the table.
@@ -52,12 +53,10 @@ enum class RywDecision {
 };
 
 // Returns the decision of the first row that applies.
-RywDecision DecideRyw(const RywSituation& situation);
+RywDecision DecideRyw(const RywSituation& s);
 
 // Returns whether the read is answered at once with this decision.
 bool AnsweredAtOnce(RywDecision decision);
-// Returns how `explain` names the decision; nullopt for a refusal.
-std::optional<protocol::Explanation::Decision> Explained(RywDecision decision);
 
 }  // namespace tidemark::server
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/assert.h"
+#include "node/server/reads/demand.h"
 
 namespace tidemark::server {
 
@@ -11,9 +12,14 @@ protocol::Verdict VerdictOn(const StoreView& node, const Token& token) {
   return node.keyspace().history().Judge(*token, node.applied().value());
 }
 
-const Token& Deciding(const StoreView& node, const Token& token,
-                      const std::optional<protocol::Watch>& watch) {
-  if (!watch || !watch->since || VerdictOn(node, token) != protocol::Verdict::kHolds) return token;
+bool HasApplied(const StoreView& node, const Token& token) {
+  return token && token->index <= node.applied().value() &&
+         VerdictOn(node, token) == protocol::Verdict::kHolds;
+}
+
+const Token& Deciding(const StoreView& node, const Token& token, const protocol::Watch* watch) {
+  if (watch == nullptr || !watch->since || VerdictOn(node, token) != protocol::Verdict::kHolds)
+    return token;
   const Token& since = watch->since;
   const bool is_later = !token || since->index > token->index;
   return is_later || VerdictOn(node, since) != protocol::Verdict::kHolds ? since : token;
@@ -29,6 +35,12 @@ Index NeedOf(Index last_write_index, const Token& token, bool in_session) {
   TM_ASSERT(!token || in_session);
   const Index seen(token ? token->index : (in_session ? 1 : 0));
   return std::max(last_write_index, seen);
+}
+
+Index SeenBy(const protocol::ClientRequest& request) {
+  return std::max({ReadIn(request.body).value_or(Read()).demand.last_write_index,
+                   request.seen_index.value_or(Index()),
+                   Index(request.session ? request.session->index : 0)});
 }
 
 }  // namespace tidemark::server

@@ -18,10 +18,12 @@ using Token = std::optional<protocol::Session>;  // nullopt if the client has se
 // enough to tell.
 protocol::Verdict VerdictOn(const StoreView& node, const Token& token);
 
+// Whether there is a token, and its entry is applied here.
+bool HasApplied(const StoreView& node, const Token& token);
+
 // The position of a watch is judged as a session is. Returns the one of the two that decides: one
 // that this node refuses, or else the later one.
-const Token& Deciding(const StoreView& node, const Token& token,
-                      const std::optional<protocol::Watch>& watch);
+const Token& Deciding(const StoreView& node, const Token& token, const protocol::Watch* watch);
 
 // Judges a read that needs more than `committed`, the commit index of a leader that a quorum has
 // confirmed. `cluster` is that of its committed configuration. Never returns kHolds.
@@ -30,6 +32,8 @@ protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token&
 // Returns the index that must be applied before a read with this last_write_index and `token` is
 // served. In a session this is at least 1, because the reply must name the cluster.
 Index NeedOf(Index last_write_index, const Token& token, bool in_session);
+// Returns the highest index that the request's client has seen, whatever its history.
+Index SeenBy(const protocol::ClientRequest& request);
 
 }  // namespace tidemark::server
 

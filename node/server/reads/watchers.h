@@ -3,34 +3,23 @@
 #ifndef TIDEMARK_NODE_SERVER_READS_WATCHERS_H_
 #define TIDEMARK_NODE_SERVER_READS_WATCHERS_H_
 
-#include <cstddef>
-#include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
-#include "common/base/time.h"
-#include "node/server/reads/listing.h"
-#include "node/server/reads/verdict.h"
-#include "node/server/reads/watched_keys.h"
-#include "node/server/store_view.h"
-#include "protocol/requests.h"
+#include "node/server/reads/poll.h"
+#include "node/server/reads/waiting_reads.h"
 
 namespace tidemark::server {
 
-// The arguments of PendingRywReads::Add. Its watch has a `since`.
 struct Watcher {
-  protocol::ClientRef from;
-  protocol::RywReadRequest request;
-  Token token;
-  std::unique_ptr<Listing> listing;
+  protocol::ClientRequest request;  // has a `since`
+  std::unique_ptr<Poll> poll;
+  uint64_t number = 0;
 
-  size_t TextBytes() const { return from.client.size() + listing->TextBytes(); }
+  protocol::Watch& watch() { return std::get<protocol::ChangesRequest>(request.body).watch; }
 };
 
 class Watchers {
@@ -39,7 +28,7 @@ class Watchers {
   ~Watchers();
 
   // It is woken by a change that it selects, or at `wake_at`, which is in the future.
-  void Add(Watcher&& watcher, Time wake_at);
+  void Add(Watcher&& incoming, Time wake_at);
   // The entry at applied() has changed `key`.
   void Changed(std::string_view key);
   void WakeAll();
@@ -53,37 +42,29 @@ class Watchers {
 
   bool HasWoken() const { return !woken_.empty(); }
   // REQUIRES: HasWoken().
-  Watcher TakeWoken();
+  std::unique_ptr<Watcher> TakeWoken() { return all_.Remove(woken_.TakeUpTo(next_number_)); }
 
-  bool HasWaiting() const { return !waiting_.empty(); }
-  Time deadline() const { return by_time_.empty() ? Time::Never() : by_time_.begin()->first; }
-  size_t size() const { return waiting_.size() + woken_.size(); }
-  size_t text_bytes() const { return text_bytes_; }
+  bool HasWaiting() const { return !by_time_.empty(); }
+  Time deadline() const { return by_time_.deadline(); }
+  size_t size() const { return all_.size(); }
+  size_t text_bytes() const { return all_.bytes(); }
+  void CheckInvariants() const;
 
  private:
-  struct Waiting {
-    Watcher watcher;
-    Time wake_at;
-  };
-
   // Nothing that it selects has changed up to `quiet`.
-  void Wake(uint64_t number, Index quiet);
-  // Wakes it as if its time had passed.
-  void End(uint64_t number);
-  void Abandon(uint64_t number, bool may_read);
+  void Wake(Watcher* watcher, Index quiet);
+  void Abandon(Watcher* watcher, bool may_read);
 
   const StoreView& node_;
   uint64_t next_number_ = 0;
-  std::map<uint64_t, Waiting> waiting_;
-  WatchedKeys by_key_;
-  std::set<std::pair<Time, uint64_t>> by_time_;
-  std::set<std::pair<std::string, uint64_t>> by_client_;
-  std::set<uint64_t> evictable_;
+  WaitingReads<Watcher> all_;
+  WaitingReads<Watcher>::Queue<Time> by_time_{&all_};
+  WaitingReads<Watcher>::Queue<std::string> by_client_{&all_};
+  WaitingReads<Watcher>::Queue<uint64_t> evictable_{&all_};  // the oldest first
+  WaitingReads<Watcher>::Queue<uint64_t> woken_{&all_};      // in the order of waking
   // The last clients that have left, and whether they may read.
   std::map<std::string, bool> left_;
   std::deque<std::string> left_in_order_;
-  std::deque<Watcher> woken_;
-  size_t text_bytes_ = 0;
 };
 
 }  // namespace tidemark::server

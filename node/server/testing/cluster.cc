@@ -245,6 +245,7 @@ void Cluster::Give(const NodeId& id, Input input) {
 
 void Cluster::Step(const NodeId& id, std::vector<Input> inputs) {
   nodes_[id].host->Step(now_, absl::MakeSpan(inputs));
+  if (alive(id) && node(id).open_requests().all() < 100) node(id).CheckReads();
 }
 
 void Cluster::NoteReply(const Reply& reply) {

@@ -90,13 +90,15 @@ std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
 
 PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
                              LogPort* log, StoragePort* storage, EventPort* events,
-                             OpeningBits* bits, const WriterNumber& writer_number)
+                             OpeningBits* bits, LaterWrites* later_writes,
+                             const WriterNumber& writer_number)
     : node_(*node),
       clients_(*clients),
       peers_(*peers),
       log_(*log),
       events_(*events),
       random_bits_(*bits),
+      later_writes_(*later_writes),
       changes_(node, clients),
       window_(node),
       writer_(node, peers, log, storage, events, bits, writer_number) {}
@@ -135,6 +137,7 @@ void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vect
   constexpr size_t kFixed = 384;  // nodes of the maps that contain the write; its id in the payload
   Pending* const write = pending_.Add(peers_.NewNumber(), node_.NewExpiry());
   pending_.ExpireBy(write, latest);
+  later_writes_.Arrived(write->number);
   write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
   write->from = std::move(from);
   write->awaited = std::move(awaited);
@@ -416,11 +419,13 @@ void PendingWrites::Finish(Pending* pending, const protocol::Command& command,
   if (own && (forgotten || closed)) writer_.Abandon();
   // A closed writer executes nothing more, so the write can be sent again under another id.
   if (closed) {
+    later_writes_.Answered(write->number, Error{ErrorCode::kAborted}, {});
     return Enter(std::move(write->from), {{}, command.operation, false, command.session},
                  std::move(write->awaited));
   }
   const auto session = SawTheState(result) ? applied.session : std::nullopt;
   ReplyBody reply = WriteReply(command, applied.outcome);
+  later_writes_.Answered(write->number, reply, session);
   const auto* const changes = std::get_if<ChangeMemberOk>(&reply);
   if (changes != nullptr && !write->awaited.empty()) {
     return changes_.Add(peers_.NewNumber(), std::move(write->from), std::move(write->awaited),
@@ -466,6 +471,8 @@ void PendingWrites::GiveUp(Pending* pending, Error error) {
   const protocol::Command command =
       write->has_id() ? kv::OutlineOf(write->payload) : protocol::Command();
   const bool own = write->has_id() && writer_.Issued(command);
+  later_writes_.Answered(write->number,
+                         write->may_be_in_a_log ? Error{ErrorCode::kIndefinite} : error, {});
   if (!write->may_be_in_a_log) {
     if (own) writer_.Release(command.id);
     return clients_.Reply(std::move(write->from),

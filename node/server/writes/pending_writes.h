@@ -21,7 +21,7 @@
 #include "node/server/node_view.h"
 #include "node/server/outstanding.h"
 #include "node/server/ports.h"
-#include "node/server/reads/verdict.h"
+#include "node/server/reads/poll.h"
 #include "node/server/writes/forward_window.h"
 #include "node/server/writes/opening_bits.h"
 #include "node/server/writes/own_writer.h"
@@ -36,7 +36,7 @@ class PendingWrites {
   // `writer_number` is the highest number under which this incarnation has opened a writer.
   PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers, LogPort* log,
                 StoragePort* storage, EventPort* events, OpeningBits* bits,
-                const WriterNumber& writer_number);
+                LaterWrites* later_writes, const WriterNumber& writer_number);
 
   // Adds a write. `token` is what its client has seen. A write that comes with an id of its client
   // keeps that id.
@@ -151,6 +151,7 @@ class PendingWrites {
   LogPort& log_;
   EventPort& events_;
   OpeningBits& random_bits_;
+  LaterWrites& later_writes_;
 
   WaitingChanges changes_;
   ForwardWindow window_;

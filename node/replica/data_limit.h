@@ -1,0 +1,56 @@
+// Learns the cluster's limit for its data, which the feed does not carry, from the upstream's
+// status.
+#ifndef TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
+#define TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "node/replica/io.h"
+#include "node/replica/upstream.h"
+
+namespace tidemark::replica {
+
+class DataLimit {
+ public:
+  explicit DataLimit(OutputPort* port) : port_(*port) {}
+
+  // Zero if there is none.
+  uint64_t max_bytes() const { return max_bytes_; }
+  // `feeder` is null if no upstream feeds this replica.
+  void UpstreamChanged(const Upstream* feeder) {
+    request_ = 0;
+    next_ = port_.now() + kInterval;
+    if (feeder != nullptr && feeder->status()) max_bytes_ = feeder->status()->max_data_bytes;
+  }
+  // An entry has changed no key, so it may have set the limit.
+  void AskSoon() { next_ = std::min(next_, asked_at_ + kShortestInterval); }
+  void Advance(Upstream* feeder) {
+    if (feeder == nullptr || request_ != 0 || !port_.IsDue(next_)) return;
+    request_ = feeder->Send(Lane::kControl, {.body = protocol::StatusRequest{.meta = true}});
+    asked_at_ = port_.now();
+    next_ = asked_at_ + kInterval;
+  }
+  // Returns false if the reply is not for this object.
+  bool Handle(const protocol::Reply& reply) {
+    if (request_ == 0 || reply.to.request != request_) return false;
+    request_ = 0;
+    if (const auto* const ok = std::get_if<protocol::StatusOk>(&reply.body))
+      max_bytes_ = ok->max_data_bytes;
+    return true;
+  }
+
+ private:
+  static constexpr Duration kInterval = Duration::Millis(1'000);
+  static constexpr Duration kShortestInterval = Duration::Millis(100);
+
+  OutputPort& port_;
+  uint64_t max_bytes_ = 0;
+  int64_t request_ = 0;  // while it is open
+  Time asked_at_;
+  Time next_;
+};
+
+}  // namespace tidemark::replica
+
+#endif  // TIDEMARK_NODE_REPLICA_DATA_LIMIT_H_

@@ -1,0 +1,131 @@
+#include "node/replica/polls.h"
+
+#include <algorithm>
+
+#include "node/replica/coverage.h"
+
+namespace tidemark::replica {
+
+constexpr Duration kLongestWaitForPosition = Duration::Millis(1'000);
+
+void Polls::Arrived(OpenRequest* open) {
+  protocol::ClientRequest& request = open->request;
+  if (std::holds_alternative<protocol::WriteRequest>(request.body) &&
+      writes_.Arrived(++last_write_))
+    open->later_write = last_write_;
+  if (!std::holds_alternative<protocol::ChangesRequest>(request.body)) return;
+  Poll& poll = *(open->poll = std::make_unique<Poll>(&request, &writes_, &store_));
+  open->expires = poll.wait_for_change_ends + options_.request_timeout;
+  if (!poll.start || subscription_.may_reload() ||
+      !freshness_.IsFreshAsOf(store_.now() - kFailoverTime))
+    return;
+  const std::optional<Index> need = NeedIn(store_, request, server::AsRead(open->changes()));
+  if (!need) return;
+  const server::Token& session = request.session;
+  const bool is_ahead = *need > store_.applied() && session && session->index == need->value();
+  poll.seen_to = need->value();
+  poll.position_at_arrival = is_ahead ? session : store_.session();
+  if (open->changes().max_wait > Duration())
+    poll.position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
+}
+
+bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const {
+  Poll& poll = *open->poll;
+  poll.position_due = Time::Never();
+  // With no other position to begin at, it is better to wait for the writes than to fail.
+  const Time until =
+      poll.position_at_arrival ? store_.now() + kLongestWaitForPosition : Time::Never();
+  if (!poll.start->Accepts(page, std::min(until, open->expires))) return false;
+  open->changes().watch.since = page.since;
+  poll.start.reset();
+  return true;
+}
+
+// A change from just before the poll does less harm than to miss one from after it.
+bool Polls::TakePositionIfOverdue(OpenRequest* open) const {
+  const Time due = open->poll->position_due;
+  if (due == Time::Never() || (store_.now() < due && open->repeats == 0)) return false;
+  open->changes().watch.since = open->poll->position_at_arrival;
+  return true;
+}
+
+bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
+  Poll& poll = *open->poll;
+  if (const auto* const error = std::get_if<protocol::Error>(&reply->body)) {
+    if (error->reason == protocol::Reason::kCompacted) return GoesOnAfterCompacted(open, reply);
+    // The verdict is on a position of the copy, not on the client's.
+    if (poll.compacted && error->code == protocol::ErrorCode::kPreconditionFailed)
+      reply->body = *poll.compacted;
+    return false;
+  }
+  protocol::ChangePage& page = std::get<protocol::ChangesOk>(reply->body).page;
+  protocol::ChangesRequest& request = open->changes();
+  if (open->LacksPosition()) {
+    if (TakePositionIfOverdue(open) || !BeginsWith(page, open)) return true;
+    return page.changes.empty() && request.max_wait > Duration();
+  }
+  poll.start.reset();
+  const size_t seen =
+      std::erase_if(page.changes, [&](const auto& one) { return one.index <= poll.seen_to; });
+  const bool has_time_left = request.max_wait > kLongestForwardedWait && page.complete;
+  if (!page.changes.empty() || (seen == 0 && !has_time_left)) return false;
+  request.watch.since = page.since;
+  request.watch.from_start = false;
+  return true;
+}
+
+// The copy may know what the upstream has forgotten.
+bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) const {
+  Poll& poll = *open->poll;
+  protocol::Watch& watch = open->changes().watch;
+  if (!watch.since) return false;
+  poll.compacted = std::get<protocol::Error>(reply->body);
+  const protocol::LogIndex refused = watch.since->index;
+  if (poll.quiet_to && poll.quiet_to->index > refused) watch.since = poll.quiet_to;
+  if (auto page = IsWithin(options_.prefix, &watch) ? KnownChanges(watch, store_, changes_)
+                                                    : std::nullopt) {
+    std::erase_if(page->changes, [&](const auto& one) { return one.index <= poll.seen_to; });
+    const std::optional<Index> need =
+        NeedIn(store_, open->request, server::AsRead(open->changes()));
+    if (need && page->changes.empty()) {
+      watch.since = page->since;
+    } else if (need && *need <= store_.applied()) {
+      *reply = ReplyOf(*std::move(page), *store_.session(), open);
+      return false;
+    }
+  }
+  if (watch.since->index > refused) return true;
+  if (!poll.start) return false;
+  // It was the position on arrival, so the poll has to find the present after all.
+  watch.since = poll.position_at_arrival = std::nullopt;
+  poll.position_due = Time::Never();
+  return true;
+}
+
+// After an error, a watcher would ask again from its old position. If the copy cannot serve that,
+// the watcher is first told how far nothing has changed.
+void Polls::Finish(OpenRequest* open, protocol::Reply* reply) {
+  if (open->later_write != 0) writes_.Answered(open->later_write, reply->body, reply->session);
+  const auto* const error = std::get_if<protocol::Error>(&reply->body);
+  if (error == nullptr || error->code != protocol::ErrorCode::kUnavailable) return;
+  if (!open->poll || !open->poll->clients_since) return;
+  const protocol::Watch& watch = open->changes().watch;
+  const server::Token& quiet_to = open->poll->quiet_to;
+  const bool is_further = HasApplied(store_, quiet_to) && quiet_to->index > watch.since->index;
+  const protocol::Session& since = is_further ? *quiet_to : *watch.since;
+  const protocol::LogIndex old = open->poll->clients_since->index;
+  const bool is_at_risk = draining_ || old < changes_.horizon() ||
+                          since.index > store_.applied().value() ||
+                          !IsWithin(options_.prefix, &watch);
+  if (is_at_risk && old < since.index && server::SeenBy(open->request) <= Index(since.index))
+    *reply = ReplyOf({.since = since}, since, open);
+}
+
+protocol::Reply Polls::ReplyOf(protocol::ChangePage page, const protocol::Session& state,
+                               OpenRequest* open) const {
+  const protocol::ServedByFollower served{options_.name, Index(state.index),
+                                          (store_.now() - open->arrived).ToMillis()};
+  return {{}, protocol::ChangesOk{std::move(page), served, open->changes().bounds}, state};
+}
+
+}  // namespace tidemark::replica

@@ -1,0 +1,76 @@
+// What a reader demands of the state that serves it, and how long it will wait for that.
+#ifndef TIDEMARK_NODE_SERVER_READS_DEMAND_H_
+#define TIDEMARK_NODE_SERVER_READS_DEMAND_H_
+
+#include <algorithm>
+#include <optional>
+
+#include "node/server/reads/query.h"
+
+namespace tidemark::server {
+
+struct Demand {
+  const protocol::ReadBounds* bounds = nullptr;  // how old the state may be
+  Index
+      last_write_index;  // the state must have this entry, and that of the request's session token
+  bool prefer_follower = true;
+  std::optional<Duration> max_wait;  // for the state to catch up
+  bool explain = false;
+};
+
+// A read of any kind, at a node or a read replica. It points into its request.
+struct Read {
+  Query query;
+  Demand demand;
+};
+
+inline Read AsRead(const protocol::RywReadRequest& get) {
+  return {KeyRead{&get.key, get.meta},
+          {&get.bounds, get.last_write_index, get.prefer_follower, get.max_wait, get.explain}};
+}
+inline Read AsRead(const protocol::ScanRequest& scan) {
+  return {QueryIn(scan.scan),
+          {&scan.bounds, scan.last_write_index, scan.prefer_follower, scan.max_wait, scan.explain}};
+}
+inline Read AsRead(const protocol::ReadRequest& get) {
+  static constexpr protocol::ReadBounds kLinearizable{.max_staleness = Duration()};
+  return {KeyRead{&get.key, get.meta, /*is_plain=*/true}, {&kLinearizable}};
+}
+// A poll's own max_wait is for a change. It limits catching up only if nothing else does.
+inline Read AsRead(const protocol::ChangesRequest& poll) {
+  Read read{&poll.watch, {&poll.bounds, poll.last_write_index}};
+  if (poll.bounds.if_behind == protocol::IfBehind::kWait && poll.max_wait > Duration())
+    read.demand.max_wait = poll.max_wait;
+  return read;
+}
+// Returns nullopt if the request is not one of these.
+inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
+  const auto of = [](const auto& body) -> std::optional<Read> {
+    if constexpr (requires { AsRead(body); }) return AsRead(body);
+    return std::nullopt;
+  };
+  return std::visit(of, request);
+}
+
+// The three waits of a read that cannot be served yet.
+template <typename T>
+struct Waits {
+  T before_redirect{};  // after it, the read is passed on, unless `if_behind` forbids that
+  T client_max{};       // the request's own max_wait_ms
+  T for_freshness{};    // after it, a state that is not known to be fresh enough is an error
+};
+
+inline Waits<bool> EndedBy(Time now, const Waits<Time>& ends) {
+  return {now >= ends.before_redirect, now >= ends.client_max, now >= ends.for_freshness};
+}
+
+// Returns the first of `times` that is later than `after`, or Never.
+inline Time FirstAfter(Time after, std::initializer_list<Time> times) {
+  Time first = Time::Never();
+  for (const Time time : times) first = time > after ? std::min(first, time) : first;
+  return first;
+}
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_DEMAND_H_

@@ -1,0 +1,157 @@
+// What PendingRywReads asks other nodes for the reads that wait, and what it does with the answers.
+#include <algorithm>
+
+#include "node/server/reads/pending_ryw_reads.h"
+#include "node/server/refusals.h"
+
+namespace tidemark::server {
+
+namespace {
+
+constexpr size_t kInitialScans = 4;
+constexpr size_t kInitialReads = 128;
+// A question is repeated an election timeout later for each so many bytes that are on their way.
+// Otherwise the leader would build a large page again while it is still sending it.
+constexpr size_t kAnswerBytesPerInterval = size_t{128} << 10;
+
+}  // namespace
+
+// The same question is repeated only when it is due. Another question is asked at once.
+bool PendingRywReads::MayAsk(const OpenRead* read, Asked what) const {
+  TM_ASSERT(!node_.leads());
+  return !node_.leader().empty() && (read->asked != what || !by_retry_.Has(read));
+}
+
+void PendingRywReads::AwaitEntries(OpenRead* read) {
+  awaiting_entries_.Set(read, read->need);
+  // The entries are expected within half a round trip, and no longer after four.
+  const std::optional<Duration> round_trip = forecast_.round_trip();
+  if (round_trip && !read->HasBounds() && !std::exchange(read->wait_was_limited, true)) {
+    Time& end = read->ends.before_redirect;
+    end = std::min(end, node_.now() + *round_trip * 4 + Duration::Millis(1));
+    AwaitDeadline(read, node_.now());
+  }
+  if (!MayAsk(read, Asked::kCatchUpRequest)) return;
+  read->asked = Asked::kCatchUpRequest;
+  by_retry_.Set(read, node_.NextRetry());
+  catch_up_requests_.Want(read->need, round_trip);
+}
+
+// A confirmed reply covers everything that was committed when the leader was asked. So it decides
+// only about reads that had arrived by then.
+void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
+                                      const CatchUpReply& reply) {
+  const std::optional<Time> asked_at = catch_up_requests_.Answered(number);
+  if (!asked_at) return;
+  const Duration took = node_.now() - *asked_at;
+  // The leader has used another round trip to confirm its leadership.
+  forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
+  forecast_.NoteLeaderCommit(reply.committed);
+  for (OpenRead* const read : awaiting_entries_.Between(Index(), Index(UINT64_MAX))) {
+    if (read->number > number) continue;
+    if (reply.confirmed && read->need > reply.committed) {
+      const protocol::Verdict verdict =
+          VerdictBeyond(reply.committed, reply.cluster, Judged(*read));
+      Refuse(Remove(read).get(), verdict, leader, reply.committed);
+    } else {
+      DecideAgain(read);
+    }
+  }
+}
+
+// This goes on while the leader is asked to serve the read: whichever comes first answers it.
+void PendingRywReads::AwaitFreshness(OpenRead* read) {
+  if (!MayBeTooOld(*read) || !(read->demand.prefer_follower || node_.leads())) return;
+  by_freshness_.Set(read, read->fresh_as_of);
+  freshness_.Want(read->fresh_as_of);
+  if (read->demand.bounds->stale_if_error && read->bound() > Duration()) freshness_.DetectOutage();
+  if (!by_retry_.Has(read)) by_retry_.Set(read, node_.NextRetry());
+}
+
+void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
+  if (!MayAsk(read, Asked::kServe)) return;
+  const Options& options = node_.options();
+  const RequestClass kind = PortFor(*read).kind();
+  ReadWindow& window = windows_[kind];
+  const bool is_limited =
+      node_.Follows(raft::Behavior::kRelease05) && options.applied_bytes_per_step > 0;
+  const size_t initial = kind == RequestClass::kScan ? kInitialScans : kInitialReads;
+  read->asked = Asked::kNothing;
+  if (is_limited && !window.Admit(read->number, initial)) return;
+  const auto intervals = static_cast<int64_t>(window.bytes_in_flight() / kAnswerBytesPerInterval);
+  const Duration later = std::min(options.raft.election_timeout_min * intervals,
+                                  Duration{options.request_timeout.us / 3});
+  by_retry_.Set(read, node_.NextRetry() + later);
+
+  read->asked = Asked::kServe;
+  read->reason = reason;
+  read->first_forwarded = std::min(read->first_forwarded, node_.now());
+  ForwardRead ask{.need = read->need, .session = read->token(), .max_staleness = read->bound()};
+  SetQuery(read->query, &ask);
+  // The bound of changes counts back from the reply. The other half is for the way there and back.
+  if (ask.watch && ask.max_staleness) ask.max_staleness->us /= 2;
+  peers_.Ask(node_.leader(), read->number, std::move(ask));
+}
+
+// A read whose time is nearly over is refused. Otherwise, under a lasting overload, each answer
+// would arrive just after its read has expired.
+bool PendingRywReads::ForwardNext() {
+  bool any = later_writes_.HasAnswered();
+  if (!any && waiting_.size() == 0) return false;
+  for (const uint64_t write : later_writes_.TakeAnswered()) {
+    for (OpenRead* const read : by_write_.Between(write, write)) AwaitLaterWrites(read);
+  }
+  const Time late = node_.now() + Duration{node_.options().request_timeout.us / 8};
+  for (const RequestClass kind : kRequestClasses) {
+    while (const std::optional<uint64_t> next = windows_[kind].TakeNext()) {
+      any = true;
+      if (OpenRead* const read = waiting_.Find(*next); ExpiryOf(*read) > late) {
+        DecideAgain(read);
+      } else {
+        Fail(Remove(read).get(), TooManyWaiting(node_, read->need, std::nullopt));
+      }
+    }
+  }
+  return any;
+}
+
+void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&& served) {
+  OpenRead* const read = waiting_.Find(number);
+  if (read == nullptr || !Answers(served, read->query)) return;
+  // That error names the limit, which this node must know first. The question is repeated.
+  if (IsTooLarge(read->query, served) && node_.state().history().empty()) return;
+  windows_[PortFor(*read).kind()].Answered(AnswerBytes(served));
+  protocol::ServedByLeader by{leader, read->reason};
+  if (read->poll) return LeaderServedPoll(read, &served, std::move(by));
+  Count(RywDecision::kForwardBehind, *read);
+  if (read->reason == protocol::Reason::kFollowerBehind) CountIfPrevented(*read, served);
+  Reply(Remove(read).get(), &served, std::move(by), *read->demand.bounds);
+}
+
+void PendingRywReads::Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused) {
+  OpenRead* const read = waiting_.Find(number);
+  if (read != nullptr) Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
+}
+
+bool PendingRywReads::Confirmed(uint64_t read_id, Index committed) {
+  OpenRead* const read = by_read_id_.Find(read_id);
+  if (read == nullptr) return false;
+  by_read_id_.Erase(read);
+  if (read->need > committed) {
+    const protocol::Verdict verdict = VerdictBeyond(committed, node_.cluster(), Judged(*read));
+    Refuse(Remove(read).get(), verdict, node_.self(), committed);
+  } else if (read->need <= node_.applied()) {
+    DecideAgain(read);
+  }
+  // Otherwise the entry is committed, and Advanced decides again when it is applied.
+  return true;
+}
+
+// The read is decided again when there is a leader.
+bool PendingRywReads::Lost(uint64_t read_id) {
+  const OpenRead* const read = by_read_id_.Find(read_id);
+  by_read_id_.Erase(read);
+  return read != nullptr;
+}
+
+}  // namespace tidemark::server

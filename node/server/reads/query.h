@@ -1,0 +1,68 @@
+// What is read, and how the reply is built from a state. Nodes and read replicas both use this.
+#ifndef TIDEMARK_NODE_SERVER_READS_QUERY_H_
+#define TIDEMARK_NODE_SERVER_READS_QUERY_H_
+
+#include <cstddef>
+#include <string>
+#include <variant>
+
+#include "node/server/answer_budget.h"
+#include "node/server/peer_messages.h"
+#include "node/server/reads/change_history.h"
+#include "node/server/store_view.h"
+
+namespace tidemark::server {
+
+struct KeyRead {
+  const std::string* key = nullptr;
+  bool meta = false;
+  bool is_plain = false;  // a `read`, whose reply does not say who has served it
+};
+
+// It points into a request, because most reads are answered on arrival and need no copy.
+using Query = std::variant<KeyRead, const protocol::BatchRead*, const protocol::Scan*,
+                           const protocol::Watch*>;
+
+Query QueryIn(const protocol::Selection& selection);
+Query QueryIn(const ForwardRead& ask);
+void SetQuery(const Query& query, ForwardRead* ask);
+// Returns null for the other kinds.
+inline const protocol::Watch* WatchIn(const Query& query) {
+  const auto* const watch = std::get_if<const protocol::Watch*>(&query);
+  return watch != nullptr ? *watch : nullptr;
+}
+
+// The level from which all members understand `query`, with any options.
+raft::Level LevelFor(const Query& query);
+RequestClass ClassOf(const Query& query);
+// Health checks and the judging of tokens read the key "".
+bool IsProbe(const Query& query);
+// Whether ReadCounters include such a read.
+bool IsCounted(const Query& query);
+
+// Where a watch finds its changes. Other queries ignore this.
+struct ChangesAfter {
+  const ChangeHistory* history = nullptr;
+  protocol::LogIndex index = 0;
+};
+// A watch without a position begins after `present`, or where the history does if that is later.
+ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present);
+
+// Reads from `state`. Sets `*work` to the cost beyond the answer's size, in bytes of an
+// AnswerBudget.
+ReadServed Evaluate(const Query& query, const StoreView& state, ChangesAfter changes, size_t* work);
+// Returns the reply for what Evaluate has `found`, here or at the leader.
+protocol::ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,
+                            const protocol::ReadBounds& bounds, const Limits& limits);
+
+// Shortens a page until a message between nodes can hold it. Returns false if that is impossible.
+bool FitIntoMessage(ReadServed* served, const Limits& limits);
+// Whether an answer from another process has the right shape for `query`.
+bool Answers(const ReadServed& served, const Query& query);
+bool Answers(const protocol::ScanOk& ok, const Query& query);
+// Whether `found` is incomplete, and the client cannot ask for the rest.
+bool IsTooLarge(const Query& query, const ReadServed& found);
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_QUERY_H_
