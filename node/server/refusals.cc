@@ -343,7 +343,7 @@ Error Behind(const NodeView& node, Index need) {
           .need = need};
 }
 
-Error Compacted(const Served& served, Index horizon) {
+[[gnu::noinline]] Error Compacted(const Served& served, Index horizon) {
   const NodeId& node =
       std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
   return {
@@ -360,7 +360,7 @@ Error NoPosition(const NodeId& node) {
               node,
               " cannot tell where this request for changes has to begin to include the writes that "
               "came after it; nothing was done: scan, and pass the scan's position as since"),
-          .reason = Reason::kBehind};
+          .reason = Reason::kTimedOut};
 }
 
 Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, const NodeId& leader,

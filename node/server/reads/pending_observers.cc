@@ -60,7 +60,7 @@ void PendingRywReads::Explain(RywDecision decision, OpenRead* read) const {
                        .expected_redirect = prediction.redirect};
 }
 
-void PendingRywReads::Count(RywDecision decision, const OpenRead& read) {
+[[gnu::flatten]] void PendingRywReads::Count(RywDecision decision, const OpenRead& read) {
   const auto counter = ObservationOf(decision, read.arrived != node_.now()).counter;
   if (counter == nullptr || !IsCounted(read.query)) return;
   ++(counters_.*counter);

@@ -26,9 +26,14 @@ PendingRywReads::~PendingRywReads() = default;
 
 void PendingRywReads::Add(protocol::ClientRequest* request, const Read& what,
                           std::unique_ptr<Poll> poll) {
-  OpenRead read{what, request, std::move(poll), peers_.NewNumber(), node_.now()};
+  OpenRead read;  // braces would clear all its bytes first
+  static_cast<Read&>(read) = what;
+  read.request = request;
+  read.poll.swap(poll);
+  read.number = peers_.NewNumber();
+  read.arrived = node_.now();
   const Demand& demand = read.demand;
-  read.need = NeedOf(demand.last_write_index, read.token(), read.NeedsCluster());
+  read.need = NeedOf(demand.last_write_index, read.token(), request->from.in_session);
   if (read.NeedsLevel2())
     read.need =
         NeedOf(read.need, read.poll ? read.changes().watch.since : Token(), read.NeedsCluster());
@@ -114,7 +119,7 @@ bool PendingRywReads::MayBeTooOld(const OpenRead& read) const {
 
 // Only executing the proved entries shows what they cost. If the step has no room for the answer,
 // nothing is executed, and the caller must postpone the read.
-RywDecision PendingRywReads::Decide(const OpenRead& read) {
+[[gnu::flatten]] RywDecision PendingRywReads::Decide(const OpenRead& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
   if (decision != RywDecision::kServeProved || clients_.output_full()) return decision;
@@ -195,8 +200,9 @@ void PendingRywReads::ServeProved(OpenRead* read) {
   Serve(read, proved_.state(), std::move(served));
 }
 
-void PendingRywReads::Reply(OpenRead* read, ReadServed* found, protocol::Served&& served,
-                            const protocol::ReadBounds& bounds) {
+[[gnu::flatten]] void PendingRywReads::Reply(OpenRead* read, ReadServed* found,
+                                             protocol::Served&& served,
+                                             const protocol::ReadBounds& bounds) {
   const auto body = [&] {
     return ReplyTo(read->query, found, std::move(served), bounds, node_.state().limits());
   };

@@ -86,7 +86,7 @@ TEST_F(NodePolls, APollFailsIfTheHistoryHasLostALaterWriteBeforeItBegins) {
   Await(WriteAtN2("1"));
   for (int i = 0; i < 9; ++i) Set("b", Text(std::string(1'000, 'b')));
   cluster_.lose = nullptr;
-  ExpectUnavailable(Await(poll), Reason::kBehind);
+  ExpectUnavailable(Await(poll), Reason::kTimedOut);
 }
 
 TEST_F(NodePolls, AWatcherGetsItsProgressInsteadOfAnErrorOnlyIfItsPositionIsAtRisk) {

@@ -34,7 +34,7 @@ bool HasItemsFor(const Query& query, const protocol::Page& page) {
   return !IsBatch(query) || page.items.size() == std::get<const BatchRead*>(query)->keys.size();
 }
 
-protocol::Error BatchTooLarge(const std::string& key, const Limits& limits) {
+[[gnu::noinline]] protocol::Error BatchTooLarge(const std::string& key, const Limits& limits) {
   return {.code = protocol::ErrorCode::kPreconditionFailed,
           .text = Concat("keys: with key ", kv::Quote(key), " the answer would be larger than ",
                          limits.answer, " bytes, the limit of this cluster (",
@@ -96,8 +96,9 @@ ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index 
   return {&history, watch->from_start ? 0 : std::max(present.value(), history.horizon())};
 }
 
-ReadServed Evaluate(const Query& query, const StoreView& state, ChangesAfter changes,
-                    size_t* work) {
+// Flattened, like the other functions through which every read passes.
+[[gnu::flatten]] ReadServed Evaluate(const Query& query, const StoreView& state,
+                                     ChangesAfter changes, size_t* work) {
   const kv::Keyspace& keys = state.keyspace();
   ReadServed found;
   found.session = state.session();
@@ -123,8 +124,8 @@ ReadServed Evaluate(const Query& query, const StoreView& state, ChangesAfter cha
   return found;
 }
 
-ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,
-                  const protocol::ReadBounds& bounds, const Limits& limits) {
+[[gnu::flatten]] ReplyBody ReplyTo(const Query& query, ReadServed* found, protocol::Served&& served,
+                                   const protocol::ReadBounds& bounds, const Limits& limits) {
   const auto value = [&](const KeyRead& get) -> ReplyBody {
     if (!found->value) {
       protocol::Error error = KeyMissing(*get.key);

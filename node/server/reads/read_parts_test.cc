@@ -1,0 +1,173 @@
+// The parts of the read path that need no cluster.
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "node/server/reads/read_window.h"
+#include "node/server/reads/ryw_decision.h"
+#include "node/server/reads/watchers.h"
+#include "node/server/testing/queries.h"
+
+namespace tidemark::server::testing {
+
+namespace {
+
+struct Numbered {
+  int64_t number = 0;
+  const void* poll = nullptr;
+};
+
+TEST(WaitingReadsTable, QueuesSortByKeyAndNumberAndForgetWhatIsRemoved) {
+  WaitingReads<Numbered> table;
+  WaitingReads<Numbered>::Queue<Time> queue(&table);
+  const protocol::Watch watch{.key = "k"};
+  Numbered* const poll = table.Add({2, &watch}, 100);
+  Numbered* const first = table.Add({-1}, 10);
+  Numbered* const last = table.Add({1}, 1);
+  table.AwaitChange(poll, &watch);
+  for (Numbered* const one : {poll, first, last}) queue.Set(one, Time{5});
+  queue.Set(last, Time{7});
+  table.CheckInvariants();
+  EXPECT_EQ(queue.Between(Time{5}, Time{7}), (std::vector{first, poll, last}));
+  EXPECT_EQ(queue.Find(Time{5}), first);
+  EXPECT_EQ(queue.Find(Time{6}), nullptr);
+  EXPECT_EQ(queue.last(), last);
+  EXPECT_EQ(queue.TakeUpTo(Time{4}), nullptr);
+  EXPECT_EQ(queue.TakeUpTo(Time{5}), first);
+  EXPECT_EQ(table.Watching("k"), std::vector<uint64_t>{2});
+  EXPECT_EQ(table.polls().bytes, 100u);
+  table.Remove(poll);
+  EXPECT_EQ(queue.deadline(), Time{7});
+  EXPECT_TRUE(table.Watching("k").empty());
+  EXPECT_EQ(table.bytes(), 11u);
+  EXPECT_EQ(table.others().count, 2u);
+}
+
+// The facts are words, beside those of a follower that is preferred, knows its leader and is up to
+// date.
+RywDecision DecisionFor(const std::string& facts) {
+  const auto has = [&](const char* word) { return facts.find(word) != std::string::npos; };
+  RywSituation s{.leads = has("leads"),
+                 .applied = Index(has("nothing") ? 0 : 5),
+                 .need = Index(has("behind")    ? 6
+                               : has("nothing") ? 0
+                                                : 5),
+                 .prefer_follower = !has("prefers-leader"),
+                 .proved = has("proved"),
+                 .waiting_helps = !has("slow"),
+                 .ended = {has("waited"), has("client-max"), has("expired")},
+                 .leader_known = !has("alone"),
+                 .reads_one_key = !has("scan"),
+                 .proof_too_costly = has("costly"),
+                 .fresh = !has("unconfirmed"),
+                 .stale_will_do = has("outage"),
+                 .log_has_level = !has("-log"),
+                 .state_has_level = !has("old-state"),
+                 .log_is_empty = has("empty-log")};
+  if (has("WAIT")) s.if_behind = protocol::IfBehind::kWait;
+  if (has("REDIRECT")) s.if_behind = protocol::IfBehind::kRedirect;
+  if (has("FAIL")) s.if_behind = protocol::IfBehind::kFail;
+  return DecideRyw(s);
+}
+
+TEST(RywDecision, FollowsBoundsLevelsAndIfBehind) {
+  using enum RywDecision;
+  const auto expect = [](RywDecision decision, std::initializer_list<const char*> rows) {
+    for (const char* facts : rows) EXPECT_EQ(DecisionFor(facts), decision) << facts;
+  };
+  expect(kServeAsFollower, {"FAIL", "expired", "unconfirmed outage expired",
+                            "prefers-leader outage", "nothing empty-log old-state"});
+  expect(kServeProved, {"behind proved FAIL"});
+  expect(kServeAsLeader, {"leads unconfirmed outage"});
+  expect(kConfirm, {"leads behind unconfirmed"});
+  expect(kWaitForEntries,
+         {"behind proved scan", "behind proved costly", "behind proved old-state",
+          "behind unconfirmed", "behind WAIT slow waited", "behind slow empty-log"});
+  expect(kWaitForFreshness,
+         {"unconfirmed", "unconfirmed alone", "unconfirmed leads", "unconfirmed behind proved",
+          "unconfirmed FAIL waited", "unconfirmed WAIT waited alone"});
+  expect(kForwardBehind,
+         {"behind REDIRECT", "unconfirmed REDIRECT", "unconfirmed waited client-max"});
+  expect(kWaitForLeader, {"behind waited empty-log", "prefers-leader empty-log",
+                          "behind REDIRECT alone", "unconfirmed waited alone"});
+  expect(kRefuseBehind, {"behind FAIL", "behind WAIT client-max"});
+  expect(kRefuseStale,
+         {"unconfirmed expired", "unconfirmed expired leads", "unconfirmed WAIT client-max",
+          "unconfirmed FAIL alone", "unconfirmed waited client-max alone"});
+  expect(kRefuseLevel, {"behind old-log", "old-state"});
+}
+
+TEST(ReadQuery, HasAClassALevelAndAShapeOfAnswer) {
+  const std::string key = "1";
+  const std::string probe = Text("");
+  const protocol::Scan small{.limit = 100}, large{.limit = 101},
+      count{.limit = 1, .count_only = true};
+  const protocol::BatchRead few{std::vector(100, key)}, many{std::vector(101, key)};
+  const protocol::Watch watch;
+  for (const Query& query : std::vector<Query>{KeyRead{&key}, &small, &few}) {
+    EXPECT_EQ(ClassOf(query), RequestClass::kRead);
+    EXPECT_TRUE(IsCounted(query));
+  }
+  for (const Query& query : std::vector<Query>{&large, &count, &many})
+    EXPECT_EQ(ClassOf(query), RequestClass::kScan);
+  for (const Query& query : std::vector<Query>{KeyRead{&probe}, KeyRead{&key, false, true}, &watch})
+    EXPECT_FALSE(IsCounted(query));
+  EXPECT_EQ(ClassOf(&watch), RequestClass::kChanges);
+  EXPECT_EQ(LevelFor(&few), kBatchLevel);
+  EXPECT_EQ(LevelFor(&small), kQueryLevel);
+
+  ReadServed served{.page = protocol::Page{std::vector<protocol::PageItem>(100)}};
+  EXPECT_FALSE(Answers(served, &few)) << "it has no session";
+  served.session.emplace();
+  EXPECT_TRUE(Answers(served, &few));
+  EXPECT_FALSE(Answers(served, &many));
+  EXPECT_FALSE(Answers(served, &watch));
+  EXPECT_FALSE(Answers(protocol::ScanOk{*served.page}, &few));
+  served = {.session = served.session, .compacted = Index(1)};
+  EXPECT_TRUE(Answers(served, &watch));
+  EXPECT_FALSE(Answers(served, &small));
+}
+
+TEST(ReadQuery, APageIsShortenedToFitIntoAMessage) {
+  const Limits limits;
+  const std::string large(MaxPeerLineBytes(limits) / 5 * 2, 'v');
+  ReadServed served{.page = protocol::Page{{{"1", "1"}, {"2", large}, {"3", large}}, 3}};
+  EXPECT_TRUE(FitIntoMessage(&served, limits));
+  EXPECT_TRUE(served.page == (protocol::Page{{{"1", "1"}, {"2", large}}, 2, "2"}));
+  served.page = {{{large, "1"}, {"2", large}}};
+  EXPECT_FALSE(FitIntoMessage(&served, limits)) << "`next` would repeat the key";
+  served = {.changes = protocol::ChangePage{{{.key = large, .value = large}}}};
+  EXPECT_FALSE(FitIntoMessage(&served, limits));
+}
+
+TEST(ReadDemand, TheWaitOfAPollLimitsCatchingUpOnlyWithIfBehindWait) {
+  const protocol::ReadBounds waits{.if_behind = protocol::IfBehind::kWait};
+  EXPECT_EQ(AsRead(ChangesOf("a", {}, 7, waits)).demand.max_wait, Duration::Millis(7));
+  EXPECT_FALSE(AsRead(ChangesOf("a", {}, 0, waits)).demand.max_wait);
+  EXPECT_FALSE(AsRead(ChangesOf("a", {}, 7)).demand.max_wait);
+  EXPECT_EQ(SeenBy({{}, GetOwn(3)}), Index(3));
+  EXPECT_EQ(SeenBy({{}, GetOwn(3), protocol::Session{1, 4}}), Index(4));
+  EXPECT_EQ(SeenBy({.body = Put("1"), .seen_index = Index(5)}), Index(5));
+}
+
+TEST(ForwardedReadsWindow, AdmitsInOrderAndGrowsWithSmallAnswers) {
+  ReadWindow window;
+  EXPECT_TRUE(window.Admit(1, 1));
+  EXPECT_TRUE(window.Admit(1, 1)) << "a repetition has its place";
+  EXPECT_FALSE(window.Admit(2, 1));
+  EXPECT_FALSE(window.TakeNext());
+  window.Answered(8);
+  EXPECT_FALSE(window.Admit(3, 1));
+  window.Remove(2);
+  EXPECT_EQ(window.TakeNext(), 3u);
+  window.Answered(8 << 20);
+  EXPECT_FALSE(window.Admit(3, 1));
+  window.Answered(8);
+  EXPECT_EQ(window.bytes_in_flight(), 7u << 20);
+  for (int i = 0; i < 100; ++i) window.Answered(8);
+  for (uint64_t read = 2; read < 20; ++read) EXPECT_EQ(window.Admit(read, 1), read <= 16);
+}
+
+}  // namespace
+
+}  // namespace tidemark::server::testing
