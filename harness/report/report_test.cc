@@ -218,6 +218,17 @@ TEST(ReadTranscript, EntriesAreHeldUntilHealOrARead) {
               ElementsAre("n2 1-4: gets no entries", "n3 2-6: gets no entries"));
 }
 
+TEST(ReadTranscript, HeldLinksAndPausesAreDrawnAtTheNodesOfTheirRoles) {
+  EXPECT_THAT(BandsIn(R"({"start": ["n1", "n2"]}
+{"roles": ["$L", "$A"]}
+{"hold": ["$L", "$A"]}
+{"pause": "$L"}
+{"overtake": "$A"}
+{"resume": "$L"}
+{"release": true})"),
+              ElementsAre("n2 2-6: messages from n1 are held", "n1 3-5: paused"));
+}
+
 TEST(ReadRun, TimesOfAHistoryAreMicrosecondsUnlessThatIsImplausible) {
   const auto end_us = [](int64_t took, int64_t end, TimeUnit unit = TimeUnit::kGuessed) {
     const std::string path = testing::TempDir() + "/times.history";
