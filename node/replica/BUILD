@@ -19,6 +19,7 @@ bundled_library(
         "failback.cc",
         "forwards.cc",
         "freshness.cc",
+        "invariants.cc",
         "lazy_copy.cc",
         "open_request.cc",
         "read_decision.cc",

@@ -70,6 +70,7 @@ class Freshness final : public server::FreshnessSource {
   NodeId leader() const { return store_.now() < outage_at() ? leader_ : NodeId(); }
   protocol::LogIndex upstream_index() const { return upstream_index_; }
   Time deadline() const { return deadline_; }
+  void CheckInvariants() const;
 
   // FreshnessSource
   std::optional<Time> FreshAsOf() const override { return fresh_as_of_; }

@@ -60,6 +60,8 @@ class Replica final : private Subscription::Listener {
   // Handles `inputs` in order, then everything that is due at `now`, which must never decrease.
   // The Output is valid until the next call, and its parts may be moved out of it.
   Output& Step(Time now, std::span<Input> inputs);
+  // For tests and the simulator: asserts what must be true after a step (invariants.cc).
+  void CheckInvariants() const;
 
   // The copy that it serves, or null.
   const Copy* copy() const { return subscription_.copy(); }

@@ -55,6 +55,7 @@ class Subscription {
   const Limits& limits() const { return Target()->limits(); }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
+  void CheckInvariants() const;
 
  private:
   // The copy that the feed is for, or null.

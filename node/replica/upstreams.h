@@ -110,6 +110,9 @@ class Upstreams {
   // Whether all were tried in vain, and one of them is of no use until the operator acts.
   bool misconfigured() const { return misconfigured_ && failures_ >= all_.size(); }
 
+  // `forwarded`: how many forwarded requests are open.
+  void CheckInvariants(size_t forwarded) const;
+
  private:
   enum class Phase { kPausing, kAsking, kChosen };
 

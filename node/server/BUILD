@@ -157,6 +157,25 @@ cc_test(
     ],
 )
 
+bundled_library(
+    name = "feeds_tests_lib",
+    testonly = True,
+    srcs = glob(["feeds/*_test.cc"]),
+    deps = [
+        ":server",
+        "//common/base",
+        "//node/kv",
+        "//third_party:gtest_main",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "feeds_tests",
+    size = "small",
+    deps = [":feeds_tests_lib"],
+)
+
 moved(programs = {
     "server_benchmark": "//bench/node:server_benchmark",
 })

@@ -96,6 +96,7 @@ switched_sources(
         "//node/replica:failback.cc",
         "//node/replica:forwards.cc",
         "//node/replica:freshness.cc",
+        "//node/replica:invariants.cc",
         "//node/replica:open_request.cc",
         "//node/replica:read_decision.cc",
         "//node/replica:lazy_copy.cc",

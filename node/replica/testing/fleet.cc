@@ -164,6 +164,7 @@ void Fleet::Step(const NodeId& name) {
   Running& running = replicas_.at(name);
   std::vector<Input> inputs = std::exchange(running.inbox, {});
   Output& out = running.core->Step(now_, inputs);
+  running.core->CheckInvariants();
   running.deadline = out.deadline;
   for (const Connect& connect : out.connects) Open(name, connect);
   for (const auto& [connection, request] : out.requests) {

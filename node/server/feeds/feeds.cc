@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/assert.h"
 #include "common/base/concat.h"
 
 namespace tidemark::server {
@@ -35,6 +36,22 @@ constexpr size_t kWorkPerChange = 16;
 Time NextPushAfter(Time now, Duration delay) {
   const Time soonest = now + protocol::kFeedInterval;
   return delay > Duration() ? std::max(soonest, Time{(now.us / delay.us + 1) * delay.us}) : soonest;
+}
+
+// The totals must be the sums over all subscribers, or a share of the budget is lost for good.
+void CheckSubscribers(const auto& subscribers, size_t credits, size_t unacknowledged_bytes) {
+  TM_ASSERT(subscribers.size() <= kMaxSubscribers);
+  for (const auto& [client, subscriber] : subscribers) {
+    TM_ASSERT(subscriber.credits.size() <= protocol::kMaxFeedCredits);
+    TM_ASSERT(subscriber.unacknowledged.size() <= subscriber.sent);
+    TM_ASSERT(subscriber.unacknowledged.empty() == (subscriber.unacknowledged_bytes == 0));
+    // Each page begins where the last one has ended.
+    TM_ASSERT(subscriber.sent == 0 || (subscriber.wants.since && subscriber.wants.resumes));
+    credits -= subscriber.credits.size();
+    unacknowledged_bytes -= subscriber.unacknowledged_bytes;
+  }
+  TM_ASSERT(credits == 0);
+  TM_ASSERT(unacknowledged_bytes == 0);
 }
 
 }  // namespace
@@ -158,6 +175,7 @@ bool Feeds::Advance() {
     const std::optional<Error> error = Push(&at->second);
     at = error ? End(at, *error) : std::next(at);
   }
+  CheckSubscribers(subscribers_, credits_, unacknowledged_bytes_);
   return AnswerQuestions();
 }
 

@@ -160,6 +160,7 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
   }
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);
+  host->core->CheckInvariants();
   const bool is_lost = was_lost || HasLostCopy(*host);
   host->deadline = out.deadline;
   for (const replica::Connect& connect : out.connects) Open(host, connect);

@@ -1,0 +1,91 @@
+// What must be true of a read replica after each step. The tests and the simulator check it.
+#include <algorithm>
+
+#include "common/base/assert.h"
+#include "node/replica/replica.h"
+
+namespace tidemark::replica {
+
+void Replica::CheckInvariants() const {
+  upstreams_.CheckInvariants(forwards_.size());
+  subscription_.CheckInvariants();
+  freshness_.CheckInvariants();
+
+  const size_t open = reads_.size() + forwards_.size();
+  const size_t watches = reads_.watches() + forwards_.watches();
+  TM_ASSERT(watches <= open);
+  TM_ASSERT(watches <= options_.max_waiting_changes);
+  TM_ASSERT(open - watches <= options_.max_open_requests);
+  TM_ASSERT(open > 0 || reads_.bytes() + forwards_.bytes() == 0);
+  TM_ASSERT(copy() != nullptr || feeds_.subscribers() + feeds_.open_requests() == 0);
+  TM_ASSERT(lazy_ == nullptr || lazy_->applied() <= store_.applied());
+}
+
+void Upstreams::CheckInvariants(size_t forwarded) const {
+  const auto is_known = [this](const Candidate* one) {
+    return std::ranges::any_of(all_, [one](const Candidate& known) { return &known == one; });
+  };
+  TM_ASSERT(phase_ == Phase::kPausing ? at_ == nullptr : is_known(at_));
+  TM_ASSERT(route_ == nullptr ? !can_forward_ : is_known(route_));
+  TM_ASSERT(feeder() == nullptr || route_ != nullptr);
+  TM_ASSERT(feeder() == nullptr || feeder()->status());
+  TM_ASSERT(feeder() != nullptr || !has_worked_);
+  TM_ASSERT(!has_worked_ || failures_ == 0);
+  TM_ASSERT((failures_ == 0) == problem_.empty());
+  TM_ASSERT(failures_ <= attempts_);
+  TM_ASSERT(std::ranges::is_sorted(all_, {}, &Candidate::entry));
+  for (const Candidate& candidate : all_) {
+    TM_ASSERT(candidate.forwarded <= forwarded);
+    forwarded -= candidate.forwarded;
+    // Any other feed is the trial of Failback.
+    TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == feeder() ||
+              candidate.probation.trial != 0);
+  }
+  // The other parts have been told everything.
+  TM_ASSERT(!feeder_changed_);
+  TM_ASSERT(!route_changed_);
+  TM_ASSERT(lost_.empty());
+  TM_ASSERT(!reason_to_drop_);
+}
+
+void Subscription::CheckInvariants() const {
+  // Reads see a complete copy, or nothing.
+  TM_ASSERT(&store_.keyspace() == (copy_ != nullptr ? copy_.get() : &nothing_));
+  TM_ASSERT(store_.applied().value() == (copy_ != nullptr ? copy_->position()->index : 0));
+  TM_ASSERT(copy_ == nullptr || copy_->loaded());
+  TM_ASSERT(copy_ == nullptr || copy_->Covers(*copy_->position()));
+  TM_ASSERT(copy_ == nullptr || !after_verdict_);
+  TM_ASSERT(loading_ == nullptr || !loading_->loaded());
+  TM_ASSERT(loading_ == nullptr || loading_->position() || feed_ != 0);
+  TM_ASSERT(changes_.horizon() <= store_.applied().value());
+
+  // A feeder is either being probed or has the subscription.
+  const Upstream* const feeder = upstreams_.feeder();
+  TM_ASSERT((feeder != nullptr) == (probe_ != 0 || feed_ != 0));
+  TM_ASSERT(probe_ == 0 || feed_ == 0);
+  TM_ASSERT(feeder == nullptr || feed_ == feeder->connection(Lane::kFeed));
+  TM_ASSERT(feed_ != 0 ? Target() != nullptr : !receives());
+}
+
+void Freshness::CheckInvariants() const {
+  // Nothing is claimed beyond what the copy has and what was asked.
+  TM_ASSERT(fresh_as_of_ <= store_.now());
+  TM_ASSERT(index_ <= store_.applied().value());
+  TM_ASSERT(store_.applied() || !fresh_as_of_);
+  TM_ASSERT(fresh_as_of_ || confirmed_ == 0);
+  TM_ASSERT(confirmed_ <= questions_);
+  TM_ASSERT(confirmation_asked_ <= questions_);
+  TM_ASSERT(confirmation_wanted_ <= questions_ + 1);
+  for (const Claim& claim : claims_) {
+    TM_ASSERT(!store_.applied() || claim.position.index > store_.applied().value());
+    TM_ASSERT(claim.as_of <= store_.now());
+  }
+
+  TM_ASSERT(upstream_ != nullptr || asked_.empty());
+  TM_ASSERT(upstream_ != nullptr || !has_renewed_);
+  // Without an upstream, the time until an outage runs. With one, the questions never stop.
+  TM_ASSERT(upstream_ != nullptr || awaits_answer());
+  TM_ASSERT(upstream_ == nullptr || !asked_.empty() || deadline_ != Time::Never());
+}
+
+}  // namespace tidemark::replica

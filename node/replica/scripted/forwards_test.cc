@@ -1,0 +1,243 @@
+// What a replica does with the requests that it passes on, and with their replies.
+#include "node/replica/scripted/fixture.h"
+
+namespace tidemark::replica::scripted {
+namespace {
+
+using protocol::WriteRequest;
+
+class Forwarding : public Fixture {
+ protected:
+  Forwarding() {
+    options_.prefix = Quoted("other");
+    Start();
+  }
+  ConnectionId ConnectionFor(RequestBody body, const std::string& client) {
+    Send(std::move(body), {}, client);
+    return Last(kForward).connection;
+  }
+  bool IsPassedOn(const RequestBody& request, const ReplyBody& body) {
+    Send(request);
+    Answer(Last(kForward), body, At(99));
+    EXPECT_EQ(reply().session, reply().body == body ? Token(At(99)) : Token());
+    return reply().body == body;
+  }
+
+  const WriteRequest large_ = Put(std::string(20'000, '1'));
+  const WriteRequest once_{Put().operation, protocol::WriteId{3, 1}};
+};
+
+TEST_F(Forwarding, KeepsTheRequestAndCountsTheHop) {
+  SendWhole({{"c1", 0, true}, Get("x"), At(8), true, Index(9), 15, Ms(5)});
+  const ClientRequest onward = Last(kForward).request;
+  EXPECT_TRUE(onward.body == RequestBody(Get("x")) && onward.session == At(8));
+  EXPECT_TRUE(onward.from.in_session && onward.accept_restored && onward.seen_index == Index(9));
+  EXPECT_EQ(onward.hops, 16);
+  EXPECT_EQ(onward.time_left, Ms(0));
+  Mark();
+  EXPECT_EQ(Outcome(last_request_), "timed_out after 10000");
+  EXPECT_TRUE(error().need == Index(9) && error().applied_index == Index(10));
+  EXPECT_TRUE(Has(error().text, "did not answer in time; nothing was done"));
+  EXPECT_EQ(Result(SendWhole({.body = Put(), .hops = 16})), "no_leader");
+  EXPECT_EQ(statistics().forwarded_reads, 1);
+  EXPECT_EQ(statistics().forwarded_writes, 0);
+}
+
+TEST_F(Forwarding, PassesOnOnlyAReplyOfTheRequestsKind) {
+  const std::vector<std::pair<RequestBody, ReplyBody>> pairs = {
+      {Put(), protocol::WriteOk()},
+      {WriteRequest{protocol::Cas()}, protocol::CasOk()},
+      {WriteRequest{protocol::Delete()}, protocol::DeleteOk()},
+      {WriteRequest{protocol::Txn()}, protocol::TxnOk()},
+      {WriteRequest{protocol::OpenClient()}, protocol::OpenOk()},
+      {WriteRequest{protocol::Fate()}, protocol::FateOk()},
+      {protocol::ReadRequest{"1"}, protocol::ReadOk()},
+      {Get("x"), protocol::RywReadOk()},
+      {protocol::MembersRequest(), protocol::MembersOk()},
+      {protocol::ScanRequest(), protocol::ScanOk()},
+      {protocol::ScanRequest{protocol::BatchRead{{"1"}}},
+       protocol::ScanOk{.page = {{{"1"}}}, .is_batch = true}},
+      {protocol::ScanRequest{protocol::BatchRead{{"1", "2"}}},
+       protocol::ScanOk{.page = {{{"1"}, {"2"}}}, .is_batch = true}},
+      {Poll(At(10), 0), ChangesUpTo(11, {11})}};
+  for (size_t i = 0; i < pairs.size(); ++i) {
+    for (size_t j = 0; j < pairs.size(); ++j)
+      EXPECT_EQ(IsPassedOn(pairs[i].first, pairs[j].second), i == j) << i << " " << j;
+  }
+}
+
+TEST_F(Forwarding, PassesOnNoReplyThatContradictsItself) {
+  using protocol::Fated;
+  for (const Fated::Kind kind :
+       {Fated::Kind::kCommitted, Fated::Kind::kRefused, Fated::Kind::kUnknown}) {
+    const WriteRequest fate{protocol::Fate()};
+    EXPECT_EQ(IsPassedOn(fate, protocol::FateOk{{kind, 5}}), kind == Fated::Kind::kCommitted);
+    EXPECT_EQ(IsPassedOn(fate, protocol::FateOk{{kind, 0, Fated::Refusal::kNotAList}}),
+              kind == Fated::Kind::kRefused);
+    EXPECT_EQ(IsPassedOn(fate, protocol::FateOk{{kind}}), kind == Fated::Kind::kUnknown);
+  }
+  for (const Reason reason : {Reason::kTooLarge, Reason::kNotBootstrapped}) {
+    EXPECT_EQ(IsPassedOn(Put(), Error{.reason = reason, .limit = protocol::TooLarge()}),
+              reason == Reason::kTooLarge);
+    EXPECT_EQ(IsPassedOn(Put(), Error{.reason = reason, .awaits = {"n2"}}),
+              reason != Reason::kTooLarge);
+  }
+  protocol::ChangesOk changes = ChangesUpTo(12, {11, 12});
+  for (protocol::Change& change : changes.page.changes) {
+    change.since = At(change.index);
+    EXPECT_EQ(IsPassedOn(ChangesRequest{{.meta = true}}, changes), change.index == 12);
+  }
+}
+
+TEST_F(Forwarding, IgnoresAReplyOnAnotherConnection) {
+  const int64_t read = Send(Get("x"));
+  Sent sent = Last(kForward);
+  sent.connection = Last(kStatus).connection;
+  Answer(sent, protocol::RywReadOk());
+  EXPECT_EQ(Result(read), "open");
+}
+
+TEST_F(Forwarding, RepeatsAReadOnlyWhileSomethingAboveFailsOver) {
+  const auto tries = [&](const ClientRequest& request, const Error& refusal) {
+    scripts_["a"].replies[kForward] = refusal;
+    Mark();
+    SendWhole(request);
+    Advance(2'000);
+    EXPECT_TRUE(error() == refusal);
+    return Times(kForward);
+  };
+  const ClientRequest get{.body = Get("x")};
+  const std::string five = "a@0 a@50 a@150 a@350 a@750";
+  EXPECT_EQ(tries(get, Unavailable(Reason::kNoLeader)), five);
+  EXPECT_EQ(statistics().reads.redirected, 1);
+  EXPECT_EQ(tries(get, Unavailable(Reason::kTimedOut)), five);
+  for (const Reason reason : {Reason::kOverloaded, Reason::kBehind}) {
+    for (const int64_t after : {0, 100}) {
+      Error refusal = Unavailable(reason);
+      refusal.retry_after_ms = after;
+      EXPECT_EQ(tries(get, refusal), reason == Reason::kOverloaded && after == 0 ? five : "a@0");
+    }
+  }
+  EXPECT_EQ(tries(get, {.code = ErrorCode::kIndefinite, .reason = Reason::kTimedOut}), "a@0");
+  EXPECT_EQ(tries({.body = Get("x"), .hops = 1}, Unavailable(Reason::kNoLeader)), "a@0");
+  EXPECT_EQ(tries({.body = once_}, Unavailable(Reason::kNoLeader)), "a@0");
+  const Error stale = Unavailable(Reason::kStale);
+  EXPECT_EQ(tries(get, stale), "a@0 a@50");
+  EXPECT_EQ(tries({.body = Get("x", {}, Ms(500))}, stale), "a@0");
+  EXPECT_EQ(tries({.body = Get("x", {{}, IfBehind::kFail})}, stale), "a@0");
+  EXPECT_EQ(tries({.body = protocol::MembersRequest()}, stale), "a@0");
+  options_.request_timeout = Ms(350);
+  Start();
+  EXPECT_EQ(tries(get, Unavailable(Reason::kNoLeader)), "a@0 a@50 a@150");
+}
+
+TEST_F(Forwarding, AfterALostConnectionOnlyTheFirstReplicaRepeatsAndOnlyReads) {
+  const int64_t write = Send(Put());
+  const int64_t own = Send(Get("x"));
+  const int64_t passed = SendWhole({.body = Get("x"), .hops = 1});
+  Mark();
+  Break(Last(kForward));
+  EXPECT_EQ(Result(passed), "timed_out");
+  EXPECT_FALSE(error().need);
+  EXPECT_EQ(Outcome(own), "forwarded after 0");
+  EXPECT_EQ(Result(write), "open");
+  Send(once_);
+  Break(Last(kForward));
+  EXPECT_EQ(Result(write), "error 13");
+  EXPECT_TRUE(Has(std::get<Error>(replies_[write].body).text, "read the key to find out"));
+  EXPECT_TRUE(Has(error().text, "may still happen: send it again"));
+  Advance(1'000);
+  EXPECT_EQ(statistics().forwarded_writes, 2);
+}
+
+TEST_F(Forwarding, WaitsForAnUpstreamAndKeepsTheOrder) {
+  Kill("a");
+  EXPECT_EQ(Try(once_, At(9)), "no_leader after 10000");
+  EXPECT_TRUE(Has(error().text, "cannot be used: refused; nothing was done"));
+  EXPECT_TRUE(Has(error().text, "an earlier try"));
+  EXPECT_FALSE(error().need);
+  Try(Put());
+  EXPECT_FALSE(Has(error().text, "an earlier try"));
+  const int64_t poll = Send(Poll(At(10), 500));
+  Send(Put("1"));
+  Send(Put("2"));
+  Give(server::ClientLeft{"c1"});
+  EXPECT_EQ(Result(poll), "no_leader");
+  scripts_.clear();
+  Advance(1'000);
+  EXPECT_EQ(All(kForward).size(), 2);
+  EXPECT_TRUE(Last(kForward).request.body == RequestBody(Put("2")));
+}
+
+TEST_F(Forwarding, TellsTheUpstreamHowLongAWriteHas) {
+  scripts_["a"].round_trip = Ms(10);
+  header_.limits.line = 21'000;
+  Start();
+  Advance(20);
+  const auto time_left = [&](const WriteRequest& write, int64_t ms) {
+    SendWhole({.body = write, .time_left = Ms(ms)});
+    return Last(kForward).request.time_left.ToMillis();
+  };
+  EXPECT_NEAR(time_left(Put(), 0), 9'780, 2);
+  EXPECT_NEAR(time_left(Put(), 60'000), 9'780, 2);
+  EXPECT_EQ(time_left(large_, 400), 0) << "the field could make the line too long";
+  EXPECT_EQ(time_left(Put(), 1), 1);
+  EXPECT_EQ(time_left(Put(), 400), 300);
+  Mark();
+  EXPECT_EQ(Outcome(last_request_), "error 13 after 400");
+}
+
+TEST_F(Forwarding, KeepsLargeRequestsApartButTheWritesOfAClientTogether) {
+  const ConnectionId control = Last(kStatus).connection;
+  const ConnectionId reads = ConnectionFor(Get("x"), "c1");
+  const ConnectionId large = ConnectionFor(large_, "c1");
+  EXPECT_EQ((std::set{control, reads, large, Last(kCredit).connection}).size(), 4);
+  for (int i = 0; i < 2; ++i) {
+    const Sent before = Last(kForward);
+    EXPECT_EQ(ConnectionFor(Put(), "c1"), large);
+    Answer(before, protocol::WriteOk());
+  }
+  Answer(Last(kForward), protocol::WriteOk());
+  EXPECT_EQ(ConnectionFor(Put(), "c1"), control);
+  EXPECT_EQ(ConnectionFor(large_, "c1"), control);
+  EXPECT_EQ(ConnectionFor(Get(""), "c1"), control);
+  using Op = protocol::TxnOp::Kind;
+  EXPECT_EQ(ConnectionFor(WriteRequest{protocol::Txn{{{Op::kRead, "1"}}}}, "c2"), large);
+  EXPECT_EQ(ConnectionFor(WriteRequest{protocol::Txn{{{Op::kDelete, "1"}}}}, "c3"), control);
+}
+
+TEST_F(Forwarding, SharesAConnectionForAMinuteIfAFurtherOneIsRefused) {
+  for (const RequestBody& body : {RequestBody(Get("x")), {large_}}) {
+    Start();
+    Send(body);
+    Mark();
+    Break(Last(kForward));
+    EXPECT_EQ(NextEvent(59'999), "never");
+    EXPECT_EQ(ConnectionFor(body, "c2"), Last(kStatus).connection);
+    Advance(1);
+    EXPECT_NE(ConnectionFor(body, "c3"), Last(kStatus).connection);
+    Answer(Last(kForward), Error());
+    Break(Last(kForward));
+    EXPECT_EQ(NextEvent(), "60000: the upstream a was lost: reset") << "this one had worked";
+  }
+}
+
+TEST_F(Forwarding, MovesAReadOnlyFromASuspectUpstreamToOneThatReachesALeader) {
+  options_.upstreams = {"a", "b"};
+  for (const int cut_off : {0, 1, 2}) {
+    StartAnew();
+    Send(Get("x"));
+    Send(Put());
+    Mark();
+    if (cut_off == 0) Feed(Unavailable(Reason::kOverloaded));
+    if (cut_off >= 1) CutOff("a");
+    if (cut_off == 2) CutOff("b");
+    Advance(3'000);
+    EXPECT_EQ(statistics().upstream, "b");
+    EXPECT_EQ(Times(kForward), cut_off == 1 ? "b@350" : "");
+    EXPECT_EQ(statistics().open_requests, 2);
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::replica::scripted

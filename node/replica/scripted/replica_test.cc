@@ -1,0 +1,230 @@
+// A replica's limits, status, readiness and reports, its own subscribers, and its end.
+#include "node/replica/scripted/fixture.h"
+
+namespace tidemark::replica::scripted {
+namespace {
+
+using ReplicaItself = Fixture;
+
+TEST_F(ReplicaItself, LimitsPollsAndOtherRequestsSeparately) {
+  options_.max_open_requests = options_.max_waiting_changes = 2;
+  Start();
+  ++upstream_index_;
+  for (int round = 0; round < 2; ++round) {
+    Advance(11'000);
+    EXPECT_EQ(Result(Send(Poll(At(10), 500))), "open");
+    EXPECT_EQ(Result(Send(Put())), "open");
+    EXPECT_EQ(Result(Send(Poll(At(9), 500))), "open");
+    EXPECT_EQ(Result(Send(Poll(At(10), 500))), "overloaded");
+    EXPECT_EQ(Result(Send(Get("x"), At(11))), "open");
+    EXPECT_EQ(statistics().open_requests, 4);
+    protocol::WriteRequest write = Put();
+    if (round == 1) write.once.emplace();
+    EXPECT_EQ(Result(Send(write)), "overloaded");
+    EXPECT_EQ(error().retry_after_ms, 100);
+    EXPECT_EQ(static_cast<bool>(Has(error().text, "an earlier try")), round == 1);
+  }
+}
+
+TEST_F(ReplicaItself, LimitsTheBytesOfOpenRequestsButTakesAnySingleOne) {
+  options_.max_open_bytes = 1'000;
+  Start();
+  Advance(10);
+  EXPECT_EQ(Result(Send(Put(std::string(2'000, '1')))), "open");
+  Answer(Last(kForward), protocol::WriteOk());
+  // The name of the client and the quotes count too.
+  Send(Put(std::string(395, '1')));
+  Send(Get(std::string(396, 'k')), At(11));
+  EXPECT_EQ(Result(Send(Put(std::string(196, '1')))), "overloaded");
+  EXPECT_EQ(Result(Send(Put(std::string(195, '1')))), "open");
+}
+
+TEST_F(ReplicaItself, RefusesAdministrationAndAnswersAnEcho) {
+  Start();
+  for (const RequestBody& body : {RequestBody(protocol::TransferRequest()),
+                                  {protocol::BackupRequest()},
+                                  {protocol::WriteRequest{protocol::ChangeMember()}},
+                                  {protocol::WriteRequest{protocol::SetLimit()}}}) {
+    EXPECT_EQ(Try(body), "error 10 after 0");
+  }
+  Send(protocol::EchoRequest{"5"});
+  EXPECT_TRUE(reply().body == ReplyBody(protocol::EchoOk{"5"}));
+}
+
+TEST_F(ReplicaItself, HasTheStatusOfItsCopy) {
+  scripts_["a"].freshness.level = 2;
+  Start();
+  Advance(70);
+  const auto status = [&](bool meta) {
+    Send(protocol::StatusRequest{meta});
+    return std::get<protocol::StatusOk>(reply().body);
+  };
+  protocol::StatusOk expected{.node = {"r1", status(false).node.incarnation},
+                              .cluster = ClusterId(7),
+                              .role = protocol::Role::kReplica,
+                              .term = Term(1),
+                              .leader = "n1",
+                              .last_index = Index(10),
+                              .commit_index = Index(10),
+                              .applied_index = Index(10),
+                              .uptime_ms = 70,
+                              .learner = true};
+  EXPECT_TRUE(status(false) == expected);
+  expected.level = 2;
+  expected.knows_level = 3;
+  expected.data_bytes = 104;
+  EXPECT_TRUE(status(true) == expected);
+  Kill("a");
+  Advance(999);
+  EXPECT_EQ(status(false).leader, "n1");
+  Advance(1);
+  EXPECT_EQ(status(false).leader, "");
+}
+
+TEST_F(ReplicaItself, IsReadyWhileItsCopyMeetsTheBound) {
+  Start();
+  Kill("a");
+  Advance(900);
+  EXPECT_EQ(WhyNotReady(), "");
+  Advance(99);
+  EXPECT_EQ(WhyNotReady(),
+            "r1 cannot show that its copy is fresh: the upstream a cannot be used: refused");
+  EXPECT_EQ(WhyNotReady({Ms(100), {}, Ms(1'110)}), "");
+  EXPECT_NE(WhyNotReady({Ms(100), {}, Ms(1'109)}), "");
+  EXPECT_EQ(WhyNotReady({}), "");
+  Advance(1);
+  EXPECT_NE(WhyNotReady({Ms(0)}), "");
+  Start();
+  EXPECT_EQ(WhyNotReady(), "r1 has no copy: the upstream a cannot be used: refused");
+  StartAnew();
+  ++upstream_index_;
+  Advance(901);
+  EXPECT_EQ(WhyNotReady(), "r1 cannot show that its copy is fresh");
+}
+
+TEST_F(ReplicaItself, StaysReadyForTheTimeOfAFailoverIfItCanForward) {
+  Start();
+  scripts_["a"].ignores = {kQuestion};
+  Advance(3'249);
+  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_NE(WhyNotReady({Ms(249)}), "") << "it was too old before";
+  Advance(1);
+  EXPECT_NE(WhyNotReady(), "");
+}
+
+TEST_F(ReplicaItself, ReportsOnceASecond) {
+  options_.prefix = Quoted("x");
+  scripts_["a"].status.node = {"n2", Incarnation(22)};
+  scripts_["a"].replies[kForward] = Unavailable(Reason::kNoLeader);
+  Start();
+  upstream_index_ = 14;
+  for (const char* const key : {"x", "x", "y", ""}) Send(Get(key));
+  EXPECT_EQ(Next(kReport), "a@1000");
+  const FeedRequest sent = Last(kReport).feed();
+  Send(protocol::StatusRequest());
+  const protocol::ReplicaReport expected{
+      .name = "r1",
+      .incarnation = std::get<protocol::StatusOk>(reply().body).node.incarnation,
+      .upstream = "n2",
+      .upstream_incarnation = Incarnation(22),
+      .prefix = Quoted("x"),
+      .uptime_ms = 1'000,
+      .applied_index = 10,
+      .lag = 4,
+      .age_ms = 1'000,
+      .reads_per_second = 3,
+      .forwarded_per_second = 1};
+  EXPECT_TRUE(sent.reports == std::vector{expected} && sent.reports == replica_->replicas(now_));
+  EXPECT_TRUE(sent.prefix == Quoted("x") && sent.max_age > Ms(60'000));
+  EXPECT_EQ(Last(kReport).connection, Last(kStatus).connection);
+  for (int i = 0; i < 3; ++i) Send(Get("x"));
+  now_ = now_ + Ms(2'000);
+  Advance(0);
+  EXPECT_EQ(Last(kReport).feed().reports[0].reads_per_second, 2);
+  EXPECT_EQ(Last(kReport).feed().reports[0].forwarded_per_second, 0);
+}
+
+TEST_F(ReplicaItself, HasOneOpenReportWhoseAnswerShowsTheLag) {
+  Start();
+  scripts_["a"].ignores = {kReport};
+  Advance(2'500);
+  EXPECT_EQ(Times(kReport), "a@1000");
+  Answer(Last(kReport), protocol::FreshnessOk{At(17)});
+  EXPECT_EQ(statistics().lag, 7);
+  EXPECT_EQ(Next(kReport), "a@3000");
+  Break(Last(kReport));
+  EXPECT_EQ(Next(kReport), "a@4000");
+  Answer(Last(kReport), Error());
+  Push("x");
+  EXPECT_EQ(statistics().lag, 0);
+}
+
+TEST_F(ReplicaItself, PassesOnAsManyReportsAsFitIntoALine) {
+  FeedRequest below{.kind = FeedRequest::Kind::kFreshness};
+  for (uint64_t i = 100; i < 400; ++i)
+    below.reports.push_back({Concat(i), Incarnation(i), "r1", {}, Quoted("prefix")});
+  // The replica's own report counts as 524 bytes, and twice. Each other one counts as 550.
+  for (const auto& [line, listed] :
+       {std::pair{1'047, 0}, {1'048, 1}, {2'147, 2}, {2'148, 3}, {1 << 20, 256}}) {
+    header_.limits.line = line;
+    Start();
+    Send(below);
+    ASSERT_EQ(Next(kReport, 1'000), listed == 0 ? "never" : "a@1000");
+    if (listed == 0) continue;
+    EXPECT_EQ(Last(kReport).feed().reports.size(), listed);
+    EXPECT_EQ(Last(kReport).feed().reports[0].unlisted, 301 - listed);
+  }
+}
+
+TEST_F(ReplicaItself, FeedsOnlySubscribersWithinItsPrefix) {
+  options_.prefix = Quoted("xy");
+  Start();
+  EXPECT_EQ(Result(Send(FeedRequest())), "error 10");
+  EXPECT_EQ(Result(Send(FeedRequest{.prefix = Quoted("x")})), "error 10");
+  EXPECT_EQ(Result(Send(FeedRequest{.kind = FeedRequest::Kind::kReplicas})), "ok");
+  EXPECT_EQ(Result(Send(FeedRequest{.prefix = Quoted("xyz")})), "ok");
+  EXPECT_EQ(statistics().subscribers, 1);
+  Advance(7);
+  EXPECT_EQ(Try(FeedRequest{FeedRequest::Kind::kCredit, Quoted("xyz")}), "timed_out after 5000");
+}
+
+TEST_F(ReplicaItself, AsksForEachChangeAtOnceWhileSomebodyWaits) {
+  const auto hurries = [&](const RequestBody& body, const Token& token = {}) {
+    StartAnew();
+    Advance(10);
+    Send(body, token);
+    return Last(kCredit).feed().max_age == Duration();
+  };
+  EXPECT_FALSE(hurries(Get("x")));
+  EXPECT_FALSE(hurries(FeedRequest()));
+  EXPECT_FALSE(hurries(FeedRequest{.kind = FeedRequest::Kind::kCredit, .max_age = Ms(10)}));
+  EXPECT_TRUE(hurries(FeedRequest{.kind = FeedRequest::Kind::kCredit}));
+  EXPECT_TRUE(hurries(Put()));
+  EXPECT_TRUE(hurries(Poll(At(10), 500)));
+  EXPECT_TRUE(hurries(Get("x", {{}, IfBehind::kFail}), At(11)));
+  for (const int64_t ms : {4'999, 1}) {
+    Advance(ms);
+    for (int i = 0; i < 40; ++i) Push("x");
+    EXPECT_EQ(Last(kCredit).feed().max_age, Ms(ms == 1 ? 10 : 0));
+  }
+}
+
+TEST_F(ReplicaItself, EndsItsFeedsWhenItDrainsAndEverythingWhenItStops) {
+  for (const bool stops : {false, true}) {
+    Start();
+    Advance(10);
+    const int64_t feed = Send(FeedRequest{.since = At(11)});
+    const int64_t poll = Send(Poll(At(10), 500));
+    const int64_t read = Send(Get("x"), At(11));
+    const int64_t write = Send(Put());
+    Give(stops ? Input(Stopping()) : Input(Draining()));
+    EXPECT_EQ(Result(feed), "cancelled");
+    EXPECT_EQ(Result(poll), "[] to 10");
+    EXPECT_EQ(Result(read), stops ? "timed_out" : "open");
+    EXPECT_EQ(Result(write), stops ? "error 13" : "open");
+  }
+  EXPECT_TRUE(Has(error().text, "shutting down"));
+}
+
+}  // namespace
+}  // namespace tidemark::replica::scripted

@@ -1,0 +1,406 @@
+// Which upstream feeds a replica, which one gets its requests, and when it goes back to a better
+// one.
+#include "node/replica/scripted/fixture.h"
+
+namespace tidemark::replica::scripted {
+namespace {
+
+class ChoiceOfUpstream : public Fixture {
+ protected:
+  ChoiceOfUpstream() { options_.upstreams = {"a", "b"}; }
+
+  bool AwaitFeeder(const std::string& upstream, int64_t ms = 5'000) {
+    return AdvanceUntil([&] { return statistics().upstream == upstream; }, ms);
+  }
+  // Where a write goes now.
+  std::string Route() {
+    const uint64_t before = statistics().forwarded_writes;
+    Send(Put());
+    if (statistics().forwarded_writes == before) return "nowhere";
+    Answer(Last(kForward), protocol::WriteOk());
+    return Last(kForward).upstream;
+  }
+};
+
+TEST_F(ChoiceOfUpstream, TakesTheFirstAndThenLeavesTheOthersAlone) {
+  Start();
+  EXPECT_TRUE(Last(kStatus).request.body == RequestBody(protocol::StatusRequest{.meta = true}));
+  Mark();
+  EXPECT_TRUE(AdvanceUntil([&] { return ConnectionsTo("b") == 0; }));
+  EXPECT_EQ(Elapsed(), 2'300);
+  Advance(5'000);
+  EXPECT_EQ(Times(kStatus) + Times(kCheck) + Times(kPing, "a"), "");
+  EXPECT_EQ(Route(), "a");
+}
+
+TEST_F(ChoiceOfUpstream, WaitsBrieflyForTheOthersUnlessItKnowsItsCluster) {
+  options_.upstreams = {"a", "b", "c"};
+  scripts_["b"].round_trip = Ms(100);
+  scripts_["c"].hangs = true;
+  Start();
+  EXPECT_EQ(Next(kSubscribe), "a@300");
+  Break(Last(kCredit));
+  EXPECT_TRUE(AwaitFeeder("a", 20));
+}
+
+TEST_F(ChoiceOfUpstream, PassesOverOneWithoutAStatus) {
+  scripts_["a"].hangs = true;
+  Start();
+  EXPECT_EQ(NextEvent(), "2000: the upstream a does not answer");
+  EXPECT_TRUE(AwaitFeeder("b", 320));
+  scripts_["a"] = {.replies = {{kStatus, protocol::WriteOk()}}};
+  Start();
+  EXPECT_EQ(NextEvent(), "0: the upstream a cannot be used: it has sent no status");
+  scripts_["a"].replies[kStatus] = Unavailable(Reason::kOverloaded);
+  Start();
+  EXPECT_EQ(NextEvent(), "0: the upstream a cannot be used: no");
+}
+
+TEST_F(ChoiceOfUpstream, WaitsLongerForAStatusAfterARoundInVain) {
+  options_.upstreams = {"a"};
+  scripts_["a"].hangs = true;
+  Start();
+  NextEvent();
+  NextEvent();
+  EXPECT_NEAR(Elapsed(), 6'025, 15);
+}
+
+TEST_F(ChoiceOfUpstream, PausesLongerAfterEachRoundUpToALimit) {
+  scripts_["a"].down = scripts_["b"].down = true;
+  for (seed_ = 1; seed_ <= 10; ++seed_) {
+    Start();
+    for (const int64_t longest : {40, 80, 160, 320, 640, 640, 640}) {
+      Mark();
+      EXPECT_TRUE(Has(NextEvent(20), "upstream b"));
+      Mark();
+      EXPECT_TRUE(Has(NextEvent(longest), "upstream a"));
+      EXPECT_GE(Elapsed(), longest / 4);
+    }
+  }
+}
+
+TEST_F(ChoiceOfUpstream, BeginsAgainWithTheBestAfterASuccess) {
+  options_.upstreams = {"a", "b", "c"};
+  scripts_["a"].down = true;
+  Start();
+  ASSERT_TRUE(AwaitFeeder("b"));
+  scripts_.clear();
+  Kill("b");
+  EXPECT_TRUE(AwaitFeeder("a", 20));
+}
+
+TEST_F(ChoiceOfUpstream, RefusesRequestsAtOnceWhileOnlyTheOperatorCanHelp) {
+  scripts_["a"].status.knows_level = 2;
+  scripts_["b"].down = true;
+  Start();
+  EXPECT_EQ(Result(Send(Put())), "open") << "b has not been tried";
+  Advance(20);
+  EXPECT_TRUE(Has(error().text, "a runs a release that cannot feed replicas"));
+  for (int i = 0; i < 6; ++i) {
+    NextEvent();
+    EXPECT_EQ(Result(Send(Put())), "no_leader");
+  }
+  Kill("a");
+  Mark();
+  NextEvent();
+  EXPECT_EQ(Result(Send(Put())), "open");
+  EXPECT_TRUE(Has(WhyNotReady(), "a cannot be used: refused"));
+}
+
+TEST_F(ChoiceOfUpstream, ForgetsAMisconfigurationAfterASuccess) {
+  Start();
+  Send(protocol::StatusRequest{.meta = true});
+  scripts_["a"].status = std::get<protocol::StatusOk>(reply().body);
+  Start();
+  EXPECT_TRUE(Has(NextEvent(), "a is this replica itself"));
+  ASSERT_TRUE(AwaitFeeder("b"));
+  Kill("b");
+  EXPECT_TRUE(Has(WhyNotReady({Ms(-1)}), "b was lost"));
+  EXPECT_EQ(Route(), "nowhere");
+  EXPECT_EQ(Times(kCheck, "a"), "");
+}
+
+TEST_F(ChoiceOfUpstream, UsesNeitherOfTwoClustersUntilOneIsGoneForSure) {
+  for (const protocol::Role role : {protocol::Role::kFollower, protocol::Role::kReplica}) {
+    StartAnew();
+    scripts_["b"].status.cluster = ClusterId(8);
+    scripts_["b"].status.role = role;
+    scripts_["a"].round_trip = Ms(1);
+    Break(Last(kCredit));
+    EXPECT_FALSE(AwaitFeeder("a", 500));
+    EXPECT_TRUE(Has(WhyNotReady(), "has no copy"));
+    EXPECT_TRUE(Has(WhyNotReady(), "a belongs to cluster 00000007 and b to cluster 00000008"));
+    EXPECT_EQ(std::ranges::count(events_, Event::Kind::kCopyDropped, &Event::kind), 1);
+    EXPECT_EQ(Route(), "nowhere");
+    Kill("b");
+    EXPECT_EQ(AwaitFeeder("a"), role == protocol::Role::kReplica);
+    scripts_["b"] = {.status = {.knows_level = 3}};
+    EXPECT_TRUE(AdvanceUntil([&] { return replica_->copy() != nullptr; }, 5'000));
+  }
+}
+
+TEST_F(ChoiceOfUpstream, IgnoresTheRemainsOfAnotherCluster) {
+  scripts_["a"].status.leader = "";
+  Start();
+  Break(Last(kCredit));
+  EXPECT_TRUE(AwaitFeeder("a", 20)) << "its own cluster needs no leader";
+  scripts_ = {{"b", {.status = {.cluster = ClusterId(8), .knows_level = 3}}}};
+  Start();
+  EXPECT_EQ(statistics().upstream, "a");
+  Kill("a");
+  Mark();
+  NextEvent();
+  EXPECT_TRUE(Has(NextEvent(), "b has no data of this cluster, and knows no leader"));
+  EXPECT_EQ(Route(), "nowhere");
+  scripts_["b"].status.leader = "n1";
+  EXPECT_TRUE(Has(Next(kProbe, 1'000), "b@")) << "it was restored, and a is gone";
+}
+
+TEST_F(ChoiceOfUpstream, DropsTheCopyWhenItsAccessTokenWasRefusedForAWholeRound) {
+  const Error denied = Unavailable(Reason::kAccessDenied);
+  Start();
+  for (int i = 0; i < 3; ++i) {
+    Send(Get("x"), LostAt(9));
+    Give(ConnectionLost{Last(kForward).connection, "no", /*access_denied=*/true});
+    EXPECT_EQ(events_.back().text, "the upstream a refuses the access token of this replica: no");
+    EXPECT_EQ(events_.back().kind, Event::Kind::kUpstreamLost);
+    Answer(Last(kForward), Error());
+    ASSERT_TRUE(AwaitFeeder("a", 20));
+  }
+  scripts_["a"].replies[kStatus] = scripts_["b"].replies[kStatus] = denied;
+  const int64_t write = Send(Put());
+  Feed(denied);
+  EXPECT_EQ(Result(write), "error 13") << "all connections are closed";
+  Mark();
+  EXPECT_TRUE(Has(NextEvent(), "a refuses"));
+  EXPECT_EQ(events_.back().kind, Event::Kind::kMisconfigured);
+  EXPECT_TRUE(Has(NextEvent(), "b refuses"));
+  EXPECT_TRUE(Has(NextEvent(0), "has dropped its copy, because its access token was refused"));
+}
+
+TEST_F(ChoiceOfUpstream, TakesCompactedForAnAcceptedAccessToken) {
+  Start();
+  scripts_["a"].replies[kSubscribe] = scripts_["b"].replies[kSubscribe] =
+      Unavailable(Reason::kCompacted);
+  Feed(Unavailable(Reason::kAccessDenied));
+  Advance(2'000);
+  EXPECT_NE(replica_->copy(), nullptr);
+}
+
+TEST_F(ChoiceOfUpstream, AsksNoOtherWhileALaggingFeederReachesALeader) {
+  Start();
+  Mark();
+  scripts_["a"].ignores = {kQuestion};
+  Advance(1'000);
+  EXPECT_EQ(Times(kCheck), "a@350 a@600 a@850");
+}
+
+TEST_F(ChoiceOfUpstream, RoutesAroundAFeederOnlyWhileThatReachesNoLeader) {
+  options_.upstreams = {"a", "b", "c"};
+  Start();
+  CutOff("a");
+  CutOff("b");
+  Advance(349);
+  EXPECT_EQ(Route(), "a");
+  Advance(1);
+  EXPECT_EQ(Route(), "c");
+  scripts_["b"] = {};
+  Advance(600);
+  EXPECT_EQ(Times(kCheck, "c"), "c@350 c@600 c@850");
+  EXPECT_EQ(Route(), "c");
+  scripts_["a"].replies.clear();
+  Advance(250);
+  EXPECT_EQ(Route(), "a");
+}
+
+TEST_F(ChoiceOfUpstream, RoutesToANewFeederOnlyWhenThatHasRenewed) {
+  options_.upstreams = {"a", "b", "c"};
+  scripts_["b"] = {.round_trip = Ms(2), .ignores = {kQuestion}};
+  Start();
+  Advance(10);
+  Kill("a");
+  ASSERT_TRUE(AwaitFeeder("b"));
+  EXPECT_EQ(Route(), "c");
+  AnswerAsUsual(Last(kQuestion));
+  EXPECT_EQ(Route(), "b");
+}
+
+TEST_F(ChoiceOfUpstream, GivesUpAHungOneEarlyOnlyIfAnotherCanTakeTheRetries) {
+  Start();
+  Advance(3'010);
+  scripts_["a"].hangs = true;
+  scripts_["b"].round_trip = Ms(10);
+  Try(Put());
+  EXPECT_EQ(Outcome(last_request_), "error 13 after 800");
+  EXPECT_EQ(NextEvent(), "800: the upstream a does not answer");
+  EXPECT_TRUE(Times(kCheck, "b").starts_with("b@200 ")) << Times(kCheck);
+  StartAnew();
+  scripts_["a"].hangs = true;
+  CutOff("b");
+  Try(Put());
+  EXPECT_EQ(Outcome(last_request_), "error 13 after 3200");
+}
+
+TEST_F(ChoiceOfUpstream, BlamesNobodyForItsOwnPauseOrForAReplyThatIsStillArriving) {
+  for (const bool pauses : {false, true}) {
+    StartAnew();
+    scripts_["a"].hangs = true;
+    Try(Put());
+    Advance(pauses ? 150 : 700);
+    if (pauses) now_ = now_ + Ms(550);
+    Give(BytesArrived{pauses ? 99 : Last(kForward).connection});
+    EXPECT_EQ(Outcome(last_request_), "error 13 after 1500");
+  }
+}
+
+TEST_F(ChoiceOfUpstream, KeepsAConnectionForItsOpenWrite) {
+  options_.upstreams = {"name"};
+  scripts_["name"].hangs = true;
+  Start();
+  Give(Resolved{0, {"a"}});
+  EXPECT_EQ(ConnectionsTo("name"), 0);
+  EXPECT_EQ(NextEvent(), "0: follows name");
+  Give(Resolved{0, {"b"}});
+  EXPECT_TRUE(Has(Next(kSubscribe), "b@"));
+  Send(Put());
+  Give(Resolved{0, {"c"}});
+  Break(Last(kCredit));
+  Advance(5'000);
+  EXPECT_EQ(events_.back().text, "follows name (c)");
+  EXPECT_EQ(ConnectionsTo("b"), 1);
+  Answer(Last(kForward), protocol::WriteOk());
+  EXPECT_EQ(Result(last_request_), "ok");
+  EXPECT_EQ(ConnectionsTo("b"), 0);
+}
+
+TEST_F(ChoiceOfUpstream, SpreadsReplicasOverTheAddressesOfAName) {
+  std::set<std::string> chosen;
+  for (seed_ = 1; seed_ <= 20; ++seed_) {
+    Start();
+    Give(Resolved{1, {"b1"}});
+    EXPECT_EQ(Times(kSubscribe), "a@0");
+    Give(Resolved{0, {"a1", "a2", "a3"}});
+    chosen.insert(Last(kSubscribe).upstream);
+    Mark();
+    Give(Resolved{0, {"a3", "a2", "a1"}});
+    Advance(100);
+    EXPECT_EQ(Times(kStatus), "");
+  }
+  EXPECT_EQ(chosen, (std::set<std::string>{"a1", "a2", "a3"}));
+}
+
+// The replica follows b, and a has just begun its probation.
+class GoingBack : public ChoiceOfUpstream {
+ protected:
+  GoingBack() {
+    options_.prefix = Quoted("x");
+    Start();
+    LeaveA();
+  }
+  void LeaveA() {
+    Feed(Unavailable(Reason::kOverloaded));
+    EXPECT_TRUE(AwaitFeeder("b"));
+    Mark();
+  }
+  // The probation has up to three more seconds at random.
+  void ExpectTrialAfter(int64_t ms) {
+    EXPECT_TRUE(Has(Next(kSubscribe), "a@"));
+    EXPECT_NEAR(Elapsed(), ms + 1'500, 1'500);
+  }
+};
+
+TEST_F(GoingBack, FollowsAProbationAndATrial) {
+  Advance(2'500);
+  EXPECT_EQ(Times(kQuestion, "a"), "a@1000 a@2000");
+  EXPECT_TRUE(
+      (All(kQuestion, "a").at(0).feed() == FeedRequest{.kind = FeedRequest::Kind::kFreshness,
+                                                       .prefix = Quoted("x"),
+                                                       .max_age = Ms(250)}));
+  scripts_["a"].ignores = {kSubscribe};
+  scripts_["a"].freshness.age = Ms(250);
+  ExpectTrialAfter(9'000);
+  const Sent trial = Last(kSubscribe);
+  EXPECT_TRUE(
+      (trial.feed() ==
+       FeedRequest{.prefix = Quoted("x"), .since = At(10), .resumes = true, .deltas = true}));
+  Push("x");
+  scripts_.clear();
+  AnswerAsUsual(trial);
+  EXPECT_EQ(statistics().upstream, "a");
+  EXPECT_EQ(statistics().upstream_changes, 2);
+  EXPECT_EQ(Last(kSubscribe).feed().since, At(11));
+  EXPECT_EQ(Times(kProbe) + Times(kStatus), "");
+  EXPECT_EQ(Route(), "a");
+}
+
+TEST_F(GoingBack, TakesLongerWhileTheUpstreamFlaps) {
+  for (const int64_t ms : {9'000, 18'000, 36'000, 36'000}) {
+    if (ms != 9'000) LeaveA();
+    ExpectTrialAfter(ms);
+  }
+  Advance(30'000);
+  LeaveA();
+  ExpectTrialAfter(9'000);
+}
+
+TEST_F(GoingBack, BeginsAgainAfterOneBadAnswer) {
+  const std::vector<ReplyBody> answers = {Error(), protocol::FreshnessOk(),
+                                          protocol::FreshnessOk{.age = Ms(251)},
+                                          protocol::FreshnessOk{.age = Ms(0), .chain = {64, "r"}}};
+  for (const ReplyBody& answer : answers) {
+    Advance(7'000);
+    scripts_["a"].replies[kQuestion] = answer;
+    Advance(1'000);
+    scripts_.clear();
+  }
+  EXPECT_EQ(Times(kSubscribe), "");
+  ExpectTrialAfter(33'000 + 9'000);
+}
+
+TEST_F(GoingBack, BeginsAgainAfterSilenceOrALostConnection) {
+  scripts_["a"].ignores = {kQuestion};
+  EXPECT_EQ(Next(kSubscribe, 15'000), "never");
+  EXPECT_EQ(Times(kQuestion, "a"), "a@1000");
+  Kill("a");
+  Advance(2'500);
+  EXPECT_EQ(Times(kStatus), "a@15000 a@16000 a@17000");
+  scripts_.clear();
+  Advance(7'500);
+  Break(Last(kStatus));
+  ExpectTrialAfter(26'000 + 9'000);
+}
+
+TEST_F(GoingBack, EndsATrialThatFailsOrGetsNoPage) {
+  scripts_["a"].ignores = {kSubscribe};
+  Next(kSubscribe);
+  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  EXPECT_EQ(ConnectionsTo("a"), 1);
+  Next(kSubscribe);
+  Advance(9'999);
+  EXPECT_EQ(ConnectionsTo("a"), 2);
+  Advance(1);
+  EXPECT_LT(ConnectionsTo("a"), 2);
+  Next(kSubscribe);
+  Break(All(kQuestion, "a").back());
+  AnswerAsUsual(Last(kSubscribe));
+  EXPECT_EQ(NextEvent(0), "never");
+}
+
+TEST_F(GoingBack, IsNotTriedWithAnUnsuitableUpstreamOrDuringALoad) {
+  scripts_["a"].status.knows_level = 2;
+  Start();
+  Advance(2'000);
+  EXPECT_EQ(Times(kQuestion, "a"), "");
+  StartAnew();
+  scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
+  LeaveA();
+  scripts_["b"].replies[kSubscribe] =
+      protocol::FeedOk{.after = 10, .position = At(10), .header = header_};
+  Feed(Unavailable(Reason::kCompacted));
+  ASSERT_TRUE(AwaitFeeder("b"));
+  EXPECT_TRUE(statistics().loading);
+  EXPECT_EQ(Next(kSubscribe, 15'000), "never");
+}
+
+}  // namespace
+}  // namespace tidemark::replica::scripted
