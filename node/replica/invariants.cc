@@ -10,6 +10,8 @@ void Replica::CheckInvariants() const {
   upstreams_.CheckInvariants(forwards_.size());
   subscription_.CheckInvariants();
   freshness_.CheckInvariants();
+  reads_.CheckInvariants();
+  forwards_.CheckInvariants();
 
   const size_t open = reads_.size() + forwards_.size();
   const size_t watches = reads_.watches() + forwards_.watches();

@@ -168,6 +168,7 @@ bundled_library(
         ":server",
         "//common/base",
         "//node/kv",
+        "//node/server/testing:queries",
         "//third_party:gtest_main",
     ],
     alwayslink = True,

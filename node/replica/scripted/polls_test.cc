@@ -149,6 +149,34 @@ TEST_F(PollAtReplica, AsksTheUpstreamForTheChangesThatAReloadHasSkipped) {
   EXPECT_EQ(Last(kForward).poll().watch.since, At(10));
 }
 
+TEST_F(PollAtReplica, WithNoPositionToFallBackOnDoesNotWaitSecondsForAConfirmation) {
+  ++upstream_index_;
+  EXPECT_EQ(Try(Poll({}, 0, {Ms(0)})), "forwarded after 100");
+  EXPECT_EQ(Try(Poll({}, 5'000, {Ms(0)})), "forwarded after 2000");
+  EXPECT_EQ(Last(kForward).poll().watch.since, At(10));
+  Advance(1'000);
+  EXPECT_EQ(Try(Poll({}, 5'000, {Ms(0)})), "forwarded after 100");
+}
+
+TEST_F(PollAtReplica, DoesNotWaitForACopyThatIsBeingReplaced) {
+  options_.upstreams = {"a", "b"};
+  scripts_["b"].ignores = {kSubscribe};
+  Start();
+  upstream_index_ = 20;
+  Feed(Unavailable(Reason::kCompacted));
+  Next(kSubscribe);
+  EXPECT_EQ(Try(Poll(At(10), 0)), "[] to 10 after 0");
+  EXPECT_EQ(Try(Poll(At(11), 0)), "forwarded after 0");
+  EXPECT_EQ(Try(Poll({}, 500)), "forwarded after 0");
+  Advance(200);
+  Answer(Last(kForward), ChangesUpTo(20));
+  EXPECT_EQ(Last(kForward).poll().watch.since, At(20));
+  Kill("a");
+  Kill("b");
+  Advance(1'000);
+  EXPECT_EQ(Try(Poll({}, 0)), "[] to 10 after 0") << "in an outage there is nothing better";
+}
+
 TEST_F(PollAtReplica, EndsWhenItsClientLeaves) {
   ++upstream_index_;
   for (const char* const client : {"c1", "c2", "c3"}) {
@@ -283,6 +311,110 @@ TEST_F(ForwardedPoll, LeavesOutWhatABareIndexHasSeen) {
   EXPECT_EQ(Asked(), "12 for 2900");
   Answer(Last(kForward), ChangesUpTo(20, {13, 14}));
   EXPECT_EQ(Result(poll), "[14] to 20");
+}
+
+// A poll without a position, and the writes that arrive after it.
+class PollBeforeWrites : public ForwardedPoll {
+ protected:
+  void StartWithoutACopy() {
+    scripts_["a"].ignores = {kSubscribe};
+    Start();
+  }
+  Sent Pass(RequestBody body, const Token& token = {}) {
+    SendWhole({{.in_session = token.has_value()}, std::move(body), token});
+    return Last(kForward);
+  }
+  void Commit(const Sent& write, uint64_t index) {
+    Answer(write, protocol::WriteOk{Index(index)},
+           write.request.from.in_session ? At(index) : Token());
+  }
+};
+
+TEST_F(PollBeforeWrites, BeginsBeforeTheFirstOfThemInAnyOrderOfReplies) {
+  for (const bool has_copy : {true, false}) {
+    std::string order = "012";
+    do {
+      has_copy ? Start() : StartWithoutACopy();
+      const Sent sent[] = {Pass(Poll({}, 0)), Pass(Put()), Pass(Put())};
+      Mark();
+      for (const char next : order) {
+        EXPECT_EQ(Times(kForward), "") << order;
+        next == '0' ? Answer(sent[0], ChangesUpTo(30))
+                    : Commit(sent[next - '0'], next == '1' ? 25 : 21);
+      }
+      EXPECT_EQ(Asked(), "20 for 0") << order;
+      EXPECT_EQ(Last(kForward).poll().watch.since, At(20));
+    } while (std::ranges::next_permutation(order).found);
+  }
+}
+
+TEST_F(PollBeforeWrites, IgnoresThoseThatCameBeforeItOrAfterItsPresentOrFailed) {
+  EXPECT_FALSE(Pass(Put()).request.from.in_session);
+  const Sent older = Pass(Poll({}, 0));
+  const Sent earlier[] = {Pass(Put()), Pass(Put())};
+  const Sent poll = Pass(Poll({}, 500));
+  const Sent refused = Pass(Put());
+  Pass(Get("x"));
+  Commit(earlier[1], 15);
+  Answer(poll, ChangesUpTo(40, {31}));
+  Pass(Put());
+  Answer(refused, Error{.code = ErrorCode::kPreconditionFailed});
+  EXPECT_EQ(Asked(), "30 for 500");
+  Answer(older, ChangesUpTo(10));
+  EXPECT_EQ(Result(2), "[] to 10") << "no later write can be before the copy's position";
+  const Sent last = Pass(Poll({}, 0));
+  Commit(Pass(Put()), 50);
+  Answer(last, ChangesUpTo(50, {50}));
+  EXPECT_EQ(Result(last_request_ - 1), "[50] to 50");
+}
+
+TEST_F(PollBeforeWrites, BeginsWhereItHasArrivedIfAnOutcomeIsOpenOrOld) {
+  for (const uint64_t seen : {8, 12}) {
+    for (const int outcome : {0, 1, 2}) {
+      Start();
+      const Sent poll = Pass(Poll({}, 3'000), At(seen));
+      const Sent write = Pass(Put());
+      Answer(poll, ChangesUpTo(30));
+      if (outcome == 0) Next(kForward);
+      if (outcome == 1) Answer(write, Error{.code = ErrorCode::kIndefinite});
+      if (outcome == 2) Commit(write, 4);
+      EXPECT_EQ(Asked(), Concat(seen == 8 ? 10 : 12, " for ", outcome == 0 ? 2'000 : 3'000));
+    }
+  }
+}
+
+TEST_F(PollBeforeWrites, MakesUpNoTokenInATermThatTheCopyLacks) {
+  const auto in_new_term = [](uint64_t index) { return protocol::Session{7, index, 2, 22}; };
+  struct Row {
+    uint64_t written;
+    Token token;
+    protocol::Session begins;
+  };
+  // The present is 30, in a page that ends at 40.
+  for (const Row& row : {Row{25, in_new_term(25), in_new_term(24)},
+                         {25, in_new_term(26), At(10)},
+                         {35, in_new_term(35), in_new_term(34)},
+                         {41, {}, in_new_term(40)}}) {
+    Start();
+    const Sent poll = Pass(Poll({}, 0));
+    const Sent write = Pass(Put());
+    protocol::ChangesOk present = ChangesUpTo(40, {31});
+    present.page.since = in_new_term(40);
+    Answer(poll, present);
+    Answer(write, protocol::WriteOk{Index(row.written)}, row.token);
+    EXPECT_EQ(Last(kForward).poll().watch.since, row.begins) << row.written;
+  }
+}
+
+TEST_F(PollBeforeWrites, WithoutACopyWaitsAsLongAsTheWrite) {
+  StartWithoutACopy();
+  const Sent poll = Pass(Poll({}, 0));
+  Advance(7);
+  Pass(Put());
+  Answer(poll, ChangesUpTo(30));
+  Mark();
+  EXPECT_TRUE(Has(Outcome(1), "after 9993"));
+  EXPECT_TRUE(Has(std::get<Error>(replies_[1].body).text, "cannot tell where"));
 }
 
 }  // namespace

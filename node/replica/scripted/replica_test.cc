@@ -81,6 +81,35 @@ TEST_F(ReplicaItself, HasTheStatusOfItsCopy) {
   EXPECT_EQ(status(false).leader, "");
 }
 
+TEST_F(ReplicaItself, AsksForTheDataLimitEachSecondAndSoonAfterAnEntryWithoutChanges) {
+  for (const char* const prefix : {R"("x")", ""}) {
+    options_.prefix = prefix;
+    Start();
+    Push("x");
+    Feed(protocol::FeedOk{.after = 11, .position = At(12), .ticks = {{12}}});
+    Advance(1'010);
+    Feed(protocol::FeedOk{12, At(13)});
+    Advance(1'100);
+    EXPECT_EQ(Times(kStatus), *prefix == 0 ? "a@0 a@1000 a@1100 a@2100" : "a@0 a@1000 a@2000");
+    upstream_index_ = 10;
+  }
+  scripts_["a"].ignores = {kStatus};
+  Next(kStatus);
+  EXPECT_EQ(Next(kStatus, 2'500), "never");
+  Send(Put());
+  Answer(Last(kForward), protocol::WriteOk());
+  EXPECT_EQ(Result(last_request_), "ok");
+  Answer(Last(kStatus), protocol::StatusOk{.max_data_bytes = 900});
+  Send(protocol::StatusRequest());
+  EXPECT_EQ(std::get<protocol::StatusOk>(reply().body).max_data_bytes, 900);
+  EXPECT_EQ(std::get<protocol::StatusOk>(reply().body).data_bytes, 104);
+  scripts_.clear();
+  Break(Last(kStatus));
+  Next(kSubscribe);
+  Mark();
+  EXPECT_EQ(Next(kStatus), "a@1000");
+}
+
 TEST_F(ReplicaItself, IsReadyWhileItsCopyMeetsTheBound) {
   Start();
   Kill("a");

@@ -29,7 +29,7 @@ TEST_F(ChoiceOfUpstream, TakesTheFirstAndThenLeavesTheOthersAlone) {
   EXPECT_TRUE(AdvanceUntil([&] { return ConnectionsTo("b") == 0; }));
   EXPECT_EQ(Elapsed(), 2'300);
   Advance(5'000);
-  EXPECT_EQ(Times(kStatus) + Times(kCheck) + Times(kPing, "a"), "");
+  EXPECT_EQ(Times(kStatus, "b") + Times(kCheck) + Times(kPing, "a"), "");
   EXPECT_EQ(Route(), "a");
 }
 
@@ -329,7 +329,7 @@ TEST_F(GoingBack, FollowsAProbationAndATrial) {
   EXPECT_EQ(statistics().upstream, "a");
   EXPECT_EQ(statistics().upstream_changes, 2);
   EXPECT_EQ(Last(kSubscribe).feed().since, At(11));
-  EXPECT_EQ(Times(kProbe) + Times(kStatus), "");
+  EXPECT_EQ(Times(kProbe) + Times(kStatus, "a"), "");
   EXPECT_EQ(Route(), "a");
 }
 
@@ -363,10 +363,10 @@ TEST_F(GoingBack, BeginsAgainAfterSilenceOrALostConnection) {
   EXPECT_EQ(Times(kQuestion, "a"), "a@1000");
   Kill("a");
   Advance(2'500);
-  EXPECT_EQ(Times(kStatus), "a@15000 a@16000 a@17000");
+  EXPECT_EQ(Times(kStatus, "a"), "a@15000 a@16000 a@17000");
   scripts_.clear();
   Advance(7'500);
-  Break(Last(kStatus));
+  Break(All(kStatus, "a").back());
   ExpectTrialAfter(26'000 + 9'000);
 }
 
