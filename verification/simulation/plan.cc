@@ -103,20 +103,21 @@ void DrawClientBehavior(const Settings& settings, Plan* plan) {
 // Snapshots are so frequent that a run has many, and pieces so small that a snapshot has many.
 void DrawSnapshots(const Settings& settings, server::Options* options) {
   Random random = Chance(settings.seed, 11, 0);
-  if (ChancePercent(&random, 30)) return;
+  if (ChancePercent(&random, 25)) return;
   options->snapshot_log_bytes = static_cast<uint64_t>(random.Between(1'000, 50'000));
   options->raft.keep_log_bytes = static_cast<uint64_t>(random.Between(0, 10'000));
   options->raft.max_log_bytes =
       options->raft.keep_log_bytes + static_cast<uint64_t>(random.Between(1, 50'000));
   options->raft.snapshot_piece_bytes = static_cast<uint64_t>(random.Between(100, 10'000));
   options->raft.snapshot_window = static_cast<size_t>(random.Between(1, 4));
-  if (!ChancePercent(&random, 30)) return;
-  // The states are tiny, so it takes a large percentage for the log to leave memory.
+  if (!ChancePercent(&random, 80)) return;
+  // Most seeds run the default mode, as without --snapshot-log-bytes. The states are tiny, so it
+  // takes a large percentage for the log to leave memory.
   options->snapshot_state_percent = static_cast<uint64_t>(random.Between(1'000, 20'000));
   options->snapshot_log_bytes = static_cast<uint64_t>(random.Between(300, 3'000));
   options->raft.keep_log_bytes = options->snapshot_log_bytes / 4;
   options->raft.max_log_bytes = options->snapshot_log_bytes * 2;
-  options->raft.log_on_disk = ChancePercent(&random, 80);
+  options->raft.log_on_disk = ChancePercent(&random, 95);
 }
 
 void DrawTimes(Random* random, server::Options* options) {

@@ -67,6 +67,8 @@ struct ReplicaPlan {
   int64_t delay_us = 0;          // in addition, each way
   int64_t bytes_per_second = 0;  // zero: there is no limit
   uint64_t large_from = 0;       // with a limit, the first change from this index on counts as 1 MB
+  // What all its upstreams but the last do after the faults.
+  enum class Others { kWork, kAreSilent, kSendNoPages } others = Others::kWork;
 };
 
 // What becomes slow, and stays so.

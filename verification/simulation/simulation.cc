@@ -302,6 +302,9 @@ void Simulation::SendRequest(Attempt* attempt, Random* random) {
 }
 
 void Simulation::Arrive(Attempt* attempt) {
+  clients_.Arrived(*attempt);
+  if (attempt->replica && !attempt->asks_fate && Writes(attempt->call->function))
+    replicas_->PollBefore(*attempt->replica, attempt->call);
   if (attempt->replica) return Hand(*attempt->replica, clients_.Request(*attempt));
   Machine* const machine = &machines_[static_cast<size_t>(attempt->node)];
   if (!machine->up()) return;

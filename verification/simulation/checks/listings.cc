@@ -1,9 +1,12 @@
 // Compares the pages of scans, batch reads and changes with what the log produces.
 #include <algorithm>
+#include <span>
 #include <tuple>
+#include <variant>
 
 #include "common/base/concat.h"
 #include "verification/simulation/clients/clients.h"
+#include "verification/simulation/replicas/replica_counters.h"
 #include "verification/simulation/units.h"
 
 namespace tidemark::simulation {
@@ -189,11 +192,7 @@ void Clients::ChangesSeen(Call* call, const protocol::ChangesOk& ok, const proto
   counters_.changes += page.changes.size();
   CheckChanges(*call, page);
   CheckWait(*call, page, sent_us);
-  // A bound counts back from the reply, except that none can be linearizable as of its reply.
-  const bool linearizable = ok.bounds.max_staleness == Duration();
-  if (page.complete) {
-    CheckPresent(call, page.since, reply, linearizable ? call->invoked_us : sent_us);
-  }
+  CheckComplete(call, ok, reply, sent_us);
   check::Details& details = *history_.MutableDetails(&Recorded(*call));
   details.complete = page.complete;
   for (const protocol::Change& change : page.changes) {
@@ -203,14 +202,53 @@ void Clients::ChangesSeen(Call* call, const protocol::ChangesOk& ok, const proto
   Finish(call, check::Outcome::kOk, page.since.index);
 }
 
+// `complete` claims that the page ends at the state of its server, and that this is fresh.
+void Clients::CheckComplete(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
+                            int64_t sent_us) {
+  const protocol::ChangePage& page = ok.page;
+  const auto* const follower = std::get_if<protocol::ServedByFollower>(&ok.served);
+  if (follower != nullptr) {
+    const uint64_t applied = follower->follower_applied_index.value();
+    // A page is also incomplete if it is too old, or takes the place of an error.
+    const bool has_excuse = !page.complete && (ok.bounds.max_staleness > Duration() || !IsCalm());
+    if (page.complete != (page.since.index == applied) && !has_excuse) {
+      return Fail(*call, "changes",
+                  Concat("got changes up to index ", page.since.index, " of ", applied,
+                         page.complete ? " as complete" : " as incomplete"));
+    }
+  }
+  if (!page.complete) return;
+  // A bound counts back from the reply, except that none can be linearizable as of its reply.
+  int64_t as_of_us = sent_us;
+  if (ok.bounds.max_staleness == Duration()) {
+    as_of_us = call->invoked_us;
+    // A poll that has waited in vain is confirmed again. `waited_ms` counts from then, by a clock
+    // that may be a tenth too slow.
+    if (follower != nullptr && page.changes.empty())
+      as_of_us = std::max(as_of_us, sent_us - (follower->waited_ms + 2) * kMs * 10 / 9);
+  }
+  CheckPresent(call, page.since, reply, as_of_us);
+}
+
+// The server chooses where the present is, but within limits.
+uint64_t Clients::BeginningOf(const Call& poll, const protocol::ChangePage& page) const {
+  uint64_t after = page.changes.empty() ? page.since.index : page.changes.front().index - 1;
+  // It covers every later write through the same node or replica.
+  for (const Call* const later : std::span(arrivals_).subspan(poll.arrival + 1)) {
+    if (later->executed_at != 0 && later->arrivals == 1 && later->arrived_at == poll.arrived_at)
+      after = std::min(after, later->executed_at - 1);
+  }
+  // It reports nothing that is older than its bound, unless some answer was overdue.
+  if (IsCalm() && !IsReplica(poll.arrived_at) && !page.changes.empty())
+    after = std::max(after, FreshIndex(poll, poll.invoked_us));
+  return std::max(after, Min(poll));
+}
+
 void Clients::CheckChanges(const Call& call, const protocol::ChangePage& page) {
   const protocol::Watch& watch = call.extras->watch;
   const uint64_t last = page.since.index;
   uint64_t after = watch.since ? watch.since->index : 0;
-  if (!watch.since && !watch.from_start) {
-    // The node chose where the present is, but the session has seen its own past.
-    after = std::max(page.changes.empty() ? last : page.changes.front().index - 1, Min(call));
-  }
+  if (!watch.since && !watch.from_start) after = BeginningOf(call, page);
   const auto fail = [&](const std::string& text) {
     Fail(call, "changes", Concat("got changes from index ", after, " to ", last, " that ", text));
   };

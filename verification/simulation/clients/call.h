@@ -70,6 +70,11 @@ struct Call {
   bool fate_asked = false;  // a request for its fate was sent
   bool cancelled = false;   // a fate reply says that it was cancelled
 
+  // Of its requests that have reached a node or replica: how many, and where and when the last one.
+  int arrivals = 0;
+  int arrived_at = 0;
+  size_t arrival = 0;  // its place among the arrivals of all calls
+
   bool finished = false;     // the client has its answer or has stopped waiting
   bool former = false;       // it had finished when its history was replaced by another
   bool failed = false;       // the client was told that it did not happen and never will

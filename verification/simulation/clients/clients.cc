@@ -235,6 +235,14 @@ Call* Clients::WrittenBy(const safety::ReferenceExecutor::Entry& entry) {
   return known == at_.end() ? nullptr : attempts_[known->second].call;
 }
 
+void Clients::Arrived(const Attempt& attempt) {
+  Call* const call = attempt.call;
+  ++call->arrivals;
+  call->arrived_at = attempt.replica.value_or(attempt.node);
+  call->arrival = arrivals_.size();
+  arrivals_.push_back(call);
+}
+
 void Clients::Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry) {
   committed_us_.resize(std::max(committed_us_.size(), index), time_.now_us);
   for (const auto& [key, kind] : entry.changes) {

@@ -81,6 +81,8 @@ class Clients {
   // Returns the request that `attempt` sends to its node.
   protocol::ClientRequest Request(const Attempt& attempt) const;
 
+  // To be called when the request of `attempt` reaches its node or replica.
+  void Arrived(const Attempt& attempt);
   // To be called when `entry` was committed at `index`.
   void Committed(uint64_t index, const safety::ReferenceExecutor::Entry& entry);
   // To be called when the answer to `attempt` has reached the client.
@@ -256,6 +258,10 @@ class Clients {
   void BatchSeen(Call* call, const protocol::ScanOk& ok, const protocol::Reply& reply);
   void ChangesSeen(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
                    int64_t sent_us);
+  void CheckComplete(Call* call, const protocol::ChangesOk& ok, const protocol::Reply& reply,
+                     int64_t sent_us);
+  // Returns the index after which a poll without a position must have begun, given its `page`.
+  uint64_t BeginningOf(const Call& poll, const protocol::ChangePage& page) const;
   void CheckChanges(const Call& call, const protocol::ChangePage& page);
   void CheckWait(const Call& call, const protocol::ChangePage& page, int64_t sent_us);
   void RecordItem(protocol::Change::Kind kind, const std::string& key, const std::string& value,
@@ -284,6 +290,7 @@ class Clients {
   std::vector<Session> sessions_;
   std::deque<Call> calls_;
   std::deque<Attempt> attempts_;
+  std::vector<const Call*> arrivals_;
   absl::flat_hash_map<uint32_t, size_t> at_;              // indexes of attempts, by ordinal
   std::map<protocol::TaggedWriteName, Call*> by_name_;    // calls whose names are known
   absl::flat_hash_map<std::string, std::string> newest_;  // the last value written or tried, by key

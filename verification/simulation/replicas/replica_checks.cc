@@ -7,6 +7,14 @@
 #include "verification/simulation/replicas/replicas.h"
 
 namespace tidemark::simulation {
+namespace {
+
+// The page claims that nothing has changed from its beginning up to this index.
+uint64_t QuietTo(const protocol::ChangePage& page) {
+  return page.changes.empty() ? page.since.index : page.changes.front().index - 1;
+}
+
+}  // namespace
 
 std::vector<int> Replicas::Connected(const std::array<bool, kMaxNodes>& healthy) const {
   std::vector<int> connected;
@@ -16,7 +24,10 @@ std::vector<int> Replicas::Connected(const std::array<bool, kMaxNodes>& healthy)
   };
   for (size_t round = 0; round < hosts_.size(); ++round) {
     for (const Host& host : hosts_) {
-      if (!feeds(host.endpoint) && std::ranges::any_of(host.plan->upstreams, feeds)) {
+      const auto is_good = [&](int upstream) {
+        return feeds(upstream) && !host.StaysBad(upstream);
+      };
+      if (!feeds(host.endpoint) && std::ranges::any_of(host.plan->upstreams, is_good)) {
         connected.push_back(host.endpoint);
       }
     }
@@ -106,9 +117,7 @@ void Replicas::JudgePoll(Host* host, const protocol::Reply& reply) const {
   const std::optional<uint64_t> begun_by = std::exchange(host->poll, {})->begun_by;
   const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body);
   if (ok == nullptr || !begun_by || former_) return;
-  const protocol::ChangePage& page = ok->page;
-  const uint64_t quiet_to =
-      page.changes.empty() ? page.since.index : page.changes.front().index - 1;
+  const uint64_t quiet_to = QuietTo(ok->page);
   for (uint64_t index = *begun_by + 1; index <= std::min(quiet_to, world_.reference.last_index());
        ++index) {
     if (world_.reference.at(index).changes.empty()) continue;
@@ -116,6 +125,28 @@ void Replicas::JudgePoll(Host* host, const protocol::Reply& reply) const {
         "changes",
         Concat("a long poll at ", host->name, " has missed the change at index ", index));
   }
+}
+
+// The clients' own polls seldom have a write so close behind them that it can overtake them.
+void Replicas::PollBefore(int endpoint, const Call* write) {
+  if (write->ordinal % 3 != 0) return;
+  protocol::ChangesRequest poll{.max_wait = Duration::Millis(write->ordinal % 2 == 0 ? 0 : 200)};
+  if (write->ordinal % 5 != 0) poll.bounds.max_staleness = Duration();
+  Ask(endpoint, {{kPollerBeforeWrite, std::ssize(polled_writes_)}, poll});
+  polled_writes_.push_back(write);
+}
+
+void Replicas::JudgePollBeforeWrite(const Host& host, const protocol::Reply& reply) const {
+  const Call& write = *polled_writes_[static_cast<size_t>(reply.to.request)];
+  const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body);
+  // A write that was sent twice may have taken another way.
+  if (ok == nullptr || former_ || write.arrivals > 1 || write.executed_at == 0) return;
+  if (QuietTo(ok->page) < write.executed_at ||
+      world_.reference.at(write.executed_at).changes.empty())
+    return;
+  world_.safety_checker->Fail("changes",
+                              Concat("a poll at ", host.name, " has missed the write at index ",
+                                     write.executed_at, ", which arrived there after it"));
 }
 
 bool Replicas::ServesAtOnce(Host* host) const {

@@ -109,8 +109,13 @@ void Replicas::Put(uint32_t number, Happening direction, Message&& message) {
   if (world_.plan.feeds_as_json) CheckCodec(message);
   Link& link = links_.at(number);
   Lane& lane = direction == Happening::kUp ? link.up : link.down;
-  if (link.hangs) return;
   Host* const host = &HostAt(link.from);
+  if (healed_ && host->StaysBad(link.to)) {
+    const auto* const reply = std::get_if<protocol::Reply>(&message.what);
+    const bool is_page = reply != nullptr && std::holds_alternative<protocol::FeedOk>(reply->body);
+    if (is_page || host->plan->others == ReplicaPlan::Others::kAreSilent) link.hangs = true;
+  }
+  if (link.hangs) return;
   message.begins_us = message.arrives_us += host->plan->delay_us;
   if (const int64_t rate = host->plan->bytes_per_second; rate != 0) {
     message.begins_us = std::max(message.begins_us, lane.busy_until_us);

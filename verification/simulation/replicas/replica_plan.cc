@@ -57,6 +57,9 @@ void DrawReplicas(const Settings& settings, Plan* plan) {
       if (std::ranges::count(replica.upstreams, upstream) == 0)
         replica.upstreams.push_back(upstream);
     }
+    Random own = Chance(settings.seed, 52, static_cast<uint64_t>(i));
+    if (settings.faults != kNoFaults)
+      replica.others = static_cast<ReplicaPlan::Others>(own.Between(0, 2));
   }
   if (settings.faults == kNoFaults || ChancePercent(&random, 60)) return;
   ReplicaPlan& distant = plan->replicas[static_cast<size_t>(random.Between(0, count - 1))];

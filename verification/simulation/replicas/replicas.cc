@@ -182,6 +182,8 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
     }
     if (reply.to.client == kPoller) {
       JudgePoll(host, reply);
+    } else if (reply.to.client == kPollerBeforeWrite) {
+      JudgePollBeforeWrite(*host, reply);
     } else if (IsFromReplica(reply.to)) {
       Replied(std::move(reply), origin);
     } else {

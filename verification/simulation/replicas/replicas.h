@@ -19,6 +19,7 @@
 #include "node/replica/replica.h"
 #include "verification/safety/reference_executor.h"
 #include "verification/safety/safety_checker.h"
+#include "verification/simulation/clients/call.h"
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/machines/machine.h"
 #include "verification/simulation/plan.h"
@@ -67,6 +68,8 @@ class Replicas {
   void Pass(const Event& event);
   // A request arrives at the replica `endpoint`.
   void Ask(int endpoint, protocol::ClientRequest&& request);
+  // `write` is about to arrive there. Some writes get a poll just before them, which must see them.
+  void PollBefore(int endpoint, const Call* write);
   // A node or replica answers a replica. REQUIRES: IsFromReplica(reply.to).
   void Replied(protocol::Reply&& reply, Origin origin);
   // The process of a node or replica has ended, and with it its connections.
@@ -78,7 +81,8 @@ class Replicas {
 
   // A fault of this kind has begun at a node. It may hit a replica too.
   void Inject(InjectionKind kind, Random* random);
-  // From now on all replicas run, and their connections are perfect.
+  // From now on all replicas run, and their connections are perfect, except for
+  // ReplicaPlan::others.
   void Heal();
   // To be called before the reference executor gets another history.
   void HistoryIsReplaced() { former_ = world_.reference.past(); }
@@ -120,6 +124,10 @@ class Replicas {
     std::optional<Poll> poll;
     // Without the requests of feeds and the checks of upstreams, which need never end.
     std::set<protocol::ClientRef> unanswered;
+
+    bool StaysBad(int upstream) const {
+      return plan->others != ReplicaPlan::Others::kWork && upstream != plan->upstreams.back();
+    }
   };
 
   struct Ended {};
@@ -149,6 +157,7 @@ class Replicas {
   enum class Happening : uint32_t { kStart, kWake, kUp, kDown, kPollHasBegun };
   static constexpr uint32_t kHappenings = 5;
   static constexpr char kPoller[] = "long poll";
+  static constexpr char kPollerBeforeWrite[] = "watcher";
 
   int64_t now_us() const { return world_.time->now_us; }
   Host& HostAt(int endpoint) { return hosts_[static_cast<size_t>(endpoint - kMaxNodes)]; }
@@ -187,11 +196,13 @@ class Replicas {
   void BeginPoll(Host* host);
   void PollHasBegun(Host* host) const;
   void JudgePoll(Host* host, const protocol::Reply& reply) const;
+  void JudgePollBeforeWrite(const Host& host, const protocol::Reply& reply) const;
   bool ServesAtOnce(Host* host) const;
 
   const World world_;
   std::vector<Host> hosts_;
   std::map<uint32_t, Link> links_;
+  std::vector<const Call*> polled_writes_;  // by the numbers of their polls
   uint32_t next_link_ = 1;
   bool healed_ = false;
   std::optional<safety::Past> former_;
