@@ -48,9 +48,6 @@ CLI::Option* AddChoice(CLI::App* app, const std::string& name, Value* value,
       ->transform(CLI::IsMember(choices, CLI::ignore_case).description(""));
 }
 
-// Without --snapshot-log-bytes: the least distance between snapshots, and the log in memory.
-constexpr uint64_t kUsualLogBytes = uint64_t{16} << 20;
-
 // A snapshot is taken whenever the log has grown by `bytes`. Of the entries that the snapshot
 // replaces, up to a quarter of `bytes` is kept for peers that are slightly behind. For slower peers
 // more is kept, as long as the log has no more than twice `bytes`.
@@ -82,6 +79,11 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
                   "and drop the entries that it contains. By default: by the size of the state, "
                   "and at least 16 MiB")
       ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40));
+  // Hidden. It lets tests of crashes take many snapshots in the default mode, with little data.
+  app->add_option("--min-snapshot-log-bytes", flags->min_snapshot_log_bytes)
+      ->check(CLI::Range(uint64_t{64} << 10, uint64_t{1} << 40))
+      ->configurable(false)
+      ->group("");
   flags->forces =
       app->add_option(
              "--force-new-cluster", flags->force_new_cluster,
@@ -257,7 +259,7 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   options.max_waiting_reads = flags.max_waiting_reads;
   options.max_waiting_changes = flags.max_waiting_changes;
   options.change_history_bytes = flags.change_history_bytes;
-  LimitLog(flags.snapshot_log_bytes.value_or(kUsualLogBytes), &options);
+  LimitLog(flags.snapshot_log_bytes.value_or(flags.min_snapshot_log_bytes), &options);
   if (!flags.snapshot_log_bytes) options.snapshot_state_percent = 100;
   options.raft.log_on_disk = !flags.snapshot_log_bytes && !flags.data_dir.empty();
   return options;
@@ -274,7 +276,7 @@ host::StartOptions StartOptionsOf(const NodeFlags& flags) {
   if (!flags.snapshot_log_bytes) {
     // A recording begins with the snapshot and the whole log, or is given up if they do not fit.
     const uint64_t recorded = flags.recording.path.empty() ? 0 : flags.recording.max_bytes;
-    options.storage.resident_log_bytes = std::max(kUsualLogBytes, recorded);
+    options.storage.resident_log_bytes = std::max(flags.min_snapshot_log_bytes, recorded);
   }
   options.storage.change_history_bytes = flags.change_history_bytes;
   if (Forces(flags)) {

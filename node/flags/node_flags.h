@@ -24,6 +24,8 @@ struct NodeFlags {
   std::optional<uint64_t> snapshot_log_bytes;  // by default it follows the state
   std::string force_new_cluster;               // empty: the id was left out
   const CLI::Option* forces = nullptr;         // whether the flag was given; set by DescribeStorage
+  // Without snapshot_log_bytes: the least distance between snapshots, and the log in memory.
+  uint64_t min_snapshot_log_bytes = uint64_t{16} << 20;
   std::string on_rollback = "stop";
   std::string join;  // a cluster id, or empty
   std::string readmit = "auto";

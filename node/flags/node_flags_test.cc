@@ -31,6 +31,17 @@ TEST(NodeFlags, SnapshotsFollowTheStateUnlessTheirDistanceIsGiven) {
   EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, 0u);
 }
 
+TEST(NodeFlags, ASmallerLeastDistanceKeepsTheDefaultMode) {
+  NodeFlags flags{.data_dir = "data"};
+  CLI::App app;
+  DescribeStorage(&app, &flags);
+  app.parse("--min-snapshot-log-bytes 65536");
+  EXPECT_EQ(ServerOptionsOf(flags).snapshot_log_bytes, 65'536u);
+  EXPECT_EQ(ServerOptionsOf(flags).snapshot_state_percent, 100u);
+  EXPECT_TRUE(ServerOptionsOf(flags).raft.log_on_disk);
+  EXPECT_EQ(StartOptionsOf(flags).storage.resident_log_bytes, 65'536u);
+}
+
 TEST(NodeFlags, AStartKeepsAsManyChangesAsTheNode) {
   NodeFlags flags;
   flags.change_history_bytes = 512 << 20;

@@ -23,7 +23,7 @@ namespace tidemark::crash {
 namespace {
 
 constexpr int kOperations = 500;
-constexpr int kKeys = 40;
+constexpr int kKeys = 200;           // the state outgrows the log that stays in memory
 constexpr size_t kValueBytes = 400;  // enough to fill segments and to cause snapshots
 constexpr Duration kTimeout = Duration::Millis(60'000);
 constexpr int kCannotOpen = 3;
@@ -49,7 +49,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
                        "-e",     absl::StrCat("inject=fdatasync,fsync:error=EIO:when=", failing)};
   }
   for (const char* word : {program.c_str(), "--segment-bytes=65536", "--max-line-bytes=16384",
-                           "--snapshot-log-bytes=65536"}) {
+                           "--min-snapshot-log-bytes=65536"}) {
     options.command.emplace_back(word);
   }
   options.data_dir = dir;

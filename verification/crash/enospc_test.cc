@@ -37,7 +37,7 @@ cluster::WorldOptions HowToRun(const std::string& program, const std::string& di
   options.command = {program,
                      "--segment-bytes=65536",
                      "--max-line-bytes=16384",
-                     "--snapshot-log-bytes=262144",
+                     "--min-snapshot-log-bytes=65536",
                      "--bootstrap-delay-ms=1",
                      "--request-timeout-ms=1000",
                      "--election-timeout-ms",

@@ -17,7 +17,7 @@ from loopback import NODE, TIMEOUT, EndedError, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 LIBRARY = os.path.abspath(os.environ.get("FAILING_CALLS", "verification/crash/failing_calls.so"))
-SMALL = ["--segment-bytes", 1 << 18, "--max-line-bytes", 1 << 16, "--snapshot-log-bytes", 1 << 18]
+SMALL = ["--segment-bytes", 1 << 18, "--max-line-bytes", 1 << 16, "--min-snapshot-log-bytes", 1 << 18]
 
 
 def check_end(status, log):

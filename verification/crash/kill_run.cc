@@ -19,7 +19,7 @@ std::vector<std::string> Command(const std::string& program) {
   return {program,
           "--segment-bytes=65536",
           "--max-line-bytes=16384",
-          "--snapshot-log-bytes=65536",
+          "--min-snapshot-log-bytes=65536",
           "--heartbeat-ms=10",
           "--election-timeout-ms",
           "40",
@@ -180,6 +180,10 @@ absl::Status KillRun::KillSome() {
       if (client.asked() == name) client.Lost();
     }
   }
+  // Some stay down until the entries that they lack have left the leader's memory.
+  if (2 * victims.size() < names_.size() && random_.Between(1, 5) == 1) {
+    if (absl::Status served = ServeUntil(answers_ + 600); !served.ok()) return served;
+  }
   for (const std::string& name : victims) {
     absl::Status started = world_.Restart(name, cluster::World::Data::kKeep);
     if (!started.ok()) return started;
@@ -191,7 +195,10 @@ absl::Status KillRun::KillSome() {
 }
 
 const std::string& KillRun::AnyNode() {
-  return names_[static_cast<size_t>(random_.Between(0, static_cast<int64_t>(names_.size()) - 1))];
+  size_t at = random_.Next() % names_.size();
+  for (size_t left = names_.size(); left > 0 && !world_.Running(names_[at]); --left)
+    at = (at + 1) % names_.size();
+  return names_[at];
 }
 
 }  // namespace tidemark::crash

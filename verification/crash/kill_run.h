@@ -57,6 +57,7 @@ class KillRun {
   absl::Status TakeSeen();
   absl::Status Take(const cluster::Line& line);
   absl::Status KillSome();
+  // One that runs, if any does.
   const std::string& AnyNode();
 
   const KillOptions options_;
