@@ -53,6 +53,10 @@ std::string LazyReport::ToText(const NodeId& replica) const {
                        : std::string("the token new (index 0)"),
              ", and missed the write at index ", read.missed, "\n");
   }
+  if (expired > 0) {
+    ConcatTo(&text, "Reads of expired keys, which stay until the replica catches up: ", expired,
+             "\n");
+  }
   return Concat(text, "Reads without a token, which are correct but cost a trip to the leader: ",
                 without_token, "\n");
 }
@@ -108,15 +112,23 @@ const server::StoreView* LazyCopy::StateFor(const protocol::RequestBody& read, I
 void LazyCopy::NoteIfOutdated(const protocol::RequestBody& read, Index need) {
   const auto* const scan = std::get_if<protocol::ScanRequest>(&read);
   const protocol::FeedChange* missed = nullptr;
+  bool has_expired = false;
   for (const Queued& queued : queue_) {
     for (const protocol::FeedChange& change : queued.page.changes) {
       if (scan != nullptr ? IsSelected(scan->scan, change.key)
                           : change.key == std::get<protocol::RywReadRequest>(read).key) {
-        missed = &change;
+        if (change.kind == protocol::Change::Kind::kExpire) {
+          has_expired = true;
+        } else {
+          missed = &change;
+        }
       }
     }
   }
-  if (missed == nullptr) return;
+  if (missed == nullptr) {
+    report_.expired += has_expired ? 1 : 0;
+    return;
+  }
   ++report_.outdated;
   report_.latest.push_back({OneLine(missed->key, 200), need, missed->index});
   if (report_.latest.size() > kMaxListedReads) report_.latest.pop_front();

@@ -27,6 +27,7 @@ struct LazyReport {
   std::deque<OutdatedRead> latest;
   uint64_t outdated = 0;
   uint64_t without_token = 0;
+  uint64_t expired = 0;  // reads that missed only an expiry, which is in nobody's token
 
   std::string ToText(const NodeId& replica) const;
 };

@@ -50,6 +50,7 @@ struct Site {
   Duration max_staleness = Duration::Millis(1'000);  // of reads in a session that name none
   std::optional<Duration> stale_if_error;            // relaxes only that bound
   std::string prefix;                                // a replica's --prefix, or empty
+  bool is_lazy = false;                              // a replica's --lazy
 };
 
 }  // namespace tidemark::http

@@ -189,6 +189,7 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
     problem = "--lazy serves old data on purpose, and is for tests only: listen on 127.0.0.1";
   }
   options->http.prefix = flags.prefix;
+  options->http.is_lazy = replica.lazy;
   replica.max_staleness = Duration::Millis(flags.clients.http_max_staleness_ms);
   replica.follower_wait = Duration::Millis(flags.follower_wait_ms);
   replica.request_timeout = Duration::Millis(flags.request_timeout_ms);
