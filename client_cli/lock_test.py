@@ -53,6 +53,13 @@ class Lock(Served):
         self.assertEqual((holder.communicate(), holder.returncode), (("", ""), 7))
         self.assertEqual(self.client("count"), "0\n")
 
+    def test_the_conflict_exit_code_is_only_for_a_lock_that_is_held(self):
+        self.client("lock", "l", "--conflict-exit-code", "75", "--", "false", status=1)
+        self.client("write", "l", "theirs")
+        for code, status in ("75", 75), ("0", 0), ("256", 2), ("-1", 2):
+            options = "--max-wait", "0", "--conflict-exit-code", code
+            self.assertEqual(self.client("lock", "l", *options, "--", "echo", "ran", status=status), "")
+
     def test_mistakes_leave_no_lock(self):
         self.client("lock", "l", "--", "no-such-program", status=127)
         self.assertIn("cannot start no-such-program", self.errors)

@@ -88,10 +88,12 @@ absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
 absl::StatusOr<Command> ParseLock(Arguments& arguments) {
   LockAndRun lock;
   lock.words = arguments.TakeProgram();
-  arguments.KeepAsValues(1, {"--ttl", "--max-wait"});
+  arguments.KeepAsValues(1, {"--ttl", "--max-wait", "--conflict-exit-code"});
   lock.ttl = arguments.TakeTimeOption("--ttl").value_or(lock.ttl);
   if (lock.ttl.count() < 100) arguments.ReportError("--ttl must be at least 100ms");
   lock.max_wait = arguments.TakeTimeOption("--max-wait");
+  lock.conflict_exit_code =
+      arguments.TakeNumberOption("--conflict-exit-code", "an exit status", 255);
   arguments.RefuseOtherOptions();
   lock.name = arguments.Text("the name");
   return arguments.Finish(std::move(lock));

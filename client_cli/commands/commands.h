@@ -96,6 +96,7 @@ struct LockAndRun {
   std::chrono::milliseconds ttl = client::LockOptions().ttl;
   std::optional<std::chrono::milliseconds> max_wait = {};
   std::vector<std::string> words = {};  // of the program
+  std::optional<uint64_t> conflict_exit_code = {};
   bool operator==(const LockAndRun&) const = default;
 };
 struct Use {

@@ -202,7 +202,8 @@ const std::vector<CommandHelp>& AllCommands() {
        "ended,\n"
        "  and the status is 4.\n"
        "    --ttl TIME       the lock expires so long after this client has died (10s)\n"
-       "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"},
+       "    --max-wait TIME  fail if another holds the lock for so long; 0 tries once\n"
+       "    --conflict-exit-code N  the exit status of that failure (1)\n"},
       {"fate",
        {},
        "fate WRITER SEQ [TAG]",

@@ -111,6 +111,9 @@ LockExit HoldAndRun(const LockAndRun& command, client::Session session, const Pr
   if (const auto* failure = std::get_if<client::Failure>(&locked)) {
     out.ReportError(failure->reason.empty() ? "not_locked" : failure->reason,
                     failure->text + "; the command was not started", {});
+    if (failure->reason == "lock_held" && command.conflict_exit_code) {
+      return {static_cast<int>(*command.conflict_exit_code)};
+    }
     return {ExitStatusOf(*failure)};
   }
   auto& held = std::get<client::HeldLock>(locked);
