@@ -35,6 +35,13 @@ bool IsClientIdForgotten(const AttemptsResult& result) {
   return result.sent == 1 && result.reply && IsForgotten(result.reply->typed);
 }
 
+// Another process writes under the same client id, as after both were resumed from one memory
+// snapshot. The write had no effect.
+bool IsClientIdShared(const AttemptsResult& result) {
+  const protocol::Error* const error = result.reply ? ErrorIn(result.reply->typed) : nullptr;
+  return error != nullptr && error->reason == protocol::Reason::kSeqReused;
+}
+
 bool HasDeletedValue(const protocol::Reply& reply) {
   const auto* const txn = std::get_if<protocol::TxnOk>(&reply.body);
   return txn != nullptr && std::ranges::any_of(txn->ops, [](const protocol::TxnOp& op) {
@@ -281,7 +288,8 @@ void ClientCore::EndAttempts(Running* call, Time now, bool cancelled) {
   AttemptsResult result = call->attempts->Finish(now, cancelled);
   if (call->stage == Stage::kJudges) return TakeJudgement(call, std::move(result), now);
   if (call->stage == Stage::kGetsClientId) return TakeClientId(call, std::move(result), now);
-  if (!call->write || !IsClientIdForgotten(result) || call->has_new_client_id) {
+  const bool needs_client_id = IsClientIdForgotten(result) || IsClientIdShared(result);
+  if (!call->write || !needs_client_id || call->has_new_client_id) {
     return Finish(call, std::move(result), now);
   }
   writer_.Close(call->write->writer);

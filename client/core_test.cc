@@ -299,6 +299,14 @@ TEST_F(CoreTest, WhenOneWriteGetsNoClientIdTheNextOneTries) {
   EXPECT_EQ(endpoints_.now_ms(), 102);
 }
 
+TEST_F(CoreTest, AClientIdThatAnotherProcessUsesIsReplaced) {
+  OpenClientId();
+  endpoints_.Play("n1", {Replies{1, R"({"type": "error", "code": 12, "reason": "seq_reused"})"},
+                         Replies{1, kOpenOk}, Replies{1, kWriteOk}});
+  EXPECT_FALSE(IsError(Write().attempts.reply->typed));
+  EXPECT_EQ(endpoints_.TakeSent().size(), 3u);
+}
+
 TEST_F(CoreTest, AForgottenClientIdIsReplacedOnce) {
   endpoints_.Play("n1", {Replies{1, kOpenOk}, Replies{1, kForgotten}, Replies{1, kOpenOk},
                          Replies{1, kWriteOk}});
