@@ -193,9 +193,9 @@ class Python(Language, unittest.TestCase):
     WAITS = IMPORTS + "c = Cluster(); c.nodes[2].kill(); print(*c.addresses); sys.stdin.read()"
     CATCHES_UP = IMPORTS + """
 with Cluster(1, replicas=1, lazy_replicas=1) as c:
-    tidemark.Client(c.endpoints[0]).put("x", "there")
+    tidemark.Client(c.replicas[0].endpoint).put("x", "there")
     for _ in range(2):
-        print(tidemark.Client(c.endpoints[1]).get("x", session=tidemark.Session("new")) or "missing")
+        print(tidemark.Client(c.endpoints).get("x", session=tidemark.Session("new")) or "missing")
         c.catch_up()"""
     BAD_FLAG = IMPORTS + """
 try: Cluster(flags=["--no-such-flag"], timeout=1e6)
@@ -231,6 +231,24 @@ import tidemark
 def test_write(tidemark_cluster): tidemark.Client(tidemark_cluster.endpoints).put("x", 1)
 def test_read(tidemark_cluster): assert tidemark.Client(tidemark_cluster.endpoints).get("x") == 1""")
         self.assertIn("2 passed", self.call("python3", "-m", "pytest", "test_shared.py"))
+
+    def test_a_shared_cluster_without_lazy_replicas_refuses_the_marker(self):
+        tests, _, conftest = self.examples
+        (self.app / "test_shared.py").write_text(conftest.replace(", lazy_replicas=1", "") + tests)
+        said = self.call("python3", "-m", "pytest", "test_shared.py", "-k", "next", status=1)
+        self.assertIn("ignores the marker", said)
+
+    def test_the_runner_for_django(self):
+        need("python3", "-c", "import django")
+        (self.app / "runner.py").write_text(*blocks("Django"))
+        (self.app / "lost.py").write_text("""
+import unittest, tidemark.django
+SECRET_KEY, TEST_RUNNER = "secret", "runner.Runner"
+class Lost(unittest.TestCase):
+    def test(self):
+        tidemark.django.client().put("theme", "dark")
+        assert tidemark.django.client().get("theme", session=tidemark.Session("new"))""")
+        self.assertRegex(self.call("python3", "-m", "django", "test", "--settings=lost", "lost", status=1), MISSED)
 
     def test_the_examples_of_readme(self):
         application, test = readme_blocks("python")
@@ -277,9 +295,9 @@ class JavaScript(Language, unittest.TestCase):
     CATCHES_UP = IMPORTS + """
       import { Session } from "tidemark";
       const c = await startCluster({ nodes: 1, replicas: 1, lazyReplicas: 1 });
-      await new Client(c.endpoints[0]).put("x", "there");
+      await new Client(c.replicas[0].endpoint).put("x", "there");
       for (const _ of [1, 2]) {
-        console.log(await new Client(c.endpoints[1]).get("x", { session: new Session("new") }) ?? "missing");
+        console.log(await new Client(c.endpoints).get("x", { session: new Session("new") }) ?? "missing");
         await c.catchUp();
       }
       await c.report({ clear: true });

@@ -6,6 +6,7 @@
 #   guard.sh remove DIR        removes DIR when stdin ends
 #
 # The stdout of each `run` is the stdin of `remove`. So DIR is removed only when no command can write to it any more.
+# Bun cannot connect them, so there a first attempt may fail.
 
 # A signal for all of a test's processes must not end the guard before it has cleaned up.
 trap '' HUP INT TERM
@@ -27,6 +28,6 @@ case $1 in
     ;;
   remove)
     read -r _
-    command -p rm -rf -- "$2"
+    command -p rm -rf -- "$2" || { command -p sleep 1 && command -p rm -rf -- "$2"; }
     ;;
 esac

@@ -2,6 +2,7 @@
 // Runs guard.sh, which cleans up when this process ends.
 
 const { spawn } = require("node:child_process");
+const { Socket } = require("node:net");
 const path = require("node:path");
 
 class Guard {
@@ -25,16 +26,16 @@ class Guard {
       this.#process.on("error", (error) => resolve(this.ending = `could not be started (${error.message})`));
       this.#process.on("exit", (status, signal) => resolve(this.ending = `has exited with status ${status ?? signal}`));
     });
-    this.pipe = /** @type {import("node:net").Socket} */ (this.#process.stdin);
-    this.pipe.on("error", () => {}); // the guard has ended already
-    this.pipe.unref();
+    const stdin = this.#process.stdin?.on("error", () => {}); // the guard has ended already
+    // On Bun it is no socket, and cannot be given to another process.
+    this.pipe = stdin instanceof Socket ? stdin.unref() : undefined;
     this.#process.unref();
   }
 
   /** Resolves when the guard has cleaned up. */
   async close() {
     this.#process.ref();
-    this.pipe.end();
+    this.#process.stdin?.end();
     await this.#ended;
   }
 }

@@ -30,7 +30,7 @@ export interface Cluster {
   readonly nodes: Node[];
   /** r1, r2, … The lazy ones come last. */
   readonly replicas: Node[];
-  /** For a `Client` of the package `tidemark`. */
+  /** For a `Client` of the package `tidemark`. If there are lazy replicas, it names no others. */
   readonly endpoints: string[];
   /** For `tidemark --connect`. */
   readonly addresses: string[];

@@ -225,8 +225,10 @@ class Cluster {
 
   /** @param {Node[]} group */
   async #run(group) {
-    this.endpoints = group.map((node) => node.endpoint);
-    this.addresses = group.map((node) => node.address);
+    // A client that could reach an ordinary replica would pass a wrong test there.
+    const served = group.map((node) => (this._lazy.includes(node) ? node : this._lazy[0] ?? node));
+    this.endpoints = served.map((node) => node.endpoint);
+    this.addresses = served.map((node) => node.address);
     for (const node of group) node._spawn();
     await this.waitUntilReady();
   }

@@ -87,7 +87,8 @@ class Cluster:
     `flags` are further arguments for `tidemark-node serve`. `timeout` limits each wait, in seconds. The nodes and their
     data are removed by `close`, at the end of a `with` statement, or when this process ends in any way.
 
-    With `replicas` or `lazy_replicas`, `endpoints` and `addresses` are those of the read replicas r1, r2, …
+    With `replicas` or `lazy_replicas`, `endpoints` and `addresses` are those of the read replicas r1, r2, … If some
+    are lazy, the first lazy one takes the place of each ordinary one there.
     """
 
     def __init__(self, nodes: int = 3, *, flags: Sequence[object] = (), timeout: float = 30, replicas: int = 0,
@@ -114,8 +115,10 @@ class Cluster:
                     node._spawn()
                 self.wait_until_ready()
             self._cleanup = self._cleanup.pop_all()
-        self.endpoints = [node.endpoint for node in self.replicas or self.nodes]
-        self.addresses = [node.address for node in self.replicas or self.nodes]
+        # A client that could reach an ordinary replica would pass a wrong test there.
+        served = self._lazy[:1] * replicas + self._lazy or self.replicas or self.nodes
+        self.endpoints = [node.endpoint for node in served]
+        self.addresses = [node.address for node in served]
 
     def __enter__(self) -> "Cluster":  # noqa: PYI034 (Python 3.10 has no Self)
         return self
