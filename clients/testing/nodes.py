@@ -4,7 +4,7 @@ import os
 import pathlib
 import subprocess
 
-from loopback import local_name
+from loopback import Node, local_name, start_cluster, wait_for
 from stack import Cluster
 
 NODE = os.environ["NODE_PROGRAM"]
@@ -22,6 +22,15 @@ def single(stack, backup=None):
     cluster = Cluster(stack, NODE, size=1, backup=backup)
     cluster.settle()
     return cluster
+
+
+def lazy(stack):
+    """Returns the endpoint of a lazy replica that has its copy."""
+    node, = start_cluster(stack, 1, "--in-memory")
+    replica = Node(stack, "r1")
+    replica.start_replica([node.client], "--lazy")
+    wait_for(lambda: replica.ask(type="scan", session={}).get("served_by") == "r1", "the replica's copy")
+    return replica.http
 
 
 def guarded(stack):

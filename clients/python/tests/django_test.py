@@ -92,6 +92,15 @@ class Django(Case):
         self.assertEqual([request.path.partition("&")[2] for request in self.faults.seen],
                          ["stale_if_error_ms=0", "max_staleness_ms=0&stale_if_error_ms=0"])
 
+    def test_the_owner_of_a_login_cookie_is_not_new(self):
+        with override_settings(TIDEMARK_COOKIE={"assume_new": True}, SESSION_COOKIE_NAME="login"):
+            (browser := Client()).cookies["login"] = "x" * 32
+            page = browser.get("/custom", view=lambda request: HttpResponse(repr(request.tidemark)))
+            self.assertEqual(page.content, b"Session(None)")
+        with tidemark.session("new"):
+            SessionStore("x" * 32).load()
+        self.assertIn("max_staleness_ms=0", self.faults.seen[-1].path)
+
     def test_with_asgi(self):
         response = asyncio.run(AsyncClient().get("/async"))
         self.assertEqual(response.cookies["tidemark"].value.split(":")[1], response.content.decode())

@@ -214,6 +214,20 @@ class Faults(Case):
         self.db.put(self.key, 2)
         self.assertEqual(next(changes).value, 2)
 
+    def test_an_id_is_replaced_if_another_process_uses_it_and_after_close(self):
+        def after_another_write(request):
+            own, request.body = request.body, b"7"
+            request.forward()
+            request.body = own
+            return request.forward()
+
+        self.faults.script("PUT", after_another_write)
+        self.through.put(self.key, 1)
+        self.assertEqual(self.db.get(self.key), 1)
+        self.through.close()
+        self.through.put(self.key, 2)
+        self.assertEqual(len({once.partition(":")[0] for once in self.faults.headers("PUT", "Tidemark-Once")}), 3)
+
 
 class AsyncFaults(Faults):
     is_async = True

@@ -11,7 +11,7 @@ import tidemark
 from aiohttp import test_utils, web
 from celery.contrib.testing.worker import start_worker
 from loopback import TIMEOUT
-from support import HOUR, Case, run_example
+from support import HOUR, Case, lazy_replica, run_example
 
 
 class Frameworks(Case):
@@ -32,6 +32,13 @@ class Frameworks(Case):
         with start_worker(app, perform_ping_check=False, shutdown_timeout=TIMEOUT):
             self.assertEqual(mails.get(timeout=TIMEOUT), "new")
         self.assertEqual(self.late.headers("GET", "Tidemark-Session")[0], session.token)
+
+    def test_a_request_reads_what_its_job_has_written(self):
+        app = celery.Celery(broker="memory://", backend="cache+memory://")
+        app.conf.broker_transport_options = {"polling_interval": 0.01}
+        example = run_example("Writes of a job", app=app, db=self.client(lazy_replica()), SECRET="secret")
+        with start_worker(app, perform_ping_check=False, shutdown_timeout=TIMEOUT), tidemark.session("new"):
+            self.assertEqual(example["show_invoice"](self.key, example["make_invoice"].delay(self.key)), "ready")
 
     def test_aiohttp_carries_the_token_through_a_redirect(self):
         app = run_example("aiohttp", web=web, logging=logging, SECRET="secret")["app"]

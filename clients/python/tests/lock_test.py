@@ -304,6 +304,36 @@ class Lock(LockCase):
             self.skipped = HOUR
             self.assertTrue(loss.result(TIMEOUT))
 
+    def test_a_transaction_happens_once_although_a_renewal_overtakes_it(self):
+        def after_renewal(request):
+            renew()
+            wait_for(lambda: held.mod_index > held.fencing_token)
+            return request.forward()
+
+        renew, counter, session = self.renew_often(), self.key + "n", tidemark.Session()
+        with self.through.lock(self.key, ttl=3600, session=session) as held:
+            self.faults.script("POST", after_renewal)
+            self.assertEqual(held.txn([("add", counter, 1)]), [["add", counter, 1]])
+            self.assertEqual(int(session.token.split(":")[1]), self.db.read(counter).mod_index)
+            self.assertRaises(tidemark.ConditionFailed, held.txn, [("if_index", counter, 0)])
+        self.assertRaisesRegex(tidemark.LockLost, "released", held.txn, [])
+
+    def test_a_former_holder_writes_nothing(self):
+        with self.assertRaises(tidemark.LockLost), self.db.lock(self.key, ttl=3600) as held:
+            self.db.put(self.key, "theirs")
+            self.assertRaises(tidemark.LockLost, held.txn, [("w", self.key + "n", 1)])
+        self.assertEqual(self.db.get_many([self.key, self.key + "n"]), {self.key: "theirs"})
+
+
+class Decorator(Case):
+    def test_it_refuses_a_function_that_would_run_after_the_release(self):
+        lock = self.db.lock(self.key, ttl=3600)
+        locked = lock(self.db.get)
+        self.assertEqual(len({locked(self.key), locked(self.key), None}), 3)
+        self.assertRaisesRegex(TypeError, "AsyncClient", lock, asyncio.sleep)
+        self.assertRaisesRegex(TypeError, "AsyncClient", lock(lambda: asyncio.sleep(0)))
+        self.assertRaisesRegex(TypeError, "generator", lock, lambda: (yield))
+
 
 class AsyncLock(Lock):
     is_async = True

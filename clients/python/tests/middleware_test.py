@@ -41,6 +41,14 @@ class Signing(unittest.TestCase):
                 cookie.session(SIGNED[:-1], None)
         self.assertEqual(["wrong signature" in line for line in logs.output], [True])
 
+    def test_a_visitor_with_a_login_cookie_is_not_new(self):
+        for header, options, token in [("a=1", {}, "new"), ("a=1; session=x", {}, None),
+                                       ("a=1", {"login_cookies": ["a"]}, None)]:
+            self.assertEqual(Cookie("secret", assume_new=True, **options).session(header, None).token, token)
+
+    def test_the_cookie_may_be_percent_encoded(self):
+        self.assertEqual(Cookie("secret").session(SIGNED.replace(":", "%3A"), None).token, "9f3a1c20:12:2:5be1c09a")
+
     def test_a_user_whose_write_is_in_doubt_is_not_assumed_to_be_new(self):
         cookie = Cookie("secret", assume_new=True)
         (session := cookie.session("", None))._doubt()

@@ -24,6 +24,7 @@ STACK = Stack()
 atexit.register(STACK.close)
 cluster = functools.cache(lambda: nodes.three(STACK))
 other_cluster = functools.cache(lambda: nodes.single(STACK))
+lazy_replica = functools.cache(lambda: nodes.lazy(STACK))
 HOUR = 3600
 CUT = "cut"
 

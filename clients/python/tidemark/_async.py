@@ -58,11 +58,11 @@ class AsyncChanges(AsyncIterator[Change]):
 class AsyncMirror(BaseMirror):
     async def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `AsyncClient.get`, but from memory if the copy covers the session and is within its bound."""
-        return await run_async(self._follower.get(key, default, self._session(session), self._max_age))
+        return await run_async(self._follower.get(key, default, *self._reader(session)))
 
     async def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all keys of the prefix with their values, by the same rule."""
-        return await run_async(self._follower.items(self._session(session), self._max_age))
+        return await run_async(self._follower.items(*self._reader(session)))
 
     async def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
@@ -70,6 +70,10 @@ class AsyncMirror(BaseMirror):
 
 
 class AsyncHeldLock(BaseHeldLock):
+    async def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
+        """Like the client's `txn`, but only while the lock is held. Otherwise it writes nothing and raises LockLost."""
+        return await run_async(self._lease.txn(list(operations), chosen(session or self._session)))
+
     async def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return await run_async(self._lease.wait_lost(timeout))
@@ -164,7 +168,7 @@ class AsyncClient(BaseClient):
         from a copy that is up to `stale_if_error` old.
         """
         max_age = max_age_seconds(stale_if_error)
-        return AsyncMirror(self._follower(prefix, max_staleness), assume_new, max_age)
+        return AsyncMirror(self, self._follower(prefix, max_staleness), assume_new, max_age)
 
     @contextlib.asynccontextmanager
     async def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
@@ -173,7 +177,7 @@ class AsyncClient(BaseClient):
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             await run_async(lease.acquire(timeout, chosen(session)))
-            yield AsyncHeldLock(lease)
+            yield AsyncHeldLock(lease, session)
         finally:
             await run_async(lease.release())
         lease.raise_if_it_was_lost()

@@ -2,6 +2,7 @@
 
 import os
 import ssl
+import weakref
 from collections.abc import Iterable
 
 from . import _environment
@@ -10,8 +11,13 @@ from ._calls import Caller, Duration
 from ._lock import Lease, Locks
 from ._mirror import Follower
 from ._operations import Operations
-from ._session import Session, chosen
+from ._session import Session, chosen, current_session
 from ._steps import PerProcess
+
+
+def _close_all(followers: dict[tuple[str, int], Follower]) -> None:
+    for follower in list(followers.values()):
+        follower.close()
 
 
 class BaseClient:
@@ -31,6 +37,7 @@ class BaseClient:
         self._operations = Operations(Caller(endpoints, access, ca, tls, timeout, max_connections), max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
         self._locks = PerProcess(Locks)
+        weakref.finalize(self, _close_all, self._followers).atexit = False
 
     def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
         bound = self._operations.bound(max_staleness)
@@ -46,19 +53,23 @@ class BaseClient:
         return follower
 
     def _close(self) -> None:
-        for follower in list(self._followers.values()):
-            follower.close()
+        _close_all(self._followers)
         self._operations.close()
 
 
 class BaseHeldLock:
-    def __init__(self, lease: Lease) -> None:
-        self._lease = lease
+    def __init__(self, lease: Lease, session: Session | None) -> None:
+        self._lease, self._session = lease, session
 
     @property
     def fencing_token(self) -> int:
         """Is greater than that of every earlier holder. A renewal does not change it."""
         return self._lease.fencing_token
+
+    @property
+    def mod_index(self) -> int:
+        """The key's version. Each renewal changes it, so guard writes with `txn`."""
+        return self._lease.mod_index
 
     @property
     def lost(self) -> bool:
@@ -71,11 +82,14 @@ class BaseHeldLock:
 
 
 class BaseMirror:
-    def __init__(self, follower: Follower, assume_new: bool, max_age: float | None) -> None:
+    def __init__(self, client: BaseClient, follower: Follower, assume_new: bool, max_age: float | None) -> None:
+        self._client = client  # the follower ends when that is dropped
         self._follower, self._assume_new, self._max_age = follower, assume_new, max_age
 
-    def _session(self, explicit: Session | None) -> Session:
-        return chosen(explicit)._or_new() if self._assume_new else chosen(explicit)
+    def _reader(self, explicit: Session | None) -> tuple[Session, bool, float | None]:
+        """Returns the session of a read, whether that is a user's, and the age that it accepts in an outage."""
+        given = current_session() if explicit is None else explicit
+        return chosen(given)._or_new() if self._assume_new else chosen(given), given is not None, self._max_age
 
     @property
     def hits(self) -> int:

@@ -22,7 +22,7 @@ from ._environment import LOCAL
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, run
+from ._steps import Pause, PerProcess, Steps, may_start_threads, run
 from ._waiting import Semaphore
 from ._writer import Writer
 
@@ -32,6 +32,8 @@ MaxAge = Duration | Literal["any"] | None
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
+# The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
+_UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
 _KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
 _FORGET_AFTER_SECONDS = 0.1  # in a busy client, another write comes first
 _FORGET_SECONDS = 2
@@ -51,6 +53,8 @@ class Request:
     key: str | None = None  # then `target` is only the query, which may be empty
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
+    has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
+    writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:
         if self.key is None:
@@ -76,13 +80,14 @@ class Reply:
     stale_age: float | None = None
 
 
-class _Forgotten(NoEffect):
-    """The cluster does not know the write's id, and no try of it is open."""
+class _UnusableId(NoEffect):
+    """The write's id is of no use, and no try of it is open."""
 
 
 class _Ids:
     def __init__(self) -> None:
         self.writer: Writer | None = None
+        self.closed_writer: Writer | None = None  # the one before close(), whose writes may have to be forgotten
         self.opening_until = 0.0
 
 
@@ -169,12 +174,16 @@ class Caller:
         self._preferred = (0, 0.0)  # an endpoint, and until when
         # Two processes with one id would get the outcomes of each other's writes.
         self._ids = PerProcess(_Ids)
+        self.is_lazy = False  # whether a lazy replica has answered
 
     @property
     def timeout(self) -> float:
         return self._timeout
 
     def close(self) -> None:
+        # Processes that are resumed from one memory snapshot have the same process id.
+        ids = self._ids.get()
+        ids.closed_writer, ids.writer = ids.writer or ids.closed_writer, None
         for endpoint in self._endpoints:
             endpoint.close()
 
@@ -212,24 +221,29 @@ class Caller:
             reply.judged = held
             return reply
 
-    def forget_writes(self, timeout: float, up_to: int | None = None) -> Steps[None]:
+    def forget_writes(self, timeout: float) -> Steps[None]:
         """Has the cluster forget the writes so far. Their results leave its state, and none can take effect later."""
-        if not (writer := self._ids.get().writer):
-            return
-        seq, deadline = up_to or writer.last, time.monotonic() + self._timeout
+        ids = self._ids.get()
+        for writer in filter(None, (ids.closed_writer, ids.writer)):
+            with contextlib.suppress(_UnusableId):
+                yield from self._forget(writer, writer.last, timeout)
+
+    def _forget(self, writer: Writer, seq: int, timeout: float) -> Steps[None]:
+        deadline = time.monotonic() + self._timeout
         while not writer.has_ended_up_to(seq):
             if time.monotonic() >= deadline:
                 raise Unavailable("an earlier write of this client has not ended")
             yield Pause(0.01)
         if writer.forgotten < seq:
-            nothing = Request("POST", "/v1/txn", b'{"txn":[]}', writes=True, timeout=timeout, is_urgent=True)
+            nothing = Request("POST", "/v1/txn", b'{"txn":[]}', writes=True, timeout=timeout, is_urgent=True,
+                              writer=writer)
             yield from self.call(nothing, Session())
 
-    def forget_deletions(self, up_to: int | None = None) -> Steps[None]:
+    def forget_deletions(self, writer: Writer | None = None, up_to: int | None = None) -> Steps[None]:
         """Otherwise deleted values would be in each backup until this client writes again."""
-        if (writer := self._ids.get().writer) and writer.last_deletion > writer.forgotten:
+        if (writer := writer or self._ids.get().writer) and writer.last_deletion > writer.forgotten:
             with contextlib.suppress(Error):  # the keys are deleted all the same
-                yield from self.forget_writes(_FORGET_SECONDS, min(up_to or writer.last, writer.last_deletion))
+                yield from self._forget(writer, min(up_to or writer.last, writer.last_deletion), _FORGET_SECONDS)
 
     def _forget_deletions_soon(self, writer: Writer, may_delay_exit: bool) -> None:
         """The exit waits for the thread, but daemon threads that go on deleting must not keep the process alive."""
@@ -239,12 +253,14 @@ class Caller:
         def clean() -> None:
             threading.Event().wait(_FORGET_AFTER_SECONDS)
             # Python 3.12 starts no further thread during the exit.
-            run(self.forget_deletions(seq if threading.main_thread().is_alive() else None))
+            run(self.forget_deletions(writer, seq if threading.main_thread().is_alive() else None))
             writer.cleaning.release()
             if writer.last_deletion > seq:
                 self._forget_deletions_soon(writer, main_is_alive)
 
-        if writer.cleaning.acquire(blocking=False):
+        if not may_start_threads():
+            run(self.forget_deletions(writer))
+        elif writer.cleaning.acquire(blocking=False):
             try:
                 threading.Thread(target=clean, name="tidemark-forget", daemon=is_daemon).start()
             except RuntimeError:  # the deletion has succeeded all the same
@@ -288,7 +304,7 @@ class Caller:
     def _write(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
         ids = self._ids.get()
         while True:
-            writer = yield from self._writer(ids, deadline)
+            writer = request.writer or (yield from self._writer(ids, deadline))
             seq, once = writer.begin()
             has_succeeded = has_deleted = False
             try:
@@ -296,9 +312,9 @@ class Caller:
                 has_succeeded, has_deleted = reply.found, _has_deleted_value(reply)
                 return reply
             except Error as error:
-                if error.reason == "outcome_forgotten" and ids.writer is writer:
+                if error.reason in _UNUSABLE_ID and ids.writer is writer:
                     ids.writer = None
-                if not isinstance(error, _Forgotten):
+                if not isinstance(error, _UnusableId) or request.writer:
                     raise
             finally:
                 writer.end(seq, has_succeeded, has_deleted)
@@ -334,7 +350,8 @@ class Caller:
         lacks_key_route = None  # the endpoint that has just said so
         why, problem = "the time was over", None
         headers = self._access.header | headers | (request.condition or {})
-        while time.monotonic() < deadline:
+        compacted = None  # another endpoint may still have those changes, so each is asked once
+        while time.monotonic() < deadline and not (compacted and failures >= count):
             permits = None
             # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
             if not request.waits and not request.is_urgent:
@@ -346,8 +363,11 @@ class Caller:
                     break
             endpoint, now = self._endpoints[at], time.monotonic()
             key_in_path = endpoint is lacks_key_route or now < endpoint.lacks_key_route_until
+            url, was_lazy = request.url(key_in_path), self.is_lazy
+            if request.has_soft_bound and was_lazy:
+                url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             try:
-                result = yield from endpoint.exchange(request.method, request.url(key_in_path), headers, request.body,
+                result = yield from endpoint.exchange(request.method, url, headers, request.body,
                                                       min(deadline, now + request.waits + timeout))
             finally:
                 if permits:
@@ -378,6 +398,10 @@ class Caller:
                     if len(untrusted) == count:
                         break
             elif isinstance(answer, Reply):
+                if answer.headers.get("tidemark-lazy"):
+                    self.is_lazy = True
+                    if request.has_soft_bound and not was_lazy:
+                        continue
                 return answer
             elif answer is None:
                 is_open |= request.writes
@@ -386,11 +410,14 @@ class Caller:
                     raise (MayHaveHappened if is_open else NoEffect)(why, {"status": result.status})
             else:
                 problem, why = answer, f"{endpoint.name}: {answer.get('detail')}"
-                if request.writes and answer.get("reason") == "outcome_forgotten":
-                    raise (MayHaveHappened if is_open else _Forgotten)(why, problem)
+                if request.writes and answer.get("reason") in _UNUSABLE_ID:
+                    raise (MayHaveHappened if is_open else _UnusableId)(why, problem)
                 is_open |= request.writes and answer["effect"] != "none"
                 if answer.get("reason") == "access_denied" and self._access.renew(headers):
                     headers |= self._access.header
+                    continue
+                if answer.get("reason") == "compacted":
+                    compacted, at, failures = answer, (at + 1) % count, failures + 1
                     continue
                 if answer.get("code") not in _BUSY and result.status != 408:
                     if is_open and answer.get("code") not in _OUTCOMES:
@@ -409,6 +436,8 @@ class Caller:
                 # A timer may be early, and a try without any time would only leave a refused write in doubt.
                 if pause >= left:
                     break
+        if compacted:
+            raise refusal(compacted)
         if is_open:
             raise MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
         raise Unavailable(f"no node served the request; last, {why}", problem)

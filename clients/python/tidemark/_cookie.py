@@ -6,6 +6,7 @@ import hmac
 import inspect
 import logging
 import re
+import urllib.parse
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -16,6 +17,8 @@ Secret = str | bytes | Sequence[str | bytes]
 Hook = Callable[[Any, HistoryLost], object]
 # With `assume_new`, the cookie of a user who has written and has no token. Without one, that user would count as new.
 _NO_TOKEN = "none"
+# The defaults of express-session, Fastify, Django, and Flask and Starlette.
+LOGIN_COOKIES = ("connect.sid", "sessionId", "sessionid", "session")
 _log = logging.getLogger("tidemark")
 
 
@@ -79,7 +82,8 @@ class Cookie:
 
     def __init__(self, secret: Secret, *, cookie_name: str = "tidemark", domain: str | None = None,
                  secure: bool | None = None, same_site: str = "Lax", max_age: int = 365 * 86400,
-                 on_lost: Hook | None = None, assume_new: bool = False) -> None:
+                 on_lost: Hook | None = None, assume_new: bool = False,
+                 login_cookies: Iterable[str] = LOGIN_COOKIES) -> None:
         self._secrets = _secrets(secret)
         if not re.fullmatch(r"[\w.-]+", cookie_name + (domain or ""), re.ASCII) or not cookie_name:
             raise ValueError("cookie_name and domain may have letters, digits, '.', '-' and '_'")
@@ -87,10 +91,13 @@ class Cookie:
             raise ValueError('same_site must be "Lax", "Strict" or "None"')
         if not isinstance(assume_new, bool):
             raise TypeError("assume_new must be True or False")
+        if isinstance(login_cookies, str):
+            raise TypeError("login_cookies must be a list of names, not one string")
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("on_lost must be a plain function; it can start a task")
         self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
+        self._login_cookies = set(login_cookies)
         self._has_warned = False
 
     def session(self, header: str, request: Any) -> Session:
@@ -101,9 +108,10 @@ class Cookie:
             if self._on_lost:
                 self._on_lost(request, error)
 
-        pairs = (pair.strip().partition("=") for pair in header.split(";"))
-        values = {value for name, _, value in pairs if name == self.name}
-        if self._assume_new and not values:
+        pairs = [pair.strip().partition("=") for pair in header.split(";")]
+        # Next.js percent-encodes the values that it sets.
+        values = {urllib.parse.unquote(value) for name, _, value in pairs if name == self.name}
+        if self._assume_new and not values and not any(name in self._login_cookies for name, _, _ in pairs):
             return Session("new", on_lost=on_lost)
         tokens = _verified(values, self._secrets)
         if not tokens and values - {"", '""', _NO_TOKEN} and not self._has_warned:

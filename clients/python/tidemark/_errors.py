@@ -23,7 +23,7 @@ class ConditionFailed(NoEffect):
 
 
 class Compacted(NoEffect):
-    """The node no longer has the changes since this position. Scan again."""
+    """No endpoint has the changes since this position. Scan again."""
 
 
 class Unavailable(NoEffect):

@@ -14,7 +14,8 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._steps import PerProcess, Ready, Resolve, Steps, T, is_ready
+from ._resolver import Resolver
+from ._steps import PerProcess, Ready, Steps, T, is_ready
 from ._waiting import Semaphore
 
 # For nodes before release 0.4. Later ones name the right port themselves.
@@ -208,11 +209,7 @@ class Endpoint:
         self.permits = PerProcess(lambda: Semaphore(max_connections))
         self.failures = 0  # which also selects among the addresses of the name
         self.lacks_key_route_until = 0.0
-        # An IP address needs no lookup, for which asyncio would take a thread of the application's pool.
-        self._addresses = None
-        with contextlib.suppress(OSError, UnicodeError):
-            self._addresses = socket.getaddrinfo(
-                self._host, self._port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        self._resolver = Resolver(self._host, self._port)
 
     def close(self) -> None:
         self._idle.get().clear()
@@ -251,9 +248,7 @@ class Endpoint:
                 connection.sock.close()
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
-        addresses = self._addresses or (yield Resolve(self._host, self._port, deadline - time.monotonic()))
-        if isinstance(addresses, OSError):
-            raise addresses
+        addresses = yield from self._resolver.addresses(deadline)
         first = self.failures % len(addresses)
         *others, last = addresses[first:] + addresses[:first]
         for family, _, _, _, address in others:

@@ -14,7 +14,8 @@ import sys
 import threading
 import time
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from ._calls import Duration, Reply, Request, milliseconds
 from ._errors import (
@@ -42,6 +43,7 @@ from ._waiting import Semaphore, Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 _TRUSTED_SHARE = 0.9  # of the lifetime, because this machine's clock may be slower than the leader's
+_YIELDING_SHARE = 2 / 3  # up to which a renewal waits for a transaction that an earlier renewal has overtaken
 _RETRY_SECONDS = 0.05
 _MAX_STALENESS = 1  # of the node at which a waiter waits
 _GRACE_SECONDS = 3  # for the last read of a wait that is over, and for the deletions that are due at the exit
@@ -84,7 +86,7 @@ class Lease:
     """One acquisition of a lock: the part that is the same for threads and asyncio."""
 
     def __init__(self, operations: Operations, locks: Locks, name: str, ttl: Duration) -> None:
-        self.name, self.fencing_token = text(name, "a lock's name"), 0
+        self.name, self.fencing_token, self.mod_index = text(name, "a lock's name"), 0, 0
         self._operations, self._ttl = operations, milliseconds(ttl, "ttl") / 1000
         if self._ttl < 0.1:
             raise ValueError("the ttl of a lock must be at least 0.1 seconds")
@@ -100,6 +102,7 @@ class Lease:
         self._ended: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._released: concurrent.futures.Future[None] = concurrent.futures.Future()
         self._watchers: set[concurrent.futures.Future[None]] = set()
+        self._overtaken_txns: set[object] = set()
 
     @property
     def lost(self) -> bool:
@@ -131,6 +134,33 @@ class Lease:
                 yield Wait(woken, min(min(deadline, self._trusted_until()) - _now(), 1))
             finally:
                 self._watchers.discard(woken)
+
+    def txn(self, operations: list[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
+        index, call, deadline = self.mod_index, object(), time.monotonic() + self._operations.caller.timeout
+        try:
+            while time.monotonic() < deadline:
+                self.check()
+                guard = "if_index", self.name, index
+                try:
+                    return (yield from self._operations.txn([*operations, guard], session))[:-1]
+                except ConditionFailed:
+                    used, index = index, (yield from self._own_mod_index())
+                    if index == used:
+                        raise  # one of the holder's own conditions
+                self._overtaken_txns.add(call)
+        finally:
+            self._overtaken_txns.discard(call)
+        raise Unavailable(f"the cluster answers too slowly for the ttl of the lock {self.name!r}")
+
+    def _own_mod_index(self) -> Steps[int]:
+        """Asks the cluster, because the answer to a renewal may be late or lost."""
+        entry = entry_of(self.name, (yield from self._operations.read(self.name, 0, self._session)))
+        index = entry.mod_index if entry and entry.value == self._value else None
+        if not index and not self._stop.is_set:
+            self._lose("its key was changed or deleted")
+        self.check()
+        assert index
+        return index
 
     def acquire(self, timeout: Duration | None, session: Session) -> Steps[None]:
         """`release` must follow, also after an error or a cancellation, which may have left the key."""
@@ -286,6 +316,7 @@ class Lease:
             raise
         self._in_doubt = False
         self._version = str(reply.body["commit_index"]) if request.method == "PUT" else None
+        self.mod_index = int(self._version or self.mod_index)
         return reply
 
     def _write_if_ours(self, request: Callable[[str], Request], session: Session, deadline: float) -> Steps[bool]:
@@ -332,6 +363,8 @@ class Lease:
     def _renew(self) -> Steps[None]:
         while True:
             yield Wait(self._ended, self._sent_at + self._ttl / 3 - _now())
+            while self._overtaken_txns and _now() < self._sent_at + self._ttl * _YIELDING_SHARE:
+                yield Wait(self._ended, self._ttl / 30)
             sent_at = _now()
             if self.lost or self._stop.is_set:
                 return

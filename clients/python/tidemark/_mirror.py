@@ -13,9 +13,9 @@ from typing import Any
 
 from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost, Unavailable
-from ._operations import Operations, Scanner, text
+from ._operations import Operations, Scanner, SoftBound, text
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, T, Wait, run
+from ._steps import Pause, PerProcess, Steps, T, Wait, may_start_threads, run
 from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
@@ -123,32 +123,37 @@ class Follower:
     def closed(self) -> bool:
         return self._stop.is_set
 
+    @property
+    def _forwards_all(self) -> bool:
+        """At a lazy replica, a copy would show the writes that a token lacks, and advance that token past them."""
+        return self._operations.caller.is_lazy
+
     def close(self) -> None:
         self._stop.set()
 
     def start(self) -> _Local:
         local = self._locals.get()
         with local.lock:
-            if not local.is_followed and not self.closed:
+            if not local.is_followed and not self.closed and may_start_threads():
                 threading.Thread(target=self._follow, args=(local,), name="tidemark-mirror", daemon=True).start()
                 local.is_followed = True
         return local
 
-    def get(self, key: str, default: Any, session: Session, max_age: float | None) -> Steps[Any]:
+    def get(self, key: str, default: Any, session: Session, is_user: bool, max_age: float | None) -> Steps[Any]:
         if not text(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
         known = yield from self._recall(session, max_age, lambda copy: copy.values.get(key, b""))
         if known is not None:
             return marshal.loads(known) if known else default
-        reply = yield from self._operations.read(key, self._bound, session, max_age)
+        reply = yield from self._operations.read(key, self._bound_for(is_user), session, max_age)
         self._learn(reply)
         return reply.body if reply.found else default
 
-    def items(self, session: Session, max_age: float | None) -> Steps[dict[str, Any]]:
+    def items(self, session: Session, is_user: bool, max_age: float | None) -> Steps[dict[str, Any]]:
         known = yield from self._recall(session, max_age, _Copy.items)
         if known is not None:
             return known.for_caller()
-        scanner = self._scanner(session, self._bound, max_age)
+        scanner = self._scanner(session, self._bound_for(is_user), max_age)
         items: dict[str, Any] = {}
         while entry := (yield from scanner.next()):
             if not items and scanner.reply:
@@ -161,6 +166,8 @@ class Follower:
     def wait(self, timeout: float, session: Session) -> Steps[bool]:
         local, deadline = self.start(), time.monotonic() + timeout
         while True:
+            if not self.closed and (self._forwards_all or not local.is_followed):
+                return True  # this process gets no copy
             with local.lock:
                 copy = self._fresh(local)
                 # A token of another line is not waited for: only a read can have it judged.
@@ -170,12 +177,15 @@ class Follower:
                 return False
             yield Pause(0.005)
 
+    def _bound_for(self, is_user: bool) -> float:
+        return SoftBound(self._bound) if is_user else self._bound
+
     def _fresh(self, local: _Local) -> _Copy | None:
         return local.copy if self._age(local.copy) < self._bound else None
 
     def _age(self, copy: _Copy | None) -> float:
         """Is infinite unless the copy is a state that the cluster has had."""
-        if self.closed or copy is None or copy.asked_at is None:
+        if self.closed or self._forwards_all or copy is None or copy.asked_at is None:
             return math.inf
         return max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
 
@@ -256,7 +266,7 @@ class Follower:
 
     def _follow(self, local: _Local) -> None:
         session, has_warned = Session(), False
-        while not self.closed:
+        while not self.closed and not self._forwards_all:
             try:
                 if local.copy is None:
                     session = Session()
@@ -280,7 +290,8 @@ class Follower:
     def _load(self, session: Session) -> Steps[_Copy]:
         scanner = self._scanner(session, self._quarter)
         values: dict[str, bytes | None] = {}
-        while entry := (yield from scanner.next()):
+        # The token of a second page would make a lazy replica catch up.
+        while (entry := (yield from scanner.next())) and not self._forwards_all:
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
 

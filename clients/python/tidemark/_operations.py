@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 import inspect
 import json
+import logging
 import math
 import re
 import time
@@ -23,12 +24,14 @@ from ._calls import (
     max_age_seconds,
     milliseconds,
 )
-from ._errors import ConditionFailed, MayHaveHappened, NoEffect
+from ._errors import ConditionFailed, MayHaveHappened, NoEffect, Unavailable
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped
 
+_log = logging.getLogger("tidemark")
 POLL_SECONDS = 5  # a node that hangs is noticed only after this time
+_RETRY_SECONDS = 0.2
 _PAGE_SIZE = 1000
 _TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
 # How a node of release 0.3 refuses a newer operation.
@@ -58,6 +61,10 @@ class Change:
     has_value: bool  # False for a write too, with keys_only or if its entry was too large
     index: int
     since: str  # to go on from here. Inside a transaction, this repeats the transaction
+
+
+class SoftBound(float):
+    """A staleness bound that does not apply at a lazy replica."""
 
 
 def encode(value: Any) -> bytes:
@@ -194,7 +201,8 @@ class Operations:
              stale_if_error: MaxAge = None) -> Steps[Reply]:
         bound = self.bound(max_staleness)
         target = "" if bound is None else f"?max_staleness_ms={bound}"
-        return self._fetch(Request("GET", target, key=_key(key)), session, stale_if_error)
+        request = Request("GET", target, key=_key(key), has_soft_bound=isinstance(max_staleness, SoftBound))
+        return self._fetch(request, session, stale_if_error)
 
     def get_many(self, keys: Iterable[str], max_staleness: Duration | None, session: Session,
                  stale_if_error: MaxAge) -> Steps[dict[str, Any]]:
@@ -302,7 +310,8 @@ class Operations:
     def page(self, path: str, session: Session, max_staleness: Duration | None, waits: float = 0,
              timeout: float = math.inf, stale_if_error: MaxAge = None, **query: Any) -> Steps[Reply]:
         target = _target(path, max_staleness_ms=self.bound(max_staleness), **query)
-        request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout)
+        request = Request("GET", target, waits=waits, has_position=bool(query.get("since")), timeout=timeout,
+                          has_soft_bound=isinstance(max_staleness, SoftBound))
         reply = yield from self._fetch(request, session, stale_if_error)
         if not isinstance(reply.body, dict) or "since" not in reply.body:
             raise NoEffect(f"the answer to GET {path} is not a node's")
@@ -387,6 +396,7 @@ class Watcher:
         self._query: dict[str, Any] = {"prefix": prefix, "key": key, "keys_only": keys_only}
         self._ready: collections.deque[Change] = collections.deque()
         self._stop, self._client_stop = Stop(), operations.stop
+        self._has_answer = False  # before the first, the endpoints may be wrong, and waiting would hide that
 
     def close(self) -> None:
         self._stop.set()
@@ -410,9 +420,18 @@ class Watcher:
             yield from self._poll(0)
 
     def _next(self) -> Steps[Change]:
-        yield from self._begin()
+        has_warned = False
         while not self._ready:
-            yield from self._poll(POLL_SECONDS)
+            try:
+                yield from self._poll(POLL_SECONDS if self._has_answer else 0)
+                has_warned = False
+            except Unavailable as error:
+                if not self._has_answer:
+                    raise
+                if not has_warned:
+                    _log.warning("a watch waits for the cluster: %s", error)
+                has_warned = True
+                yield Pause(_RETRY_SECONDS)
         self.since = self._ready[0].since
         return self._ready.popleft()
 
@@ -425,6 +444,6 @@ class Watcher:
             if following is None or following["index"] != one["index"]:
                 since = one["since"]
             self._ready.append(Change(one["kind"], one["key"], one.get("value"), "value" in one, one["index"], since))
-        self._asked = page["since"]
+        self._asked, self._has_answer = page["since"], True
         if not changes:
             self.since = self._asked

@@ -1,9 +1,11 @@
 """Session tokens, and the session of the running thread or task."""
 
+import asyncio
 import contextlib
 import contextvars
 import functools
 import re
+import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
@@ -11,6 +13,9 @@ from typing import NamedTuple
 from ._errors import HistoryLost
 
 _TOKEN = re.compile(r"([0-9a-f]{8}):([0-9]{1,16})(-[0-9]{1,16})?:([0-9]{1,16}):([0-9a-f]{8})")
+_MAX_INCLUDED_LINES = 4  # so that the cookie stays small
+# On free-threaded Python, a new thread begins with a copy of its starter's context.
+_THREADS_INHERIT = getattr(sys.flags, "thread_inherit_context", False)
 
 
 class Token(NamedTuple):
@@ -68,6 +73,28 @@ class Session:
         ages = (self._stale_age, self._stand_in.stale_age if self._stand_in else None)
         return max((age for age in ages if age is not None), default=None)
 
+    def include(self, token: "Session | str | None") -> None:
+        """Adds what a job or another service has written for this user, and counts as a write.
+
+        If either side has no valid token, the next read is linearizable. Pass a token from outside through
+        `verify_token` first.
+        """
+        text = token.token if isinstance(token, Session) else token
+        if not isinstance(text, str | None):
+            raise TypeError(f"include() takes a Session or a session token, not {type(token).__name__}")
+        try:
+            theirs = Session(text)
+        except ValueError:
+            theirs = Session()
+        # A session without a token may have lost a later one than it gets here.
+        if not (self.token and theirs.token):
+            self._doubt()
+        for one in theirs._held():
+            self._advance((), one)
+        if len(self._held()) > _MAX_INCLUDED_LINES:
+            self._doubt()
+        self.wrote = True
+
     def __repr__(self) -> str:
         return f"Session({self.token!r})"
 
@@ -90,10 +117,11 @@ class Session:
         with self._lock:
             self._stale_age = max(age, self._stale_age or 0)
 
-    def _doubt(self) -> None:
+    def _doubt(self, wrote: bool = True) -> None:
         with self._lock:
             self._doubts += 1
-            self.wrote = True
+            if wrote:
+                self.wrote = True
 
     def _settle(self, doubts: int) -> None:
         with self._lock:
@@ -125,27 +153,55 @@ class Session:
         return True
 
 
-CURRENT: contextvars.ContextVar[Session | None] = contextvars.ContextVar("tidemark.session", default=None)
+class _Entered(NamedTuple):
+    session: Session
+    thread: threading.Thread | None
+
+
+_CURRENT: contextvars.ContextVar[_Entered | None] = contextvars.ContextVar("tidemark.session", default=None)
+
+
+def enter(entered: Session) -> contextvars.Token:
+    return _CURRENT.set(_Entered(entered, threading.current_thread() if _THREADS_INHERIT else None))
+
+
+def _is_running_in(context: contextvars.Context) -> bool:
+    before = _CURRENT.set(None)
+    try:
+        return context.get(_CURRENT) is None
+    finally:
+        _CURRENT.reset(before)
 
 
 def current_session() -> Session | None:
     """Returns the session of the enclosing `with tidemark.session()`, or that of the middleware."""
-    return CURRENT.get()
+    if (entered := _CURRENT.get()) is None:
+        return None
+    if _THREADS_INHERIT and entered.thread is not (thread := threading.current_thread()):
+        # A pool's thread goes on to other users. A context that comes with the job, as in asyncio.to_thread, counts.
+        inherited = getattr(thread, "_context", None)
+        if inherited and inherited.get(_CURRENT) is entered:
+            if _is_running_in(inherited):
+                return None
+            # A task in such a thread may have its context from either, so it reads linearizably.
+            if asyncio._get_running_loop():
+                entered.session._doubt(wrote=False)
+    return entered.session
 
 
 @contextlib.contextmanager
 def session(token: str | Session | None = None) -> Iterator[Session]:
     """Makes all calls of this thread or task, and of the tasks that it starts, part of one session."""
     entered = token if isinstance(token, Session) else Session(token)
-    before = CURRENT.set(entered)
+    before = enter(entered)
     try:
         yield entered
     finally:
-        CURRENT.reset(before)
+        _CURRENT.reset(before)
 
 
 def chosen(explicit: Session | None) -> Session:
     """Outside of any session a call has one of its own, so it is linearizable."""
     if explicit is not None and not isinstance(explicit, Session):
         raise TypeError("session must be a tidemark.Session; Session(token) makes one")
-    return explicit or CURRENT.get() or Session()
+    return explicit or current_session() or Session()

@@ -6,6 +6,7 @@ import contextlib
 import os
 import select
 import socket
+import sys
 import time
 from collections.abc import Awaitable, Callable, Generator
 from typing import Any, Generic, NamedTuple, TypeVar
@@ -25,14 +26,6 @@ class Pause(NamedTuple):
     seconds: float
 
 
-class Resolve(NamedTuple):
-    """Is answered with the result of getaddrinfo, or its OSError."""
-
-    host: str
-    port: int
-    seconds: float
-
-
 class Wait(NamedTuple):
     """Ends when the future is done or the time is over."""
 
@@ -46,7 +39,7 @@ class Await(NamedTuple):
     awaitable: Awaitable[Any]
 
 
-Steps = Generator[Ready | Pause | Resolve | Wait | Await, Any, T]
+Steps = Generator[Ready | Pause | Wait | Await, Any, T]
 
 
 def is_ready(sock: socket.socket, to_write: bool, seconds: float) -> bool:
@@ -70,13 +63,8 @@ def run(steps: Steps[T]) -> T:
             elif isinstance(step, Wait):
                 with contextlib.suppress(concurrent.futures.TimeoutError):
                     step.future.result(step.seconds)
-            elif isinstance(step, Await):
-                raise TypeError("an async function needs AsyncClient")
             else:
-                try:
-                    answer = socket.getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
-                except OSError as error:
-                    answer = error
+                raise TypeError("an async function needs AsyncClient")
     except StopIteration as end:
         return end.value
     finally:
@@ -127,18 +115,18 @@ async def run_async(steps: Steps[T]) -> T:
                 await asyncio.sleep(step.seconds)
             elif isinstance(step, Wait):
                 await _becomes_done(step)
-            elif isinstance(step, Await):
-                answer = await step.awaitable
             else:
-                lookup = asyncio.get_running_loop().getaddrinfo(step.host, step.port, type=socket.SOCK_STREAM)
-                try:
-                    answer = await asyncio.wait_for(lookup, step.seconds)
-                except (OSError, asyncio.exceptions.TimeoutError) as error:
-                    answer = OSError(str(error) or "the name server does not answer")
+                answer = await step.awaitable
     except StopIteration as end:
         return end.value
     finally:
         steps.close()
+
+
+def may_start_threads() -> bool:
+    """uWSGI imports the application, and then forks without Python's hooks. A busy thread would hang the workers."""
+    uwsgi = sys.modules.get("uwsgi")
+    return not (uwsgi and hasattr(uwsgi, "worker_id")) or bool(uwsgi.worker_id() or uwsgi.mule_id())
 
 
 class PerProcess(Generic[T]):

@@ -1,15 +1,19 @@
 """The client for threads. _async.py has the same methods."""
 
 import contextlib
+import functools
+import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
+from typing import Any, ParamSpec
 
 from ._base import BaseClient, BaseHeldLock, BaseMirror
 from ._calls import Duration, MaxAge, max_age_seconds
 from ._lock import Lease
 from ._operations import Change, Entry, Scanner, Watcher, entry_of, version_of
 from ._session import Session, chosen
-from ._steps import run
+from ._steps import T, run
+
+_P = ParamSpec("_P")
 
 
 class Scan(Iterator[Entry]):
@@ -53,11 +57,11 @@ class Changes(Iterator[Change]):
 class Mirror(BaseMirror):
     def get(self, key: str, default: Any = None, *, session: Session | None = None) -> Any:
         """Like `Client.get`, but from memory if the copy covers the session and is within its bound."""
-        return run(self._follower.get(key, default, self._session(session), self._max_age))
+        return run(self._follower.get(key, default, *self._reader(session)))
 
     def items(self, *, session: Session | None = None) -> dict[str, Any]:
         """Returns all keys of the prefix with their values, by the same rule."""
-        return run(self._follower.items(self._session(session), self._max_age))
+        return run(self._follower.items(*self._reader(session)))
 
     def wait(self, timeout: float = 10, *, session: Session | None = None) -> bool:
         """Returns whether the copy was loaded, and had caught up with the session, in time. No read needs this."""
@@ -65,9 +69,44 @@ class Mirror(BaseMirror):
 
 
 class HeldLock(BaseHeldLock):
+    def txn(self, operations: Iterable[Sequence[Any]], *, session: Session | None = None) -> list[list[Any]]:
+        """Like the client's `txn`, but only while the lock is held. Otherwise it writes nothing and raises LockLost."""
+        return run(self._lease.txn(list(operations), chosen(session or self._session)))
+
     def wait_lost(self, timeout: Duration | None = None) -> bool:
         """Waits until the lock is lost or released, or the timeout is over, and returns `lost`."""
         return run(self._lease.wait_lost(timeout))
+
+
+class _Locking(contextlib.AbstractContextManager[HeldLock]):
+    """A context manager, and a decorator for functions that have done their work when they return."""
+
+    def __init__(self, make: Callable[[], contextlib.AbstractContextManager[HeldLock]]) -> None:
+        self._make, self._block = make, make()
+
+    def __enter__(self) -> HeldLock:
+        return self._block.__enter__()
+
+    def __exit__(self, *error: Any) -> bool | None:  # noqa: PYI036 (it passes them on)
+        return self._block.__exit__(*error)
+
+    def __call__(self, function: Callable[_P, T]) -> Callable[_P, T]:
+        refusal = "an async function would run after the lock's release: use AsyncClient.lock"
+        if inspect.iscoroutinefunction(function):
+            raise TypeError(refusal)
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise TypeError("a generator would run after the lock's release: take the lock inside of it")
+
+        @functools.wraps(function)
+        def locked(*arguments: _P.args, **named: _P.kwargs) -> T:
+            with self._make():
+                result = function(*arguments, **named)
+            if inspect.iscoroutine(result):  # another decorator has hidden the async function
+                result.close()
+                raise TypeError(refusal)
+            return result
+
+        return locked
 
 
 class Client(BaseClient):
@@ -159,16 +198,19 @@ class Client(BaseClient):
         from a copy that is up to `stale_if_error` old.
         """
         max_age = max_age_seconds(stale_if_error)
-        return Mirror(self._follower(prefix, max_staleness), assume_new, max_age)
+        return Mirror(self, self._follower(prefix, max_staleness), assume_new, max_age)
+
+    def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
+             session: Session | None = None) -> _Locking:
+        """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
+        return _Locking(lambda: self._hold(name, ttl, timeout, session))
 
     @contextlib.contextmanager
-    def lock(self, name: str, *, ttl: Duration = 10, timeout: Duration | None = None,
-             session: Session | None = None) -> Iterator[HeldLock]:
-        """Waits for the lock, and renews it until the block ends. Raises LockLost then if it may have been lost."""
+    def _hold(self, name: str, ttl: Duration, timeout: Duration | None, session: Session | None) -> Iterator[HeldLock]:
         lease = Lease(self._operations, self._locks.get(), name, ttl)
         try:
             run(lease.acquire(timeout, chosen(session)))
-            yield HeldLock(lease)
+            yield HeldLock(lease, session)
         finally:
             run(lease.release())
         lease.raise_if_it_was_lost()

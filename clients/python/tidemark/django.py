@@ -23,7 +23,7 @@ from django.dispatch import Signal  # type: ignore[import]
 from django.utils.decorators import sync_and_async_middleware  # type: ignore[import]
 
 from ._async import AsyncClient
-from ._cookie import Cookie, is_cache_header, private
+from ._cookie import LOGIN_COOKIES, Cookie, is_cache_header, private
 from ._errors import ConditionFailed, Error, HistoryLost
 from ._session import Session, chosen, current_session
 from ._session import session as entered
@@ -77,6 +77,7 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         "secure": settings.SESSION_COOKIE_SECURE or None,
         # A request with the session's cookie alone would be slower, and could not tell that data was lost.
         "same_site": "None" if str(settings.SESSION_COOKIE_SAMESITE).lower() == "none" else "Lax",
+        "login_cookies": [settings.SESSION_COOKIE_NAME, *LOGIN_COOKIES],
         "on_lost": lambda request, error: history_lost.send(sender=middleware, request=request, error=error),
         **getattr(settings, "TIDEMARK_COOKIE", {}),
     })
@@ -185,10 +186,11 @@ class SessionStore(base.SessionBase):
         return key, client().put(key, value, ttl=min(max(age, 0.001), _MAX_TTL), **options).version, value
 
     def _find(self, key: str) -> _Stored | None:
-        if token := chosen(None).token:
+        # Whoever has a login cookie is not new.
+        if (token := chosen(None).token) not in (None, "new"):
             # In a session of its own. Otherwise every request would be ahead of the mirrors.
             with contextlib.suppress(HistoryLost):
-                if (stored := self._fetch(key, session=Session(token))) or token == "new":
+                if stored := self._fetch(key, session=Session(token)):
                     return stored
         # A write that overlapped the login may have left an older token, and Django would remove the session's cookie.
         return self._fetch(key, max_staleness=0)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from ._cookie import Cookie, Secret
-from ._session import CURRENT
+from ._session import enter
 
 
 class Middleware:
@@ -18,7 +18,7 @@ class Middleware:
         session = environ["tidemark.session"] = self._cookie.session(environ.get("HTTP_COOKIE", ""), environ)
         # The thread goes on to other users, perhaps between two parts of this body.
         context = contextvars.copy_context()
-        context.run(CURRENT.set, session)
+        context.run(enter, session)
 
         def start_with_cookie(status: str, headers: list[tuple[str, str]], *exc_info: Any) -> Any:
             is_https = environ.get("wsgi.url_scheme") == "https"
