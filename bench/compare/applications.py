@@ -44,11 +44,13 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
             return {"title": f"{title}, in µs", "rounds": in_turn(settings, contenders, "cost")}
 
         if has_library("Node.js", "node", "--version"):
-            program, reads = ["node", READERS / "read.js"], 25_000 * settings.seconds
-            contenders = {"Tidemark": reader(program, "tidemark", http, reads)}
-            if redis and has_library("ioredis", "node", "--eval", "require('ioredis')"):
-                contenders["ioredis"] = reader(program, "redis", redis, reads)
-            yield row("JavaScript: CPU for a read, 32 at a time", contenders)
+            has_peer = redis and has_library("ioredis", "node", "--eval", "require('ioredis')")
+            for title, at_a_time, per_second in ("", 1, 5_000), (", 32 at a time", 32, 25_000):
+                program, reads = ["node", READERS / "read.js", at_a_time], per_second * settings.seconds
+                contenders = {"Tidemark": reader(program, "tidemark", http, reads)}
+                if has_peer:
+                    contenders["ioredis"] = reader(program, "redis", redis, reads)
+                yield row(f"JavaScript: CPU for a read{title}", contenders)
         program, reads = [*PYTHON, READERS / "read.py"], 1_500 * settings.seconds
         single = reader(program, "tidemark", http, reads)
         contenders = {"Tidemark": single}

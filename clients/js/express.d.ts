@@ -1,4 +1,5 @@
-import type { Client, HistoryLost, Session } from "./index.js";
+import type { Client, Session } from "./index.js";
+import type { CookieOptions } from "./web.js";
 
 declare global {
   namespace Express {
@@ -8,20 +9,7 @@ declare global {
   }
 }
 
-export interface MiddlewareOptions {
-  /** The same for all web servers. Of several, the first signs and all are accepted. */
-  secret: string | Uint8Array | readonly (string | Uint8Array)[];
-  cookieName?: string;
-  domain?: string;
-  /** By default, whether the request came by HTTPS. */
-  secure?: boolean;
-  sameSite?: "Lax" | "Strict" | "None" | "lax" | "strict" | "none";
-  maxAgeMs?: number;
-  /** Treats a visitor without the cookie as `new Session("new")`, whose reads need no trip to the leader. */
-  assumeNew?: boolean;
-  /** Is called when the cluster refuses a user's token. The request goes on in a new session, unless this throws. */
-  onLost?: (req: any, error: HistoryLost) => unknown;
-}
+export interface MiddlewareOptions extends CookieOptions {}
 
 export interface StoreOptions {
   /** Of the keys: "sessions/" by default. */

@@ -152,6 +152,11 @@ export class Session {
   wrote: boolean;
   /** Makes all calls of `body`, and of what it starts, part of this session. */
   run<T>(body: () => T): T;
+  /**
+   * Adds what a job or another service has written for this user, and counts as a write. If either side has no valid
+   * token, the next read is linearizable. Pass a token from outside through `verifyToken` first.
+   */
+  include(token: Session | string | null | undefined): void;
 }
 
 /** Returns the session of the enclosing `run`, or that of the middleware. */
@@ -216,6 +221,9 @@ export interface Lock {
   readonly signal: AbortSignal;
   /** Returns false if the lock may have been lost before. If no node answers, it warns, and the lock expires. */
   release(): Promise<boolean>;
+  /** Like `Client.txn`, but only while the lock is held. Otherwise it writes nothing, and rejects with `LockLost`. */
+  txn(operations: readonly Operation[], options?: SessionOption): Promise<Operation[]>;
+  /** Releases the lock, and rejects with `LockLost` if it may have been lost. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -267,7 +275,10 @@ export class Client {
   lock<T>(name: string, options: LockOptions, body: (held: Lock) => T): Promise<Awaited<T>>;
   status(): Promise<Record<string, any>>;
   members(): Promise<Record<string, any>>;
-  /** Ends the mirrors, the `changes` iterators and the locks' waits and renewals, and closes the idle connections. */
+  /**
+   * Ends the mirrors, the `changes` iterators and the locks' waits and renewals, and closes the idle connections. Call
+   * it before a memory snapshot, so that the resumed processes do not share the ids of their writes.
+   */
   close(): void;
 }
 
@@ -281,7 +292,7 @@ export class TidemarkError extends Error {
 export class NoEffect extends TidemarkError { #private; }
 /** The key does not have the version that the write demands. */
 export class ConditionFailed extends NoEffect { #private; }
-/** The node no longer has the changes since this position. Scan again. */
+/** No endpoint has the changes since this position. Scan again. */
 export class Compacted extends NoEffect { #private; }
 /** No node could serve the request in time. */
 export class Unavailable extends NoEffect { #private; }

@@ -1,5 +1,5 @@
 "use strict";
-// `import` gets this module too. With a second one for it, a process would have two current sessions.
+// `import` gets this module too.
 
 const { Client } = require("./lib/client.js");
 const {

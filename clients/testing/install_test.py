@@ -58,16 +58,17 @@ class Install(unittest.TestCase):
         (folder / "package.json").write_text("{}")
         self.run_in(folder, *npm, "install", f"./{archive}")
         self.assertEqual({file.name for file in (folder / "node_modules/tidemark").glob("*.d.ts")},
-                         {"index.d.ts", "express.d.ts", "openfeature.d.ts"})
+                         {"index.d.ts", "express.d.ts", "fastify.d.ts", "next.d.ts", "openfeature.d.ts", "web.d.ts"})
         shutil.copy(CLIENTS / "js/examples/tour.mjs", folder)
         self.assertEqual(self.run_in(folder, "node", "tour.mjs", self.endpoint),
                          "changes: dark light\nscan: tour/theme light\nmirror: light\nelsewhere: light\n")
-        both = """for (const name of ["", "/express", "/openfeature"].map((end) => `tidemark${end}`))
+        both = """for (const name of ["", "/express", "/fastify", "/next", "/openfeature", "/web"]
+        .map((end) => `tidemark${end}`))
         import(name).then((imported) => {
           const required = Object.entries(require(name));
           console.log(required.length > 0 && required.every(([key, value]) => imported[key] === value));
         })"""
-        self.assertEqual(self.run_in(folder, "node", "-e", both), "true\n" * 3)
+        self.assertEqual(self.run_in(folder, "node", "-e", both), "true\n" * 6)
 
 
 if __name__ == "__main__":

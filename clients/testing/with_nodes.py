@@ -1,4 +1,7 @@
-"""Runs tests in JavaScript beside real nodes, which the variable NODES describes: with_nodes.py FILE..."""
+"""Runs tests in JavaScript beside real nodes, which the variable NODES describes: with_nodes.py FILE...
+
+JS_RUNTIME is a command in place of `node`, such as `bun test`.
+"""
 
 import http.server
 import json
@@ -9,6 +12,8 @@ import sys
 import nodes
 from loopback import in_background
 from stack import Stack
+
+RUNTIME = os.environ.get("JS_RUNTIME", "node").split()
 
 with Stack() as stack:
     cluster = nodes.three(stack)
@@ -29,7 +34,7 @@ with Stack() as stack:
     stack.callback(control.shutdown)
     description = json.dumps({
         "endpoints": cluster.endpoints, "other": nodes.single(stack).endpoints[0], "guarded": nodes.guarded(stack),
-        "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
+        "lazy": nodes.lazy(stack), "dead": f"127.0.0.1:{stack.port()}", "control": control.server_port})
     failed = [file for file in sys.argv[1:]
-              if subprocess.run(["node", file], env=os.environ | {"NODES": description}, check=False).returncode]
+              if subprocess.run([*RUNTIME, file], env=os.environ | {"NODES": description}, check=False).returncode]
 sys.exit(f"failed: {failed}" if failed else 0)

@@ -1,11 +1,11 @@
 "use strict";
-// Reads keys, 32 at a time, and prints the CPU microseconds of this process for each read.
+// Reads keys, and prints the CPU microseconds of this process for each read.
 //
-//     node read.js tidemark|redis PORT READS
+//     node read.js AT_A_TIME tidemark|redis PORT READS
 
-const [kind, port, reads] = process.argv.slice(2);
+const [atATime, kind, port, reads] = process.argv.slice(2);
 const VALUE = "v".repeat(128);
-const KEYS = Array.from({ length: 32 }, (_, number) => `users/${number}`);
+const KEYS = Array.from({ length: Number(atATime) }, (_, number) => `users/${number}`);
 
 /** Each key is one user's, with a session of its own. @returns {Promise<(() => Promise<unknown>)[]>} */
 async function readers() {

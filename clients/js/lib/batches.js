@@ -117,6 +117,8 @@ class Batches {
       if (lacksBatches(error)) this.#pausedUntil = performance.now() + PAUSE_MS;
       return reads.forEach(({ finish }) => finish(undefined, error));
     }
+    // Only the first batch can meet a lazy replica. Its bound, or another read's token, would hide a mistake.
+    if ("tidemark-lazy" in reply.headers) return reads.forEach(({ finish }) => finish());
     const position = reply.token;
     this.notePosition(position);
     for (const [i, { held, how, finish }] of reads.entries()) {

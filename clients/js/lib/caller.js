@@ -27,6 +27,8 @@ const { Session, parseToken } = require("./session.js");
  * @property {boolean} [hasFallback] it has one try, after which its sender goes another way
  * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
+ * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
+ * @property {Writer} [writer] in place of the present one
  *
  * `judged` are the session's tokens, which `token` proves.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
@@ -48,6 +50,8 @@ const PROBE = { method: "GET", target: "/v1/key?key=&max_staleness_ms=0", pathTa
 const OUTCOMES = [14, 20, 22];
 const MISSING = 20;
 const BUSY = [11, 13];
+// The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
+const UNUSABLE_ID = ["outcome_forgotten", "seq_reused"];
 const OLDER_NODE_MS = 60_000; // how long an endpoint is taken to lack something; it may be upgraded meanwhile
 const EMPTY_WRITE = { method: "POST", target: "/v1/txn", body: '{"txn":[]}', writes: true, urgentMs: 2000 };
 const FORGET_AFTER_MS = 100; // in a busy client, another write comes first
@@ -55,12 +59,12 @@ const FORGET_AFTER_MS = 100; // in a busy client, another write comes first
 /** @param {unknown[]} result of an operation */
 const hasDeletedValue = (result) => result[0] === "delete" && result.length > 2;
 
-/** The cluster does not know the write's id, and no try of it is open. */
-class Forgotten extends NoEffect {}
+/** The write's id is of no use, and no try of it is open. */
+class UnusableId extends NoEffect {}
 
 /**
  * Returns a success, a node's description of an error, or neither for what does not come from a node.
- * @param {import("./endpoint.js").Response} response @param {boolean} writes
+ * @param {import("./connection.js").Response} response @param {boolean} writes
  * @returns {{reply?: Reply, problem?: Record<string, any>}}
  */
 function understand({ status, headers, body: text }, writes) {
@@ -85,12 +89,16 @@ function wrongPortIn(answer) {
 }
 
 class Caller {
+  /** Whether a lazy replica has answered. */
+  isLazy = false;
   #endpoints;
   #access;
   #timeoutMs;
   #preferred = { at: 0, until: 0 };
   /** @type {Writer | undefined} */
   #writer;
+  /** The one before close(), whose writes may still have to be forgotten. @type {Writer | undefined} */
+  #closedWriter;
   /** @type {Promise<void> | undefined} */
   #opening;
 
@@ -110,6 +118,9 @@ class Caller {
   }
 
   close() {
+    // Otherwise processes that are resumed from one memory snapshot get the outcomes of each other's writes.
+    this.#closedWriter = this.#writer ?? this.#closedWriter;
+    this.#writer = undefined;
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 
@@ -146,7 +157,8 @@ class Caller {
         if (request.writes) session.wrote = true;
       }
       if (!reply.found && reply.body.code !== MISSING) throw refusal(reply.body);
-      return { ...reply, judged: held };
+      reply.judged = held;
+      return reply;
     }
   }
 
@@ -154,10 +166,14 @@ class Caller {
    * Tries to have the cluster forget the writes so far. Their results leave its state, and none can take effect later.
    * Any write does that for those before the first that is still open.
    */
-  async forgetWrites(writer = this.#writer, upTo = writer?.last ?? 0) {
-    if (!writer) return;
+  async forgetWrites() {
+    for (const writer of [this.#closedWriter, this.#writer]) if (writer) await this.#forget(writer, writer.last);
+  }
+
+  /** @param {Writer} writer @param {number} upTo */
+  async #forget(writer, upTo) {
     while ((writer.open.values().next().value ?? Infinity) <= upTo) await sleep(10);
-    if (writer === this.#writer && writer.forgotten < upTo) await this.call(EMPTY_WRITE, new Session()).catch(() => {});
+    if (writer.forgotten < upTo) await this.call({ ...EMPTY_WRITE, writer }, new Session()).catch(() => {});
   }
 
   /**
@@ -171,7 +187,7 @@ class Caller {
     for (let upTo = 0; upTo < writer.lastDeletion;) {
       upTo = writer.lastDeletion;
       await sleep(FORGET_AFTER_MS);
-      await this.forgetWrites(writer, upTo);
+      await this.#forget(writer, upTo);
     }
     writer.isCleaning = false;
   }
@@ -224,7 +240,7 @@ class Caller {
   /** @param {Request} request @param {Headers} headers @param {number} deadline */
   async #write(request, headers, deadline) {
     for (;;) {
-      const writer = this.#writer;
+      const writer = request.writer ?? this.#writer;
       if (!writer) {
         // Each id is a log entry and takes a place in the cluster, so the first writes share one. Each of them has
         // its own time, though.
@@ -241,9 +257,9 @@ class Caller {
         if (reply.body.txn?.some(hasDeletedValue)) this.#forgetDeletionSoon(writer, seq);
         return reply;
       } catch (error) {
-        const isForgotten = error instanceof TidemarkError && error.reason === "outcome_forgotten";
-        if (isForgotten && this.#writer === writer) this.#writer = undefined;
-        if (!(error instanceof Forgotten)) throw error;
+        const isUnusable = error instanceof TidemarkError && UNUSABLE_ID.includes(error.reason ?? "");
+        if (isUnusable && this.#writer === writer) this.#writer = undefined;
+        if (!(error instanceof UnusableId) || request.writer) throw error;
       } finally {
         writer.open.delete(seq);
       }
@@ -267,7 +283,8 @@ class Caller {
     let failures = 0;
     let why = "the time was over";
     let problem;
-    while (performance.now() < deadline) {
+    let compacted; // another endpoint may still have those changes, so each is asked once
+    while (performance.now() < deadline && !(compacted && failures >= count)) {
       signal?.throwIfAborted();
       const endpoint = this.#endpoints[at];
       // A long poll takes no slot, because idle watchers would hold them all.
@@ -282,6 +299,7 @@ class Caller {
       const began = performance.now();
       const byPath = request.pathTarget && (lackKeyRoute.has(at) || began < endpoint.usesPathsUntil);
       const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
+      const wasLazy = this.isLazy;
       let result;
       try {
         signal?.throwIfAborted();
@@ -292,7 +310,8 @@ class Caller {
         isRetry = true;
         let target = byPath ? String(request.pathTarget) : request.target;
         if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
-        const sent = { ...request, target };
+        if (request.hasSoftBound && wasLazy) target = target.replace(/&max_staleness_ms=\d+/, "");
+        const sent = target === request.target ? request : { ...request, target };
         result = await endpoint.exchange(sent, headers, Math.min(deadline - began, waitsMs + tryTimeoutMs));
       } finally {
         slots?.release();
@@ -317,6 +336,8 @@ class Caller {
       } else {
         const answer = understand(result, writes);
         if (answer.reply) {
+          this.isLazy ||= "tidemark-lazy" in result.headers;
+          if (request.hasSoftBound && this.isLazy && !wasLazy) continue;
           // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
           if (lackKeyRoute.has(at)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
           return answer.reply;
@@ -339,12 +360,18 @@ class Caller {
           }
         } else {
           why = `${endpoint.name}: ${problem.detail}`;
-          if (writes && problem.reason === "outcome_forgotten") {
-            throw new (isOpen ? MayHaveHappened : Forgotten)(why, problem);
+          if (writes && UNUSABLE_ID.includes(problem.reason)) {
+            throw new (isOpen ? MayHaveHappened : UnusableId)(why, problem);
           }
           isOpen ||= writes && problem.effect !== "none";
           if (problem.reason === "access_denied" && this.#access.renew(headers)) {
             Object.assign(headers, this.#access.header);
+            continue;
+          }
+          if (problem.reason === "compacted") {
+            compacted = problem;
+            at = (at + 1) % count;
+            ++failures;
             continue;
           }
           // Neither is a reason for other requests to leave this endpoint.
@@ -371,6 +398,7 @@ class Caller {
         if (pauseMs >= leftMs) break;
       }
     }
+    if (compacted) throw refusal(compacted);
     if (isOpen) throw new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
     throw new Unavailable(`no node served the request; last, ${why}`, problem);
   }

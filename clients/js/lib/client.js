@@ -4,11 +4,13 @@
 const { Caller } = require("./caller.js");
 const { deletePrefix } = require("./delete_prefix.js");
 const { callerFromEnvironment } = require("./environment.js");
+const { Follower } = require("./follower.js");
 const { stringify } = require("./json.js");
 const { Locks } = require("./locks.js");
 const { Mirror } = require("./mirror.js");
 const { Reads, checkOnStale, checkStaleIfError, entryOf, noOthers, targetsOf, text } = require("./reads.js");
 const { Session, chosen } = require("./session.js");
+const { markClasses } = require("./shared.js");
 const { update } = require("./update.js");
 
 /**
@@ -64,7 +66,8 @@ function wantedOf(name, { ttlMs = 10_000, timeoutMs = Infinity, session, signal,
   if (timeoutMs !== Infinity && !(typeof timeoutMs === "number" && timeoutMs >= 0 && timeoutMs < 2 ** 31)) {
     throw new RangeError("the timeoutMs of a lock must be a number from 0 to 2^31-1, or Infinity");
   }
-  return { name: text(name, "the name of a lock"), ttlMs, timeoutMs, session: chosen(session), signal };
+  text(name, "the name of a lock");
+  return { name, ttlMs, timeoutMs, session: chosen(session), isSessionGiven: Boolean(session), signal };
 }
 
 class Client {
@@ -220,7 +223,7 @@ class Client {
     const options = { maxStalenessMs, assumeNew, staleIfErrorMs };
     const name = JSON.stringify([text(prefix, "prefix"), options]);
     const mirror = this.#mirrors.get(name) ??
-      new Mirror(this.#reads, prefix, options, () => this.#mirrors.delete(name));
+      new Mirror(new Follower(this.#reads, prefix, options), () => this.#mirrors.delete(name));
     this.#mirrors.set(name, mirror);
     return mirror;
   }
@@ -264,5 +267,7 @@ class Client {
     return session._track(this.#caller.call({ ...request, writes: true }, session));
   }
 }
+
+markClasses({ Client });
 
 module.exports = { Client };

@@ -2,29 +2,23 @@
 // A node or a load balancer, with the connections that are kept to it.
 
 const dns = require("node:dns");
-const http = require("node:http");
-const https = require("node:https");
+const net = require("node:net");
+const { connect: connectTls } = require("node:tls");
+const { Connection } = require("./connection.js");
 const { Slots } = require("./slots.js");
 
 const IDLE_MS = 60_000; // a node waits for 120 s
 
-/**
- * @typedef {{status: number, headers: http.IncomingHttpHeaders, body: string}} Response
- * @typedef {object} Broken
- * @property {Error} error
- * @property {boolean} sent the request may have arrived
- * @property {boolean} wasKept on a connection that the other side may have closed meanwhile
- * @property {boolean} timedOut
- * @property {boolean} untrusted the certificate was refused
- */
-
 class Endpoint {
   #url;
   #port;
-  #agent;
+  #tls;
+  #path;
+  #authority;
+  #maxIdle;
   #turn = 0; // among the addresses of the name
-  /** The sockets on which a request leaves at once. @type {WeakSet<object>} */
-  #connected = new WeakSet();
+  /** @type {Connection[]} */
+  #idle = [];
   /** Until this time, it is taken to lack the route /v1/key. */
   usesPathsUntil = 0;
   /** Until this time, it is taken to lack the parameter stale_if_error_ms. */
@@ -45,16 +39,14 @@ class Endpoint {
     this.name = text;
     this.#port = Number(this.#url.port) || (!isUrl && !/:\d+(\/|$)/.test(text) ? 7410 : isSecure ? 443 : 80);
     this.slots = new Slots(maxConnections);
-    const options = {
-      keepAlive: true, noDelay: true, timeout: IDLE_MS, maxFreeSockets: maxConnections, autoSelectFamily: true,
-    };
-    this.#agent = isSecure ? new https.Agent({ ...options, ...tls }) : new http.Agent(options);
+    this.#maxIdle = maxConnections;
+    this.#tls = isSecure ? { ...tls } : undefined;
+    this.#path = this.#url.pathname.replace(/\/$/, "");
+    this.#authority = this.#url.hostname + (this.#port === (isSecure ? 443 : 80) ? "" : `:${this.#port}`);
   }
 
   close() {
-    for (const sockets of Object.values(this.#agent.freeSockets)) {
-      for (const socket of [...(sockets ?? [])]) socket.destroy();
-    }
+    for (const connection of this.#idle.splice(0)) connection.close();
   }
 
   /** The next request gets a new connection, to the next address of the name. */
@@ -73,59 +65,36 @@ class Endpoint {
   /**
    * @param {{method: string, target: string, body?: string, signal?: AbortSignal, inBackground?: boolean}} request
    * @param {Record<string, string>} headers @param {number} timeoutMs
-   * @returns {Promise<Response | Broken>}
    */
-  exchange({ method, target, body, signal, inBackground }, headers, timeoutMs) {
-    return new Promise((resolve) => {
-      let sent = false;
-      let wasKept = false;
-      let timedOut = false;
-      // The path is given as it is, because a URL would resolve a key like "..".
-      const outgoing = (this.#url.protocol === "https:" ? https : http).request({
-        agent: this.#agent, host: this.#url.hostname.replace(/^\[|\]$/g, ""), port: this.#port, lookup: this.#lookup,
-        method, path: this.#url.pathname.replace(/\/$/, "") + target,
-        headers: body === undefined ? headers : { ...headers, "Content-Type": "application/json" },
-      });
-      /** @param {Response | Broken} result */
-      const finish = (result) => {
-        clearTimeout(timer);
-        signal?.removeEventListener("abort", abort);
-        resolve(result);
-      };
-      /** @param {Error} error */
-      const fail = (error) => {
-        const untrusted = Boolean(/** @type {any} */ (outgoing.socket)?.authorizationError);
-        finish({ error, sent, wasKept, timedOut, untrusted });
-        outgoing.destroy();
-      };
-      const abort = () => fail(new Error("the call was aborted"));
-      const timer = setTimeout(() => {
-        timedOut = true;
-        fail(new Error("no answer in time"));
-      }, timeoutMs).unref();
-      signal?.addEventListener("abort", abort);
-      outgoing.on("socket", (socket) => {
-        if (inBackground) socket.unref();
-        // Not reusedSocket, which is false if the request has waited in the agent's own queue.
-        sent = wasKept = this.#connected.has(socket);
-        if (wasKept) return;
-        socket.once(this.#url.protocol === "https:" ? "secureConnect" : "connect", () => {
-          this.#connected.add(socket);
-          sent = true;
-        });
-      });
-      outgoing.on("error", fail);
-      outgoing.on("response", (incoming) => {
-        /** @type {Buffer[]} */
-        const parts = [];
-        incoming.on("data", (part) => parts.push(part));
-        incoming.on("error", fail);
-        incoming.on("end", () => finish({
-          status: incoming.statusCode ?? 0, headers: incoming.headers, body: Buffer.concat(parts).toString(),
-        }));
-      });
-      outgoing.end(body);
-    });
+  exchange(request, headers, timeoutMs) {
+    const { method, target, body } = request;
+    let text = `${method} ${this.#path}${target} HTTP/1.1\r\nHost: ${this.#authority}\r\n`;
+    for (const name of Object.keys(headers)) {
+      if (/[^ -~]/.test(headers[name])) throw new TypeError(`the header ${name} has an invalid character`);
+      text += `${name}: ${headers[name]}\r\n`;
+    }
+    if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
+    return (this.#takeIdle() ?? this.#connect()).exchange(`${text}\r\n${body ?? ""}`, request, timeoutMs);
+  }
+
+  #takeIdle() {
+    for (let connection; (connection = this.#idle.pop()); connection.close()) {
+      if (!connection.isClosed && Date.now() - connection.idleSince < IDLE_MS) return connection;
+    }
+    return undefined;
+  }
+
+  /** @param {Connection} connection */
+  #keep = (connection) => {
+    if (this.#idle.push(connection) > this.#maxIdle) this.#idle.shift()?.close();
+  };
+
+  #connect() {
+    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
+    const options = { host, port: this.#port, lookup: this.#lookup, autoSelectFamily: true };
+    if (!this.#tls) return new Connection(net.connect(options), "connect", this.#keep);
+    const servername = net.isIP(host) ? undefined : host;
+    return new Connection(connectTls({ ...options, servername, ...this.#tls }), "secureConnect", this.#keep);
   }
 }
 

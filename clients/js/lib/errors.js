@@ -1,6 +1,8 @@
 "use strict";
 // Each failed call rejects with exactly one of NoEffect, MayHaveHappened and HistoryLost. LockLost is for holders.
 
+const { markClasses } = require("./shared.js");
+
 /** @typedef {Record<string, any>} Problem */
 
 class TidemarkError extends Error {
@@ -25,6 +27,10 @@ class LockTimeout extends NoEffect {}
 class MayHaveHappened extends TidemarkError {}
 class HistoryLost extends TidemarkError {}
 class LockLost extends TidemarkError {}
+
+markClasses({
+  TidemarkError, NoEffect, ConditionFailed, Compacted, Unavailable, MayHaveHappened, HistoryLost, LockLost, LockTimeout,
+});
 
 // What a node of release 0.3 answers to a batch read, and to the operations of level 3.
 const OF_OLDER_NODE = /^unknown path "\/v1\/batch-read"|"if_index", got "(add|delete|set_ttl|set_ttl_if_none)"$/;

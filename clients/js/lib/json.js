@@ -6,11 +6,21 @@ const { randomUUID } = require("node:crypto");
 // Stands before a number that travels as a string for a moment. Nobody outside can guess it.
 const MARK = randomUUID();
 const MARKED = new RegExp(`"${MARK}([^"]*)"`, "g");
+const LONG_INTEGER = /(?<![\w."])\d{16,}(?![\w."])/; // or such a word amid a string
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** @param {any} value @returns {boolean} */
+function hasLargeNumber(value) {
+  if (typeof value !== "object") return typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  if (Array.isArray(value)) return value.some(hasLargeNumber);
+  for (const name in value) if (hasLargeNumber(value[name])) return true;
+  return false;
+}
 
 /** @param {string} text @returns {any} */
 function parse(text) {
-  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  const rounded = JSON.parse(text);
+  if (!LONG_INTEGER.test(text) || !hasLargeNumber(rounded)) return rounded;
   const marked = text.replace(STRING_OR_NUMBER, (word) =>
     /^-?\d+$/.test(word) && !Number.isSafeInteger(Number(word)) ? `"${MARK}${word}"` : word);
   return JSON.parse(marked, (_, value) =>

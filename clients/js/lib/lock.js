@@ -6,17 +6,20 @@ const { hostname } = require("node:os");
 const { msSince, now } = require("./clock.js");
 const { ConditionFailed, LockLost, MayHaveHappened, TidemarkError, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
-const { targetsOf } = require("./reads.js");
-const { Session } = require("./session.js");
+const { entryOf, noOthers, targetsOf } = require("./reads.js");
+const { Session, chosen } = require("./session.js");
 
 /**
  * @typedef {import("./caller.js").Caller} Caller
  * @typedef {import("./caller.js").Reply} Reply
  * @typedef {import("./caller.js").Request} Request
+ * @typedef {{name: string, ttlMs: number, session: Session, isSessionGiven: boolean}} Terms
  */
 
 // The share of the lifetime on which a holder relies. Clocks may differ in speed by a tenth.
 const SAFE_SHARE = 0.9;
+// Up to this share, a renewal waits for a transaction that an earlier renewal has overtaken.
+const YIELDING_SHARE = 2 / 3;
 // Timers stand still while the machine is suspended, so a holder also looks at the clock this often.
 const CHECK_MS = 250;
 // Node.js 18.17 and older lack the symbol.
@@ -44,7 +47,9 @@ class Lock {
   /** Of renewals and the release, which thus neither delay the holder's response nor begin anew after a verdict. */
   #session = new Session();
   #holder;
+  #isSessionGiven;
   #owner;
+  #overtakenTxns = 0;
   /** When the last successful write was first sent. */
   #sentAt = now();
   #lost = new AbortController();
@@ -60,14 +65,15 @@ class Lock {
   #released;
 
   /**
-   * @param {Caller} caller @param {string} name @param {number} ttlMs @param {Session} holder
+   * @param {Caller} caller @param {Terms} terms
    * @param {{onEnd: () => void, onAbandon: (value: string) => void}} owner
    */
-  constructor(caller, name, ttlMs, holder, owner) {
+  constructor(caller, { name, ttlMs, session, isSessionGiven }, owner) {
     this.#caller = caller;
     this.name = name;
     this.#ttlMs = ttlMs;
-    this.#holder = holder;
+    this.#holder = session;
+    this.#isSessionGiven = isSessionGiven;
     this.#owner = owner;
     this.signal = this.#lost.signal;
     // After the event loop was blocked, the holder runs before the timer does.
@@ -99,7 +105,52 @@ class Lock {
   }
 
   async [ASYNC_DISPOSE]() {
-    await this.release();
+    const wasReleased = this.#released; // which has reported a loss already
+    if (!(await this.release()) && !wasReleased) throw this.signal.reason;
+  }
+
+  /** @param {readonly unknown[]} operations @param {{session?: unknown}} [options] */
+  async txn(operations, { session: given, ...rest } = {}) {
+    noOthers(rest);
+    const session = chosen(given ?? (this.#isSessionGiven ? this.#holder : undefined));
+    return session._track(this.#guardedTxn([...operations], session));
+  }
+
+  /** @param {unknown[]} operations @param {Session} session @returns {Promise<any[]>} */
+  async #guardedTxn(operations, session) {
+    const deadline = this.#caller.deadlineOf();
+    let overtaken = 0;
+    try {
+      for (let index = this.modIndex; ; ++overtaken, ++this.#overtakenTxns) {
+        this.#requireHeld();
+        const body = stringify({ txn: [...operations, ["if_index", this.name, index]] });
+        try {
+          const request = { method: "POST", target: "/v1/txn", body, writes: true, deadline };
+          return (await this.#caller.call(request, session)).body.txn.slice(0, -1);
+        } catch (error) {
+          if (!(error instanceof ConditionFailed)) throw error;
+          const present = await this.#ownModIndex(deadline);
+          if (present === index) throw error; // one of the holder's own conditions
+          index = present;
+        }
+      }
+    } finally {
+      this.#overtakenTxns -= overtaken;
+    }
+  }
+
+  /** Asks the cluster, because the answer to a renewal may be late or lost. @param {number} deadline */
+  async #ownModIndex(deadline) {
+    const read = { method: "GET", ...targetsOf(this.name, { max_staleness_ms: 0 }), deadline };
+    const reply = await this.#caller.call(read, this.#session);
+    if (reply.body !== this.#value && !this.#released) this._lose("its key has expired, or was deleted or changed");
+    this.#requireHeld();
+    return entryOf(this.name, reply.body, reply.headers).modIndex;
+  }
+
+  #requireHeld() {
+    this.signal.throwIfAborted();
+    if (this.#released) throw new LockLost(`the lock ${stringify(this.name)} has been released`);
   }
 
   /** @param {string} why @param {unknown} [cause] */
@@ -149,6 +200,7 @@ class Lock {
   async #renew() {
     const { signal } = this.#renewals;
     this.#checkDeadline();
+    if (this.#overtakenTxns && this.#ageMs() < this.#ttlMs * YIELDING_SHARE) return this.#renewAfter(this.#ttlMs / 30);
     try {
       await this.#extend({ signal, inBackground: true });
       if (!signal.aborted) this.#schedule();

@@ -10,7 +10,7 @@ const { POLL_MS, targetsOf } = require("./reads.js");
 const { Session } = require("./session.js");
 
 /**
- * @typedef {{name: string, ttlMs: number, timeoutMs: number, session: Session, signal?: AbortSignal}} Options
+ * @typedef {import("./lock.js").Terms & {timeoutMs: number, signal?: AbortSignal}} Options
  * @typedef {Options & {attempt?: Lock, mayHaveKey?: boolean, ended: AbortSignal}} Wanted
  */
 
@@ -171,9 +171,10 @@ class Locks {
   }
 
   /** @param {Wanted} wanted */
-  #newLock({ name, ttlMs, session }) {
+  #newLock(wanted) {
+    const { name } = wanted;
     /** @type {Lock} */
-    const lock = new Lock(this.#caller, name, ttlMs, session, {
+    const lock = new Lock(this.#caller, wanted, {
       onEnd: () => this.#held.delete(lock),
       onAbandon: (value) => this.#abandoned.push([name, value]) > MAX_ABANDONED && this.#abandoned.shift(),
     });

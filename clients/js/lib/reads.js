@@ -1,8 +1,9 @@
 "use strict";
 // What the three kinds of read send, and the iterators over their pages.
 
+const { setTimeout: sleep } = require("node:timers/promises");
 const { Batches } = require("./batches.js");
-const { NoEffect } = require("./errors.js");
+const { NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { parseToken } = require("./session.js");
 
@@ -10,13 +11,14 @@ const { parseToken } = require("./session.js");
  * @typedef {import("./session.js").Session} Session
  * @typedef {import("../index.js").Entry} Entry
  * @typedef {import("../index.js").ReadOptions & {session: Session} & Details} How
- * @typedef {{inBackground?: boolean, hasFallback?: boolean, withMeta?: boolean}} Details
+ * @typedef {{inBackground?: boolean, hasFallback?: boolean, withMeta?: boolean, hasSoftBound?: boolean}} Details
  * @typedef {import("./caller.js").Request} Request
  * @typedef {import("./session.js").Token} Token
  * @typedef {Record<string, string | number | boolean | undefined>} Query
  */
 
 const POLL_MS = 5000; // a node that hangs is noticed only after this time
+const RETRY_MS = 200;
 
 /** @param {unknown} value @param {string} name */
 function text(value, name) {
@@ -44,9 +46,13 @@ function checkOnStale(onStale) {
 
 /** @param {string} path @param {Query} query */
 function targetOf(path, query) {
-  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== false);
-  const pairs = given.map(([name, value]) => `${name}=${encodeURIComponent(text(String(value), name))}`);
-  return pairs.length ? `${path}?${pairs.join("&")}` : path;
+  let pairs = "";
+  for (const name of Object.keys(query)) {
+    const value = query[name];
+    if (value === undefined || value === false) continue;
+    pairs += `${pairs ? "&" : "?"}${name}=${encodeURIComponent(text(String(value), name))}`;
+  }
+  return path + pairs;
 }
 
 /**
@@ -96,6 +102,10 @@ class Reads {
     this.#maxStalenessMs = maxStalenessMs;
   }
 
+  get isLazy() {
+    return this.#caller.isLazy;
+  }
+
   /** Ends the iterators of changes that exist now. */
   close() {
     ++this.#closes;
@@ -108,7 +118,9 @@ class Reads {
    */
   async get(key, how) {
     const deadline = this.#caller.deadlineOf();
-    const answer = await this.#batches?.read(text(key, "a key"), how, deadline);
+    // A lazy replica has to see each read's own token.
+    const batches = this.isLazy ? undefined : this.#batches;
+    const answer = await batches?.read(text(key, "a key"), how, deadline);
     if (answer) {
       const { item, reply, judged } = answer;
       if (reply.mark) how.onStale?.(reply.mark.ageMs);
@@ -173,17 +185,31 @@ class Reads {
     let asked = since === undefined ? undefined : parseToken(since).text; // after what was received
     const closes = this.#closes;
     const isClosed = () => this.#closes !== closes;
-    /** @param {number} waitsMs */
-    const poll = (waitsMs) => this.#poll({ ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs);
+    let hasAnswer = false; // before the first, the endpoints may be wrong, and waiting would hide that
+    const poll = async () => {
+      for (let hasWarned = false; ; hasWarned = true) {
+        const waitsMs = hasAnswer ? POLL_MS : 0;
+        try {
+          const page = await this.#poll({ ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs);
+          hasAnswer = true;
+          return page;
+        } catch (error) {
+          if (!hasAnswer || !(error instanceof Unavailable) || how.signal?.aborted) throw error;
+          if (!hasWarned) process.emitWarning(`a watch waits for the cluster: ${error.message}`, "TidemarkWarning");
+          await sleep(RETRY_MS);
+          if (isClosed()) throw error;
+        }
+      }
+    };
     // Without a position, the retry of a long poll would skip what has happened since its first try.
-    const ready = asked ? Promise.resolve() : poll(0).then((page) => void (changes.since = asked = page.since));
+    const ready = asked ? Promise.resolve() : poll().then((page) => void (changes.since = asked = page.since));
     ready.catch(() => {}); // the iteration reports it
     async function* iterate() {
       /** @param {unknown} error */
       const unlessClosed = (error) => (isClosed() ? undefined : Promise.reject(error));
       await ready.catch(unlessClosed);
       while (!isClosed()) {
-        const page = await poll(POLL_MS).catch(unlessClosed);
+        const page = await poll().catch(unlessClosed);
         if (!page) return;
         for (const [i, { kind, key, value, index, since: after }] of page.changes.entries()) {
           if (isClosed()) return;
@@ -204,12 +230,17 @@ class Reads {
   }
 
   /** @param {Request} request @param {How} how */
-  async #call(request, { session, signal, inBackground, hasFallback, staleIfErrorMs, onStale }) {
-    const reply = await this.#caller.call({ ...request, signal, inBackground, hasFallback, staleIfErrorMs }, session);
+  async #call({ method, target, pathTarget, body, deadline, waitsMs, hasPosition }, how) {
+    const { session, signal, inBackground, hasFallback, hasSoftBound, staleIfErrorMs, onStale } = how;
+    // A spread that adds properties is many times slower.
+    const reply = await this.#caller.call({
+      method, target, pathTarget, body, deadline, waitsMs, hasPosition, signal, inBackground, hasFallback, hasSoftBound,
+      staleIfErrorMs,
+    }, session);
     this.#batches?.notePrefix(reply.headers["tidemark-prefix"]);
     const mark = markOf(reply);
     if (mark) onStale?.(mark.ageMs);
-    return { ...reply, mark };
+    return Object.assign(reply, { mark });
   }
 
   /**

@@ -1,6 +1,8 @@
 "use strict";
 // Holds a response back until the token's cookie covers the request's writes, and then adds that cookie.
 
+const { shared } = require("./shared.js");
+
 /**
  * @typedef {import("./session.js").Session} Session
  *
@@ -9,7 +11,7 @@
  */
 
 /** @type {WeakMap<Session, CookieCheck[]>} */
-const cookieChecks = new WeakMap();
+const cookieChecks = shared("cookieChecks", () => new WeakMap());
 
 /** @param {Session} session @param {CookieCheck} check */
 function addCookieCheck(session, check) {
@@ -28,8 +30,8 @@ function forOneUser(name, value) {
   const isSurrogate = /^surrogate-control$/i.test(name);
   if (!isSurrogate && !/(^|cdn-)cache-control$/i.test(name)) return value;
   const directives = (String(value).match(/(?:"[^"]*"|[^,])+/g) ?? []).map((one) => one.trim());
-  const shared = isSurrogate ? /^(max-age|no-store)\b/i : /^(public|private|s-maxage)\b/i;
-  return [isSurrogate ? "no-store" : "private", ...directives.filter((one) => one && !shared.test(one))].join(", ");
+  const forAll = isSurrogate ? /^(max-age|no-store)\b/i : /^(public|private|s-maxage)\b/i;
+  return [isSurrogate ? "no-store" : "private", ...directives.filter((one) => one && !forAll.test(one))].join(", ");
 }
 
 /**
@@ -162,4 +164,4 @@ function holdResponse(res, session, cookie) {
   }
 }
 
-module.exports = { addCookieCheck, holdResponse };
+module.exports = { addCookieCheck, forOneUser, holdResponse };

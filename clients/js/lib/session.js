@@ -2,6 +2,7 @@
 // Session tokens, and the session of the running request.
 
 const { AsyncLocalStorage } = require("node:async_hooks");
+const { markClasses, shared } = require("./shared.js");
 
 /**
  * A line is a cluster, a term and its stamp. Indexes can be compared only within one line.
@@ -9,6 +10,7 @@ const { AsyncLocalStorage } = require("node:async_hooks");
  */
 
 const TOKEN = /^([0-9a-f]{8}):(\d{1,16})(?:-(\d{1,16}))?:(\d{1,16}):([0-9a-f]{8})$/;
+const MAX_INCLUDED_LINES = 4; // so that the cookie stays small
 
 /** @param {string} text @returns {Token} */
 function parseToken(text) {
@@ -21,9 +23,9 @@ function parseToken(text) {
 }
 
 /** @type {AsyncLocalStorage<Session>} */
-const current = new AsyncLocalStorage();
+const current = shared("currentSession", () => new AsyncLocalStorage());
 
-// The members that begin with an underscore are for this package.
+// The members that begin with an underscore are for all copies of this package.
 class Session {
   /**
    * Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
@@ -60,6 +62,23 @@ class Session {
   /** @template T @param {() => T} body */
   run(body) {
     return current.run(this, body);
+  }
+
+  /** @param {unknown} other */
+  include(other) {
+    const text = other instanceof Session ? other.token : other;
+    if (text != null && typeof text !== "string") throw new TypeError("include() takes a Session or a session token");
+    let theirs = new Session();
+    try {
+      theirs = new Session(text);
+    } catch {
+      // A damaged token says as little as a missing one.
+    }
+    // A session without a token may have lost a later one than it gets here.
+    const areKnown = this.token && theirs.token;
+    for (const token of theirs._held()) this._advance([], token);
+    if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
+    this.wrote = true;
   }
 
   /** Whether it may have written more than its tokens say. */
@@ -116,6 +135,8 @@ class Session {
     return write.then((result) => result); // so that a rejection which nobody handles is still reported
   }
 }
+
+markClasses({ Session });
 
 function currentSession() {
   return current.getStore();

@@ -2,19 +2,18 @@
 // A store for express-session. An existing session is only ever written on condition of its version, so nothing undoes
 // a logout.
 
-const { createHash } = require("node:crypto");
 const { inspect, isDeepStrictEqual } = require("node:util");
-const { ConditionFailed, HistoryLost, TidemarkError } = require("./errors.js");
+const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
-const { noOthers } = require("./reads.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
-const { areEqual, copyOf, decode, encode, encodeShort } = require("./stored_session.js");
+const { areAlike, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
- * @typedef {Record<string, any>} Data
- * @typedef {(error?: unknown, result?: unknown) => void} Callback
- * @typedef {{version: string, data: Data, expires: number}} Stored
+ * @typedef {import("./session_keys.js").Data} Data
+ * @typedef {import("./session_keys.js").Callback} Callback
+ * @typedef {import("./session_keys.js").Stored} Stored
  *
  * @typedef {object} Known what one request knows of its session
  * @property {string} sid
@@ -25,17 +24,6 @@ const { areEqual, copyOf, decode, encode, encodeShort } = require("./stored_sess
  * @property {Set<string>} [reassigned] the properties that were assigned the value with which they were loaded
  * @property {Promise<Stored | undefined | null>} [latest] a linearizable read, from the first such assignment
  */
-
-const MAX_TTL_MS = 3650 * 86_400_000;
-
-/**
- * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
- * @param {Data} [one] @param {Data} [other]
- */
-function areAlike({ expires, originalMaxAge, ...rest } = {}, other = {}) {
-  return !expires === !other.expires && Math.abs((originalMaxAge ?? 0) - (other.originalMaxAge ?? 0)) < 1000 &&
-    Object.keys(rest).every((name) => rest[name] === other[name]);
-}
 
 /** What another request has made of the cookie stays. @param {Known} known @param {Stored} stored @param {Data} data */
 function cookieOf({ base }, stored, { cookie }) {
@@ -63,24 +51,12 @@ function watchAssignments(object, assigned) {
 /** @param {string} sid */
 const requestsOf = (sid) => [...openRequests.values()].filter((req) => req.sessionID === sid);
 
-/** @param {unknown} error */
-function unlessConditionFailed(error) {
-  if (!(error instanceof ConditionFailed)) throw error;
-  return undefined;
-}
-
-/** @param {Promise<unknown>} work @param {Callback} [done] */
-function report(work, done = (error) => error && process.emitWarning(String(error), "TidemarkWarning")) {
-  // Outside of the promise, so that what the callback throws is an ordinary exception.
-  work.then((result) => process.nextTick(done, null, result), (error) => process.nextTick(done, error));
-}
-
 /**
  * @param {{Store: any}} expressSession @param {any} db
  * @param {import("../express.js").StoreOptions} [options]
  */
-function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } = {}) {
-  noOthers(rest);
+function sessionStore(expressSession, db, options) {
+  const { keyOf, fetch, find, expiryOf, put } = sessionKeys(db, options);
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
    * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
@@ -96,20 +72,6 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
 
   /** @param {string} sid @param {any[]} holders */
   const recall = (sid, ...holders) => holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid);
-
-  /** Who may list keys does not learn the ids. @param {string} sid */
-  const keyOf = (sid) => prefix + createHash("sha256").update(sid).digest("hex");
-
-  /**
-   * @param {string} sid @param {{session: Session, maxStalenessMs?: 0}} how
-   * @returns {Promise<Stored | undefined>}
-   */
-  async function fetch(sid, how) {
-    // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
-    const entry = await db.read(keyOf(sid), how.maxStalenessMs === 0 ? how : { ...how, staleIfErrorMs: 0 });
-    // A key outlives its time while the cluster has no leader.
-    return entry?.value.expires > Date.now() ? { ...decode(entry.value), version: entry.version ?? "*" } : undefined;
-  }
 
   /** @param {string} what @param {unknown} error */
   function pause(what, error) {
@@ -155,35 +117,6 @@ function sessionStore(expressSession, db, { prefix = "sessions/", ttlMs = 86_400
     await null; // express-session may be about to save
     await known.saving;
     return known.isDestroyed || known.stored !== stored || (await fetchLatest(known.sid)) !== undefined;
-  }
-
-  /** @param {string} sid @param {Session} session */
-  async function find(sid, session) {
-    const { token } = session;
-    try {
-      // In a session of its own. Otherwise every request would be ahead of the mirrors.
-      const stored = token ? await fetch(sid, { session: new Session(token) }) : undefined;
-      if (stored || token === "new") return stored;
-    } catch (error) {
-      if (!(error instanceof HistoryLost)) throw error;
-    }
-    // A write that overlapped the login may have left an older token, and a new session would replace this one.
-    return fetch(sid, { session, maxStalenessMs: 0 });
-  }
-
-  /** @param {Data} data */
-  const expiryOf = ({ cookie }) => (cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + ttlMs);
-
-  /** @param {string} sid @param {Data} data @param {object} how @returns {Promise<Stored>} */
-  async function put(sid, data, how) {
-    const expires = expiryOf(data);
-    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
-    const write = (/** @type {object} */ value) => db.put(keyOf(sid), value, { ...how, ttlMs: leftMs });
-    const { version } = await write(encode(data, expires)).catch((/** @type {any} */ error) => {
-      if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
-      return write(encodeShort(data, expires));
-    });
-    return { version, data, expires };
   }
 
   /** @param {Known} known @param {Data} data @param {Session} session */

@@ -2,9 +2,7 @@
 // The limit on connections.
 
 const assert = require("node:assert/strict");
-const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
-const { Endpoint } = require("../lib/endpoint.js");
 const { Slots } = require("../lib/slots.js");
 const { CUT, HOUR, Queue, fixture, isPoll, listen, nodes, problem, send, then, times } = require("./support.js");
 
@@ -25,20 +23,6 @@ test("a write that has waited for a connection, and was delivered, is in doubt",
   proxy.meddle = (request) => (request.body === "2" ? steps.shift()(request) : request.forward());
   const calls = [through.put(key, 1), through.put(key, 2), through.put(`${key}3`, 3)];
   assert.deepEqual([await outcomesOf(calls), await db.get(key)], [["done", "MayHaveHappened", "done"], 2]);
-});
-
-test("a request that has waited in the agent's own queue counts as sent", async () => {
-  const [address, file] = nodes.guarded;
-  const endpoint = new Endpoint(address, 64, { ca: readFileSync(file), maxSockets: 1 });
-  const stop = new AbortController();
-  const first = endpoint.exchange({ method: "GET", target: "/livez" }, {}, HOUR);
-  const headers = { Authorization: `Bearer ${nodes.guarded[2]}` };
-  const poll = { method: "GET", target: "/v1/changes?key=none&max_wait_ms=30000", signal: stop.signal };
-  const second = endpoint.exchange(poll, headers, HOUR);
-  await first;
-  await new Promise(setImmediate);
-  stop.abort();
-  assert.equal((await second).sent, true);
 });
 
 test("a write that never got a connection had no effect", async (t) => {

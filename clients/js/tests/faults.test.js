@@ -7,7 +7,7 @@ const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Sess
   require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, monotonicClock, nodes, problem, then,
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, monotonicClock, nodes, problem, send, then,
 } = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
@@ -166,4 +166,14 @@ test("changes are neither missed nor repeated when answers are lost", async (t) 
   assert.deepEqual([(await changes.next()).value.value, (await changes.next()).value.value], [0, 1]);
   proxy.script("GET", problem(410, 22, "compacted"));
   await assert.rejects(changes.next(), Compacted);
+});
+
+test("an id is replaced if another process uses it, and after close()", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  proxy.script("PUT", (request) => send(nodes.endpoints[0], { ...request, body: "7" }).then(request.forward));
+  await through.put(key, 1);
+  assert.equal(await db.get(key), 1);
+  through.close();
+  await through.put(key, 2);
+  assert.equal(new Set(proxy.headers("PUT", "tidemark-once").map((once) => parseInt(once))).size, 3);
 });

@@ -304,3 +304,33 @@ test("a single attempt with an unknown outcome leaves no key", async (t) => {
   await assert.rejects(through.lock(key, { ...LONG, timeoutMs: 0 }), { name: "MayHaveHappened" });
   assert.deepEqual((await all(changes, 2)).map(({ kind }) => kind), ["write", "delete"]);
 });
+
+test("a holder's transaction happens once although renewals overtake it", async (t) => {
+  const { db, client, proxy, key } = await fixture(t);
+  const [patient, session] = [client(proxy.endpoint, { timeoutMs: 100 * HOUR }), new Session()];
+  const { skip } = lockClock(t);
+  const held = await patient.lock(key, { ...LONG, session });
+  const afterRenewal = async (request) => {
+    skip(HOUR);
+    await until(() => held.modIndex > held.fencingToken);
+    return request.forward();
+  };
+  proxy.script("POST", afterRenewal, (request) => (skip(HOUR), db.get(key).then(request.forward)));
+  assert.deepEqual(await held.txn([["add", `${key}n`, 1]]), [["add", `${key}n`, 1]]);
+  assert.equal(proxy.headers("PUT", "host").length, 2); // the second renewal has waited
+  assert.equal(indexOf(session.token), (await db.read(`${key}n`)).modIndex);
+  await assert.rejects(held.txn([["if_index", `${key}n`, 0]]), { name: "ConditionFailed" });
+  assert.ok(await held.release());
+  await assert.rejects(held.txn([]), /LockLost.*released/);
+});
+
+test("a former holder writes nothing, and its disposal reports the loss", async (t) => {
+  const { db, key } = await fixture(t);
+  const dispose = Symbol.asyncDispose ?? Symbol.for("nodejs.asyncDispose");
+  await (await db.lock(key, LONG))[dispose]();
+  const held = await db.lock(key, LONG);
+  await db.put(key, "theirs");
+  await assert.rejects(held.txn([["w", `${key}n`, 1]]), LockLost);
+  await assert.rejects(held[dispose](), LockLost);
+  assert.deepEqual(await db.getMany([key, `${key}n`]), ["theirs", undefined]);
+});

@@ -2,27 +2,12 @@
 // Runs the examples of docs/javascript.md.
 
 const assert = require("node:assert/strict");
-const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const express = require("express");
 const { middleware } = require("../express.js");
-const { Session } = require("../index.js");
+const { Session, signToken } = require("../index.js");
+const { run, secret } = require("./manual.js");
 const { fixture, listen, nodes, send, withoutOpenFeature } = require("./support.js");
-
-const AsyncFunction = (async () => {}).constructor;
-const page = readFileSync("docs/javascript.md", "utf8");
-const secret = "s3cret";
-
-/** Runs the example that contains `words`, with these variables. Returns the value of the expression `result`. */
-function run(words, variables, result = "undefined") {
-  const examples = [...page.matchAll(/^```js\n(.*?)^```/gms)].map((match) => match[1]);
-  const [example, ...others] = examples.filter((one) => one.includes(words));
-  assert.ok(example && !others.length, `one example has ${words}`);
-  const code = example.replace(/^import (.*) from (".*");/gm, "const $1 = require($2);");
-  const load = (name) => require(name.replace(/^tidemark$/, "../index.js").replace(/^tidemark\//, "../"));
-  const scope = { require: load, secret, ...variables };
-  return new AsyncFunction(...Object.keys(scope), `${code}\nreturn ${result};`)(...Object.values(scope));
-}
 
 test("the first example", async (t) => {
   const { env } = process;
@@ -61,19 +46,29 @@ test("a job reads in the session of its sender", async (t) => {
 
 test("Hono carries the token in the cookie of the Express middleware", async (t) => {
   const { through: db, proxy, key } = await fixture(t);
-  const app = await run("new Hono", {}, "app");
+  const [app, server] = await run("new Hono", {}, "[app, server]");
+  const visit = (options) => server.fetch(new Request("http://localhost/", options));
   app.post("/", async (c) => (await db.put(key, "dark"), c.redirect("/")));
   app.get("/", async (c) => c.json(await db.get(key)));
-  const { headers } = await app.request("/", { method: "POST" });
+  const { headers } = await visit({ method: "POST" });
   const [cookie] = headers.get("set-cookie").split(";");
   assert.equal(headers.get("cache-control"), "private");
-  const view = await app.request("/", { headers: { cookie } });
+  const view = await visit({ headers: { cookie } });
   assert.deepEqual([await view.json(), view.headers.get("set-cookie")], ["dark", null]);
-  await app.request("/", { headers: { cookie: cookie.replace(":", ":1") } });
+  await visit({ headers: { cookie: cookie.replace(":", ":1") } });
   const other = express().use(middleware({ secret }), (req, res) => res.end(req.tidemark.token));
   const { body: token } = await send(await listen(t, other), { url: "/", headers: { cookie } });
   assert.match(token, /^[0-9a-f]{8}:/);
   assert.deepEqual(proxy.headers("GET", "tidemark-session"), [token, undefined]);
+});
+
+test("the user's session includes what another service has written", async (t) => {
+  const { db, key } = await fixture(t);
+  const [user, service] = [new Session("new"), new Session()];
+  await db.put(key, 1, { session: service });
+  const fetch = async () => new Response(null, { headers: { "Signed-Token": signToken(service, secret) } });
+  await user.run(() => run(".include(", { fetch }));
+  assert.equal(user.token, service.token);
 });
 
 test("the rate limit", async (t) => {

@@ -3,9 +3,12 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { HistoryLost, MayHaveHappened, Session } = require("../index.js");
+const { setFlagsFromString } = require("node:v8");
+const { runInNewContext } = require("node:vm");
+const { Client, HistoryLost, MayHaveHappened, Session } = require("../index.js");
+const { Follower } = require("../lib/follower.js");
 const {
-  CUT, HOUR, Queue, all, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, problem, then, times,
+  CUT, HOUR, Queue, all, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, nodes, problem, then, times,
 } = require("./support.js");
 
 const fresh = () => ({ session: new Session("new") });
@@ -289,4 +292,22 @@ test("items are in the order of a scan, and no caller can change the copy", asyn
     assert.deepEqual([...(await mirror.items(user))], (await all(db.scan(prefix))).map((one) => [one.key, one.value]));
   }
   assert.equal(mirror.misses, 0);
+});
+
+const isOtherRuntime = Boolean(process.versions.bun ?? process.versions.deno);
+
+test("a mirror ends when it and its client are dropped", { skip: isOtherRuntime }, async (t) => {
+  const { prefix } = await fixture(t);
+  const { close } = Follower.prototype;
+  const closed = [];
+  t.mock.method(Follower.prototype, "close", function () {
+    closed.push(this.prefix);
+    close.call(this);
+  });
+  const mirrorOf = (name) => new Client(nodes.endpoints, { maxStalenessMs: HOUR }).mirror(prefix + name);
+  const kept = (() => (mirrorOf("dropped"), mirrorOf("kept")))();
+  setFlagsFromString("--expose-gc");
+  while (!closed.includes(`${prefix}dropped`)) await new Promise(setImmediate).then(() => runInNewContext("gc")());
+  assert.ok(await kept.wait({ timeoutMs: 100_000 }));
+  kept.close();
 });

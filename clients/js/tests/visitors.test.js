@@ -8,7 +8,7 @@ const express = require("express");
 const expressSession = require("express-session");
 const { middleware, sessionStore } = require("../express.js");
 const { Session, currentSession, signToken } = require("../index.js");
-const { CUT, fixture, listen, problem, send } = require("./support.js");
+const { CUT, fixture, listen, nodes, problem, send } = require("./support.js");
 
 test("assumeNew applies neither after a write in doubt nor to a wrong signature, which warns once", async (t) => {
   const { through, proxy, key } = await fixture(t);
@@ -37,4 +37,11 @@ test("the store accepts no stale answer", async (t) => {
 
 test("outside of any session, the signed token is empty", () => {
   assert.equal(signToken(currentSession(), "s"), "");
+});
+
+test("the store does not take the owner of a login cookie for new", async (t) => {
+  const { client, key } = await fixture(t);
+  const store = sessionStore(expressSession, client(nodes.lazy));
+  await promisify(store.set).call(store, key, { user: "ada" });
+  assert.equal((await new Session("new").run(() => promisify(store.get).call(store, key)))?.user, "ada");
 });

@@ -1,0 +1,29 @@
+"use strict";
+// Sessions for Fastify.
+
+const { Cookie } = require("./lib/cookie.js");
+const { sessionStore } = require("./lib/fastify_store.js");
+const { attachSession } = require("./lib/middleware.js");
+
+/** @typedef {(request: any, reply: any, done: () => void) => void} Hook */
+
+/** @param {any} app @param {import("./web.js").CookieOptions} options */
+async function plugin(app, options) {
+  const cookie = new Cookie(options);
+  if (app.hasRequestDecorator("sessionStore")) throw new Error("register Tidemark's plugin before @fastify/session");
+  app.decorateRequest("tidemark", null);
+  /** The cookie is added to the raw response, and so after every hook that saves a session. @type {Hook} */
+  const enter = (request, reply, done) => {
+    request.tidemark = attachSession(cookie, request.raw, reply.raw, request);
+    request.tidemark.run(done);
+  };
+  // A parser of bodies, or a callback that sends the reply, may have left the session.
+  for (const hook of ["onRequest", "preValidation", "onSend"]) {
+    app.addHook(hook, (/** @type {any[]} */ ...all) => enter(all[0], all[1], all.at(-1)));
+  }
+}
+
+// As fastify-plugin does, so that the hooks apply to the routes outside of this plugin.
+Object.assign(plugin, { [Symbol.for("skip-override")]: true, [Symbol.for("fastify.display-name")]: "tidemark" });
+
+module.exports = { plugin, sessionStore };

@@ -1,0 +1,101 @@
+"use strict";
+// A socket that carries one request at a time.
+
+const { ResponseParser } = require("./response_parser.js");
+
+/**
+ * @typedef {import("./response_parser.js").Response} Response
+ * @typedef {object} Broken
+ * @property {Error} error
+ * @property {boolean} sent the request may have arrived
+ * @property {boolean} wasKept on a connection that the other side may have closed meanwhile
+ * @property {boolean} timedOut
+ * @property {boolean} untrusted the certificate was refused
+ */
+
+class Connection {
+  /** When its last response came, or 0. */
+  idleSince = 0;
+  isClosed = false;
+  #socket;
+  #onIdle;
+  // Until then the socket gets no byte. That is the proof that a request was not sent, whatever the runtime buffers.
+  #isConnected = false;
+  /** @type {{text: string, parser: ResponseParser, finish: (result: Response | Broken) => void} | undefined} */
+  #request;
+
+  /**
+   * @param {import("node:net").Socket} socket @param {"connect" | "secureConnect"} readyEvent
+   * @param {(connection: Connection) => void} onIdle
+   */
+  constructor(socket, readyEvent, onIdle) {
+    this.#socket = socket;
+    this.#onIdle = onIdle;
+    socket.once(readyEvent, () => {
+      if (!this.#request) return;
+      this.#isConnected = true;
+      socket.setNoDelay(true).setKeepAlive(true, 1000).write(this.#request.text);
+    });
+    socket.on("data", (bytes) => this.#receive(bytes));
+    socket.on("end", () => this.#receive());
+    socket.on("error", (error) => this.#fail(error));
+    socket.on("close", () => this.#fail(new Error("the connection was closed")));
+  }
+
+  close() {
+    this.isClosed = true;
+    this.#socket.destroy();
+  }
+
+  /**
+   * @param {string} text @param {{signal?: AbortSignal, inBackground?: boolean}} how @param {number} timeoutMs
+   * @returns {Promise<Response | Broken>}
+   */
+  exchange(text, { signal, inBackground }, timeoutMs) {
+    return new Promise((resolve) => {
+      const abort = () => this.#fail(new Error("the call was aborted"), { sent: true });
+      const timer = setTimeout(() => this.#fail(new Error("no answer in time"), { timedOut: true }), timeoutMs).unref();
+      signal?.addEventListener("abort", abort);
+      /** @param {Response | Broken} result */
+      const finish = (result) => {
+        this.#request = undefined;
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", abort);
+        resolve(result);
+      };
+      this.#request = { text, parser: new ResponseParser(), finish };
+      if (inBackground) this.#socket.unref();
+      else this.#socket.ref();
+      if (this.#isConnected) this.#socket.write(text);
+    });
+  }
+
+  /** @param {Buffer} [bytes] none at the end of the input */
+  #receive(bytes) {
+    if (!this.#request) return this.close();
+    const { parser, finish } = this.#request;
+    let response;
+    try {
+      response = bytes ? parser.push(bytes) : parser.end();
+    } catch (error) {
+      return this.#fail(/** @type {Error} */ (error));
+    }
+    if (!response) return;
+    finish(response);
+    // A refusal may come before the whole request has left.
+    if (!parser.keepsAlive || this.#socket.writableLength) return this.close();
+    this.idleSince = Date.now();
+    this.#socket.unref();
+    this.#onIdle(this);
+  }
+
+  /** @param {Error} error @param {Partial<Broken>} [details] */
+  #fail(error, details) {
+    const sent = this.#isConnected;
+    const untrusted = !sent && Boolean(/** @type {any} */ (this.#socket).authorizationError);
+    this.#request?.finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });
+    this.close();
+  }
+}
+
+module.exports = { Connection };

@@ -1,0 +1,91 @@
+"use strict";
+// A store for @fastify/session. A login keeps the key, and gives the session a new generation.
+
+const { openRequests } = require("./middleware.js");
+const { Session, chosen } = require("./session.js");
+const { areAlike, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areEqual, copyOf } = require("./stored_session.js");
+
+/**
+ * @typedef {import("./session_keys.js").Data} Data
+ * @typedef {import("./session_keys.js").Callback} Callback
+ */
+
+/** @param {string} sid @param {Data} data */
+const generationOf = (sid, data) => data.__fastifySessionMetadata?.generation ?? sid;
+
+/**
+ * Whether the request's login cookie is certain to name the generation of this data.
+ * @param {Session} session @param {string} sid @param {Data} data
+ */
+function isNamedByCookie(session, sid, data) {
+  const name = Buffer.from(JSON.stringify([sid, generationOf(sid, data)])).toString("base64url");
+  return Boolean(openRequests.get(session)?.headers.cookie?.includes(name));
+}
+
+/** @param {any} db @param {import("../express.js").StoreOptions} [options] */
+function sessionStore(db, options) {
+  if (!db?.put) throw new TypeError("call sessionStore(client)");
+  const { keyOf, fetch, find, expiryOf, put } = sessionKeys(db, options);
+  /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
+  const bases = new WeakMap();
+
+  /** @param {string} sid @param {Session} session */
+  async function load(sid, session) {
+    const { token } = session;
+    let stored = await find(sid, session);
+    // The plugin would answer the generation from before a login with a logout.
+    if (stored && token && !isNamedByCookie(session, sid, stored.data)) {
+      stored = await fetch(sid, { session, maxStalenessMs: 0 });
+    }
+    if (stored) bases.set(session, stored.data);
+    return stored ? copyOf(stored.data) : null;
+  }
+
+  /** @param {string} sid @param {Data} object @param {Session} session */
+  async function create(sid, object, session) {
+    bases.set(session, (await put(sid, copyOf(object), { session })).data);
+  }
+
+  /** @param {string} sid @param {string} generation @param {Data} object @param {Session} session */
+  async function replace(sid, generation, object, session) {
+    const [data, loaded] = [copyOf(object), bases.get(session)];
+    const base = loaded && generationOf(sid, loaded) === generationOf(sid, data) ? loaded : undefined;
+    const changes = Object.keys({ ...base, ...data })
+      .filter((name) => name !== "cookie" && !areEqual(base?.[name], data[name])).map((name) => [name, data[name]]);
+    // By default the plugin saves at each page view.
+    const isRenewal = base && !changes.length &&
+      areAlike({ ...data.cookie, originalExpires: base.cookie?.originalExpires }, base.cookie);
+    for (let saved; !saved;) {
+      const stored = await fetch(sid, { session: new Session(), maxStalenessMs: 0 });
+      if (!stored || generationOf(sid, stored.data) !== generation) {
+        throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
+      }
+      const expires = expiryOf(data);
+      if (isRenewal && Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
+      const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie: data.cookie }) : data;
+      // A renewal has a session of its own, so that a page view sets no token.
+      const how = { ifVersion: stored.version, session: isRenewal ? new Session() : session };
+      saved = await put(sid, merged, how).catch(unlessConditionFailed);
+    }
+    bases.set(session, data);
+  }
+
+  /** @param {(session: Session) => Promise<unknown>} write @param {Callback} done */
+  function save(write, done) {
+    const session = chosen();
+    report(session._track(write(session), { isSave: true }), done);
+  }
+
+  /** @type {import("../fastify.js").SessionStore} */
+  const store = {
+    get: (sid, done) => report(load(sid, chosen()), done),
+    set: (sid, object, done) => save((session) => create(sid, object, session), done),
+    compareAndSet: (sid, generation, object, done) =>
+      save((session) => replace(sid, generation, object, session), done),
+    destroy: (sid, done) => save((session) => db.delete(keyOf(sid), { session }), done),
+  };
+  return store;
+}
+
+module.exports = { sessionStore };

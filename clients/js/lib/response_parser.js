@@ -1,0 +1,122 @@
+"use strict";
+// Parses one response of HTTP/1.1. node:http would take most of a read's CPU time.
+
+/** @typedef {{status: number, headers: Record<string, string | undefined>, body: string}} Response */
+
+const MAX_HEAD_BYTES = 1 << 17;
+const STATUS = /^HTTP\/1\.([01]) (\d{3})(?: |$)/;
+const NOTHING = Buffer.alloc(0);
+
+/** @param {string} text @param {RegExp} form @param {number} radix */
+function lengthIn(text, form, radix) {
+  if (!form.test(text)) throw new Error("the answer has an invalid length");
+  return parseInt(text, radix);
+}
+
+class ResponseParser {
+  /** Whether the connection can be used again, once the response is complete. */
+  keepsAlive = false;
+  /** @type {"head" | "body" | "size" | "chunk" | "chunk end" | "trailer" | "done"} */
+  #state = "head";
+  /** @type {Buffer} */
+  #input = NOTHING;
+  #at = 0;
+  #remaining = 0; // of the body or the chunk. It is infinite if the body ends with the connection
+  /** @type {Buffer[]} */
+  #parts = [];
+  #status = 0;
+  /** @type {Response["headers"]} */
+  #headers = {};
+
+  /** Returns the response once it is complete. Throws if it is malformed. @param {Buffer} bytes */
+  push(bytes) {
+    this.#input = this.#at < this.#input.length ? Buffer.concat([this.#input.subarray(this.#at), bytes]) : bytes;
+    this.#at = 0;
+    while (this.#state !== "done") if (!this.#step()) return undefined;
+    this.keepsAlive &&= this.#at === this.#input.length;
+    return this.#response();
+  }
+
+  /** The other side has closed the connection. */
+  end() {
+    if (this.#remaining !== Infinity) throw new Error("the connection was closed before the answer was complete");
+    this.keepsAlive = false;
+    return this.#response();
+  }
+
+  /** @returns {Response} */
+  #response() {
+    const body = this.#parts.length === 1 ? this.#parts[0] : Buffer.concat(this.#parts);
+    return { status: this.#status, headers: this.#headers, body: body.toString() };
+  }
+
+  /** Returns false if it needs more input. */
+  #step() {
+    const state = this.#state;
+    if (state === "head") return this.#takeHead();
+    if (state === "body" || state === "chunk") {
+      const part = this.#input.subarray(this.#at, Math.min(this.#at + this.#remaining, this.#input.length));
+      this.#parts.push(part);
+      this.#at += part.length;
+      this.#remaining -= part.length;
+      if (!this.#remaining) this.#state = state === "body" ? "done" : "chunk end";
+      return !this.#remaining;
+    }
+    const line = this.#takeUntil("\r\n");
+    if (line === undefined) return false;
+    if (state === "size") {
+      this.#remaining = lengthIn(line, /^[0-9a-f]{1,12}\s*(;|$)/i, 16);
+      this.#state = this.#remaining ? "chunk" : "trailer";
+    } else if (state === "chunk end") {
+      if (line) throw new Error("a chunk of the answer is longer than its size");
+      this.#state = "size";
+    } else if (!line) {
+      this.#state = "done";
+    }
+    return true;
+  }
+
+  /** @param {string} end */
+  #takeUntil(end) {
+    const [start, found] = [this.#at, this.#input.indexOf(end, this.#at, "latin1")];
+    if (found < 0 && this.#input.length - start > MAX_HEAD_BYTES) throw this.#noHttp();
+    if (found < 0) return undefined;
+    this.#at = found + end.length;
+    return this.#input.toString("latin1", start, found);
+  }
+
+  #takeHead() {
+    const lines = this.#takeUntil("\r\n\r\n")?.split("\r\n");
+    if (!lines && "HTTP/".startsWith(this.#input.toString("latin1", this.#at, this.#at + 5))) return false;
+    const match = lines && STATUS.exec(lines[0]);
+    if (!match) throw this.#noHttp();
+    this.#status = Number(match[2]);
+    if (this.#status < 200) return true;
+    const headers = this.#headers;
+    for (let i = 1; i < lines.length; ++i) {
+      const colon = lines[i].indexOf(":");
+      if (colon < 1) throw this.#noHttp();
+      const name = lines[i].slice(0, colon).toLowerCase();
+      const value = lines[i].slice(colon + 1).trim();
+      const earlier = headers[name];
+      headers[name] = earlier === undefined || earlier === value ? value : `${earlier}, ${value}`;
+    }
+    this.keepsAlive = match[1] === "1" && !/close/i.test(headers.connection ?? "");
+    if (this.#status === 204 || this.#status === 304) {
+      this.#state = "done";
+    } else if (/chunked/i.test(headers["transfer-encoding"] ?? "")) {
+      this.#state = "size";
+    } else {
+      const length = headers["content-length"];
+      this.#remaining = length === undefined ? Infinity : lengthIn(length, /^\d{1,15}$/, 10);
+      this.#state = "body";
+    }
+    return true;
+  }
+
+  #noHttp() {
+    return Object.assign(new Error("the answer is no HTTP"), { rawPacket: this.#input.subarray(0, 100) });
+  }
+}
+
+module.exports = { ResponseParser };

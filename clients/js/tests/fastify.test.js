@@ -1,0 +1,87 @@
+"use strict";
+// Fastify with its session plugin, at a lazy replica.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const cookiePlugin = require("@fastify/cookie");
+const sessionPlugin = require("@fastify/session");
+const Fastify = require("fastify");
+const { plugin, sessionStore } = require("../fastify.js");
+const { run, secret } = require("./manual.js");
+const { Queue, fixture, indexOf, nodes, send } = require("./support.js");
+
+const withDefaults = (db) => Fastify().register(plugin, { secret }).register(cookiePlugin)
+  .register(sessionPlugin, { secret, store: sessionStore(db), cookie: { maxAge: 10_000_000 } });
+
+/** `visit` runs a function as the handler of a request with a body. */
+async function site(t, make = async (db) => (await run("Fastify()", { db }, "[app]"))[0]) {
+  const { client, key } = await fixture(t);
+  const [db, handlers, cookies] = [client(nodes.lazy), [], {}];
+  const app = await make(db);
+  app.server.on("connection", (socket) => (socket.encrypted = true)); // by default the plugin demands HTTPS
+  app.post("/", async (request) => String(await handlers[request.body](request.session, request)));
+  const endpoint = new URL(await app.listen({ host: "127.0.0.1", port: 0 })).host;
+  t.after(() => app.close());
+  async function visit(handler, jar = cookies) {
+    const cookie = Object.entries(jar).map((pair) => pair.join("=")).join("; ");
+    const headers = { cookie, "content-type": "application/json" };
+    const response = await send(endpoint, { method: "POST", url: "/", headers, body: `${handlers.push(handler) - 1}` });
+    Object.assign(jar, Object.fromEntries((response.headers["set-cookie"] ?? []).map((line) => line.split(/[=;]/))));
+    return response.body;
+  }
+  return { db, key, cookies, visit };
+}
+
+test("the cookie covers the handler's writes and the save of the session", async (t) => {
+  const { db, key, cookies, visit } = await site(t);
+  for (const value of ["a", "b", "c"]) {
+    const written = await visit(async (session) => (await db.put(key, (session.user = value))).modIndex);
+    assert.ok(indexOf(cookies.tidemark) > Number(written));
+    const reads = t.mock.method(db, "read");
+    assert.equal(await visit(async (session) => session.user + await db.get(key)), value + value);
+    assert.deepEqual(reads.mock.calls.map((call) => call.arguments[1].maxStalenessMs), [undefined]);
+    reads.mock.restore();
+  }
+  await visit(() => db.put(key, "before an error").then(assert.fail));
+  assert.equal(await visit(() => db.get(key)), "before an error");
+});
+
+test("a token from before the login logs nobody out", async (t) => {
+  const { cookies, visit } = await site(t);
+  await visit((session) => (session.cart = 1));
+  const { tidemark } = cookies;
+  await visit((session, request) => session.regenerate().then(() => (request.session.user = "ada")));
+  assert.equal(await visit((session) => [session.user, session.cart], { ...cookies, tidemark }), "ada,");
+});
+
+test("a slow request keeps another's changes, and undoes neither a login nor a logout", async (t) => {
+  for (const [meanwhile, expected] of [
+    [(session) => (session.user = "bob"), "bob,1"], [(session) => session.regenerate(), ","],
+    [(session) => session.destroy(), ","],
+  ]) {
+    const { cookies, visit } = await site(t);
+    await visit((session) => (session.user = "ada"));
+    const [loaded, gate, { sessionId }] = [new Queue(), new Queue(), cookies];
+    const slow = visit((session) => (loaded.put(), gate.get().then(() => (session.cart = 1))), { ...cookies });
+    await loaded.get();
+    await visit(meanwhile);
+    gate.put();
+    await slow;
+    assert.equal(await visit((session) => [session.user, session.cart], { sessionId }), expected);
+  }
+});
+
+test("a page view writes only after a tenth of the lifetime, and sets no token", async (t) => {
+  const { db, cookies, visit } = await site(t, withDefaults);
+  await visit((session) => (session.user = "ada"));
+  const [{ tidemark }, writes, later] = [cookies, t.mock.method(db, "put"), Date.now() + 2_000_000];
+  const view = async () => [await visit((session) => session.user), writes.mock.callCount(), cookies.tidemark];
+  assert.deepEqual(await view(), ["ada", 0, tidemark]);
+  t.mock.method(Date, "now", () => later);
+  assert.deepEqual([await view(), await view()], [["ada", 1, tidemark], ["ada", 1, tidemark]]);
+});
+
+test("the wrong order of the plugins is refused", async () => {
+  const app = Fastify().register(cookiePlugin).register(sessionPlugin, { secret }).register(plugin, { secret });
+  await assert.rejects(app.ready(), /before @fastify\/session/);
+});

@@ -1,0 +1,56 @@
+"use strict";
+// The wrappers for handlers from Request to Response, and for Next.js. examples/nextjs tests the real Next.js.
+
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { currentSession } = require("../index.js");
+const { nextSessions } = require("../next.js");
+const { withSession } = require("../web.js");
+const { fixture, indexOf } = require("./support.js");
+
+const secret = "secret";
+const visit = (handler, headers, options) =>
+  withSession(handler, { secret, ...options })(new Request("http://localhost/", { headers }));
+
+test("the cookie covers a write that was not awaited, and the handler's headers stay", async (t) => {
+  const { db, key } = await fixture(t);
+  const own = [["Set-Cookie", "a=1"], ["Cache-Control", "public, no-store"], ["CDN-Cache-Control", "s-maxage=9"]];
+  const response = await visit(() => (db.put(key, 1), new Response("body", { status: 201, headers: own })),
+    { "X-Forwarded-Proto": "https" });
+  const [first, ours] = response.headers.getSetCookie();
+  assert.deepEqual([first, indexOf(ours), ours.endsWith("; Secure")], ["a=1", (await db.read(key)).modIndex, true]);
+  assert.deepEqual([response.status, await response.text()], [201, "body"]);
+  assert.deepEqual(own.slice(1).map(([name]) => response.headers.get(name)), ["private, no-store", "private"]);
+});
+
+test("an immutable response, a thrown one and an error get the cookie", async (t) => {
+  const { db, key } = await fixture(t);
+  const log = t.mock.method(console, "error", () => {});
+  const [redirect, fail] = [Response.redirect("http://localhost/"), () => Promise.reject(new Error("bug"))];
+  for (const [end, status] of [[() => redirect, 302], [() => Promise.reject(redirect), 302], [fail, 500]]) {
+    const response = await visit(() => db.put(key, 1).then(end)).catch((thrown) => thrown);
+    assert.deepEqual([response.status, response.headers.getSetCookie().length], [status, 1]);
+  }
+  await assert.rejects(visit(fail), /bug/);
+  assert.equal(log.mock.callCount(), 1);
+});
+
+test("a visitor with a login cookie is not new", async () => {
+  const tokenOf = async (cookie, loginCookies) =>
+    (await visit(() => new Response(currentSession().token), { cookie }, { assumeNew: true, loginCookies })).text();
+  assert.deepEqual([await tokenOf("a=1"), await tokenOf("a=1; connect.sid=x"), await tokenOf("a=1", ["a"])],
+    ["new", "", ""]);
+});
+
+test("an action that ends last keeps the token of a later write, and a page that writes warns", async (t) => {
+  const { db, key } = await fixture(t);
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  let [headers, cookie] = [new Headers()];
+  const jar = { get: () => cookie, set: (fields) => (cookie = fields) };
+  const { action, page } = nextSessions({ headers: async () => headers, cookies: async () => jar }, { secret });
+  const { modIndex } = await action(() => db.put(key, 1).then(action(() => db.put(key, 2))))();
+  assert.deepEqual([indexOf(cookie.value), await page(() => db.get(key))(), warn.mock.callCount()], [modIndex, 2, 0]);
+  headers = new Headers();
+  await page(() => db.put(key, 3))();
+  assert.match(warn.mock.calls[0].arguments[0], /a page cannot set the cookie/);
+});

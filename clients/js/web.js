@@ -1,0 +1,5 @@
+"use strict";
+
+const { withSession } = require("./lib/web.js");
+
+module.exports = { withSession };
