@@ -21,6 +21,7 @@ filegroup(
     visibility = [
         "//bench/compare:__pkg__",
         "//client_cli:__pkg__",
+        "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//node/net/replica/tests:__pkg__",
         "//packaging:__pkg__",
@@ -31,6 +32,7 @@ filegroup(
 exports_files(
     ["testing/run"],
     visibility = [
+        "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//testdata/released:__pkg__",
     ],
@@ -47,6 +49,13 @@ DATA = [
     "//docs:javascript.md",
 ]
 
+# `tools/test` by itself does not install what these need.
+ONLY_WITH_BROWSER_SETUP = [
+    "fastapi_test",
+    "fastify_test",
+    "uwsgi_test",
+]
+
 # A test that needs other programs is never cached, because it may have been skipped.
 [
     sh_test(
@@ -55,7 +64,7 @@ DATA = [
         srcs = ["testing/run"],
         args = ["--with " + need for need in needs] + ["clients/" + file for file in files],
         data = DATA,
-        tags = ["external"] if needs else [],
+        tags = (["external"] if needs else []) + (["long"] if name in ONLY_WITH_BROWSER_SETUP else []),
     )
     for name, needs, files in [
         (
@@ -82,6 +91,24 @@ DATA = [
             ["python/tests/django_test.py"],
         ),
         (
+            "fastapi_test",
+            ["fastapi"],
+            ["python/tests/fastapi_test.py"],
+        ),
+        (
+            "uwsgi_test",
+            ["uwsgi"],
+            ["python/tests/uwsgi_test.py"],
+        ),
+        (
+            "fastify_test",
+            ["fastify"],
+            [
+                "testing/with_nodes.py",
+                "js/tests/fastify.test.js",
+            ],
+        ),
+        (
             "gevent_test",
             ["gevent"],
             ["python/tests/gevent_test.py"],
@@ -96,12 +123,15 @@ DATA = [
                 "js/tests/connections.test.js",
                 "js/tests/environment.test.js",
                 "js/tests/faults.test.js",
+                "js/tests/http.test.js",
                 "js/tests/lock.test.js",
                 "js/tests/mirror.test.js",
                 "js/tests/operations.test.js",
                 "js/tests/outage.test.js",
                 "js/tests/proxies.test.js",
+                "js/tests/sessions.test.js",
                 "js/tests/signing.test.js",
+                "js/tests/web.test.js",
             ],
         ),
         (
@@ -183,6 +213,25 @@ DATA = [
         ),
     ]
 ]
+
+sh_test(
+    name = "watches_test",
+    size = "medium",
+    srcs = ["testing/run"],
+    args = [
+        "--with node",
+        "clients/testing/watches_test.py",
+    ],
+    data = DATA + [
+        "//client/testing:watch_user",
+        "//client_cli:without_harness",
+        "//docs:watching.md",
+    ],
+    tags = [
+        "external",
+        "long",
+    ],
+)
 
 # 2,000 logins behind haproxy, while nodes are killed.
 sh_binary(

@@ -27,6 +27,7 @@ exports_files(
         "locks.md",
         "operations.md",
         "python.md",
+        "watching.md",
     ],
     visibility = ["//clients:__pkg__"],
 )

@@ -1,3 +1,4 @@
+load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 
 package(default_visibility = [
@@ -23,4 +24,12 @@ cc_library(
         "//client:core",
         "//common/base",
     ],
+)
+
+cc_binary(
+    name = "watch_user",
+    testonly = True,
+    srcs = ["watch_user.cc"],
+    visibility = ["//clients:__pkg__"],
+    deps = ["//client"],
 )

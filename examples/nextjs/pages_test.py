@@ -1,0 +1,140 @@
+"""A production build on two servers, each with a lazy replica. A user writes at one and reads at the other."""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+import uuid
+
+from loopback import TIMEOUT, Node, Stack, start_cluster, wait_for
+
+HERE = pathlib.Path(__file__).absolute().parent
+MODULES = pathlib.Path(os.environ["NEXT_MODULES"])
+VARIABLES = {"NEXT_TELEMETRY_DISABLED": "1", "COOKIE_SECRET": "secret"}
+NEXT = ["node", "node_modules/next/dist/bin/next"]
+RUNS = 100
+THROWING_ROUTE = """
+import { notFound, redirect } from "next/navigation";
+import { ConditionFailed } from "tidemark";
+import { db, route } from "../tidemark";
+
+export const POST = route(async (request: Request) => {
+  const form = await request.formData();
+  await db.put("note", form.get("note"));
+  if (form.has("redirect")) redirect("/");
+  if (form.has("missing")) notFound();
+  const error = await db.put("note", 1, { ifAbsent: true }).catch((refusal) => refusal);
+  if (form.has("error")) throw error;
+  return new Response(`${error.name} ${error instanceof ConditionFailed}`);
+});
+"""
+
+
+def build(folder):
+    """The application has three variants more: /bare lacks the wrappers of writes, and the others throw."""
+    for variant in "", "bare", "redirects":
+        shutil.copytree(HERE / "app", folder / "app" / variant, copy_function=shutil.copyfile,
+                        ignore=shutil.ignore_patterns("layout.tsx") if variant else None)
+    for name, old, new in [("bare/actions.ts", "action(", "("), ("bare/note/route.ts", "route(", "("),
+                           ("redirects/actions.ts", "});", '(await import("next/navigation")).redirect("/"); });')]:
+        file = folder / "app" / name
+        file.write_text(file.read_text().replace(old, new))
+    (folder / "app/throws").mkdir()
+    (folder / "app/throws/route.ts").write_text(THROWING_ROUTE)
+    shutil.copy(HERE / "package.json", folder)
+    # The bundler follows no link that leaves the project.
+    shutil.copytree(MODULES, folder / "node_modules", symlinks=True, ignore=shutil.ignore_patterns("*.map", "*musl*"))
+    shutil.copytree(HERE.parents[1] / "clients/js", folder / "node_modules/tidemark")
+    subprocess.run([*NEXT, "build"], cwd=folder, env=os.environ | VARIABLES, check=True)
+
+
+def send(port, path, headers=None, body=None):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT)) as connection:
+        connection.request("POST" if body else "GET", path, body, headers or {})
+        response = connection.getresponse()
+        response.text = response.read().decode()
+        return response
+
+
+class Pages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(Stack())
+        build(folder := stack.dir / "site")
+        node, = start_cluster(stack, 1, "--in-memory")
+        cls.ports = [stack.port(), stack.port()]
+        for number, port in enumerate(cls.ports):
+            replica = Node(stack, f"r{number}")
+            replica.start_replica([node.client], "--lazy")
+            wait_for(lambda replica=replica: send(replica.http_port, "/readyz").status == 200)
+            stack.start([*NEXT, "start", "-H", "127.0.0.1", "-p", port], port, cwd=folder,
+                        env=VARIABLES | {"TIDEMARK_URL": replica.http})
+            send(port, "/")  # so the client is that of the pages' copy of the package
+
+    def setUp(self):
+        # Without a token, every read would be linearizable.
+        self.cookie = ""
+        self.post(0, "/note")
+
+    def post(self, server, path, *flags):
+        self.note = uuid.uuid4().hex
+        fields = dict.fromkeys(flags, "") | {"note": self.note}
+        body = "".join(f'--x\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                       for name, value in fields.items()) + "--x--\r\n"
+        headers = {"Cookie": self.cookie, "Content-Type": "multipart/form-data; boundary=x",
+                   "Origin": f"http://127.0.0.1:{self.ports[server]}"}
+        response = send(self.ports[server], path, headers, body)
+        self.cookie = response.getheader("Set-Cookie", self.cookie).partition(";")[0]
+        return response
+
+    def shows_note(self, server):
+        page = send(self.ports[server], "/", {"Cookie": self.cookie})
+        self.assertIn(f"<b>r{server}</b>", page.text)
+        return f"<output>{self.note}</output>" in page.text
+
+    def action_of(self, path):
+        return re.search(r'name="(\$ACTION_ID_\w+)"', send(self.ports[0], path).text)[1]
+
+    def count_fresh_pages(self, runs, path, *flags):
+        fresh = 0
+        for run in range(runs):
+            self.assertIn(self.post(run % 2, path, *flags).status, (200, 303))
+            fresh += self.shows_note(1 - run % 2)
+        return fresh
+
+    def test_each_page_shows_the_write_of_a_route_handler(self):
+        self.assertEqual(self.count_fresh_pages(RUNS, "/note"), RUNS)
+
+    def test_each_page_shows_the_write_of_a_server_action(self):
+        self.assertEqual(self.count_fresh_pages(RUNS, "/", self.action_of("/")), RUNS)
+        self.assertEqual(self.count_fresh_pages(4, "/redirects", self.action_of("/redirects")), 4)
+
+    def test_the_page_that_answers_an_action_shows_its_write(self):
+        page = self.post(0, "/", self.action_of("/"))
+        self.assertIn(f"<output>{self.note}</output>", page.text)
+        self.assertIn("no-store", page.getheader("Cache-Control"))
+
+    def test_without_the_wrappers_no_page_shows_the_write(self):
+        self.assertEqual(self.count_fresh_pages(20, "/bare/note"), 0)
+        self.assertEqual(self.count_fresh_pages(20, "/bare", self.action_of("/bare")), 0)
+
+    def test_a_route_handler_that_throws_keeps_its_status_and_its_token(self):
+        for flag, status in ("redirect", 307), ("missing", 404), ("error", 500):
+            self.assertEqual((self.post(0, "/throws", flag).status, self.shows_note(1)), (status, True))
+
+    def test_errors_keep_their_names_and_classes(self):
+        self.assertEqual(self.post(0, "/throws").text, "ConditionFailed true")
+
+    def test_the_manifest_names_the_versions_that_are_tested(self):
+        manifest = json.loads((HERE / "package.json").read_text())
+        for name, version in (manifest["dependencies"] | manifest["devDependencies"]).items():
+            self.assertEqual(json.loads((MODULES / name / "package.json").read_text())["version"], version)
+
+
+if __name__ == "__main__":
+    unittest.main()
