@@ -18,8 +18,8 @@ function clone(value) {
 
 /** One scan and the changes after it. All of it belongs to one history. */
 class Copy {
-  /** When the last request with a complete reply was sent. @type {number[] | undefined} */
-  askedAt;
+  /** It has all writes from before this time. @type {number[] | undefined} */
+  freshAt;
   #values;
   #isSorted = true;
   /** The keys whose last change came without its value. @type {Set<string>} */
@@ -59,8 +59,8 @@ class Copy {
     return token.index <= (this.proven.get(token.line) ?? 0);
   }
 
-  /** @param {any} page @param {Token} since where it begins @param {number[]} askedAt */
-  apply(page, since, askedAt) {
+  /** @param {any} page @param {Token} since where it begins @param {number[]} freshAt */
+  apply(page, since, freshAt) {
     const position = parseToken(page.since);
     // Two requests may overlap, and only answers of one line are certain to be of one history.
     if (since.text !== this.position.text && position.line !== this.position.line) return;
@@ -73,7 +73,7 @@ class Copy {
     }
     if (position.index >= this.position.index) this.position = position;
     this.proven.set(this.position.line, this.position.index);
-    if (page.complete && !(this.askedAt && this.askedAt[0] > askedAt[0])) this.askedAt = askedAt;
+    if (page.complete && !(this.freshAt && this.freshAt[0] > freshAt[0])) this.freshAt = freshAt;
   }
 
   /**

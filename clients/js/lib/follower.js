@@ -7,6 +7,7 @@ const { Copy } = require("./copy.js");
 const { Compacted, HistoryLost, NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { Outage } = require("./outage.js");
+const { Pace } = require("./pace.js");
 const { checkOnStale, noOthers, text } = require("./reads.js");
 const { Session, chosen, currentSession, parseToken } = require("./session.js");
 
@@ -18,6 +19,7 @@ const { Session, chosen, currentSession, parseToken } = require("./session.js");
 
 // How long a read waits for the copy to catch up. A node proves a new token at once, while changes wait for the leader.
 const MAX_CATCH_UP_MS = 25;
+const LATE_POLLS = 8; // in a row, after which the bound counts as too short
 
 /**
  * With `assumeNew`, mirrors read in these sessions, in place of those that have no token. The latter stay without one,
@@ -34,7 +36,9 @@ class Follower {
   #boundMs;
   #assumeNew;
   #staleIfErrorMs;
-  #quarterMs;
+  #pace;
+  #latePolls = 0;
+  #hasWarnedOfBound = false;
   #stop = new AbortController();
   /** @type {Copy | undefined} */
   #copy;
@@ -57,8 +61,7 @@ class Follower {
     this.#boundMs = boundMs;
     this.#assumeNew = assumeNew;
     this.#staleIfErrorMs = staleIfErrorMs;
-    // The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
-    this.#quarterMs = Math.floor(boundMs / 4);
+    this.#pace = new Pace(boundMs);
     new Session().run(() => this.#follow()); // not in the session of the user who happens to be the first
   }
 
@@ -170,8 +173,8 @@ class Follower {
 
   /** @param {Copy | undefined} copy */
   #ageOf(copy) {
-    const askedAt = this.#stop.signal.aborted || this.#reads.isLazy ? undefined : copy?.askedAt;
-    return askedAt ? msSince(askedAt) + this.#quarterMs : Infinity;
+    const freshAt = this.#stop.signal.aborted || this.#reads.isLazy ? undefined : copy?.freshAt;
+    return freshAt ? msSince(freshAt) : Infinity;
   }
 
   #fresh() {
@@ -227,10 +230,7 @@ class Follower {
       try {
         if (!this.#copy) session = new Session();
         const copy = (this.#copy ??= await this.#load(session));
-        // The pages show several states. A complete reply covers the session of the scan, and so its last page.
-        const waitsMs = copy.askedAt ? Math.min(this.#quarterMs, 5000) : 0;
-        this.#outage.noteRequest(waitsMs);
-        if (await this.#update(copy, session, waitsMs)) {
+        if (await this.#updateInPace(copy, session)) {
           this.#outage.noteAnswer();
           if (this.#staleIfErrorMs) this.#fallback = copy;
         }
@@ -251,17 +251,35 @@ class Follower {
     }
   }
 
+  /** @param {Copy} copy @param {Session} session */
+  async #updateInPace(copy, session) {
+    // The pages show several states. A complete reply covers the session of the scan, and so its last page.
+    const [waitsMs, began, ageMs] = [copy.freshAt ? this.#pace.waitMs : 0, performance.now(), this.#ageOf(copy)];
+    this.#outage.noteRequest(waitsMs);
+    const isComplete = await this.#update(copy, session, waitsMs);
+    const tookMs = performance.now() - began;
+    this.#pace.note(isComplete, tookMs - waitsMs);
+    this.#latePolls = ageMs + tookMs >= this.#boundMs ? this.#latePolls + 1 : 0;
+    if (this.#latePolls >= LATE_POLLS && !this.#hasWarnedOfBound) {
+      this.#hasWarnedOfBound = true;
+      const what = `the mirror of ${stringify(this.#prefix)} cannot stay within ${this.#boundMs} ms`;
+      process.emitWarning(`${what}, so reads go to a node: raise its maxStalenessMs`, "TidemarkWarning");
+    }
+    return isComplete;
+  }
+
   /** @param {Session} session */
   #howOf(session) {
-    return { session, maxStalenessMs: this.#quarterMs, signal: this.#stop.signal, inBackground: true };
+    return { session, maxStalenessMs: this.#pace.nodeBoundMs, signal: this.#stop.signal, inBackground: true };
   }
 
   /** Returns whether the reply was complete. @param {Copy} copy @param {Session} session @param {number} waitsMs */
   async #update(copy, session, waitsMs) {
-    const [since, askedAt] = [copy.position, now()];
+    const how = this.#howOf(session);
+    const [since, freshAt] = [copy.position, now().map((time) => time - how.maxStalenessMs)];
     const query = { prefix: this.#prefix, since: since.text, max_wait_ms: waitsMs };
-    const { body } = await this.#reads.page("/v1/changes", query, this.#howOf(session), waitsMs);
-    copy.apply(body, since, askedAt);
+    const { body } = await this.#reads.page("/v1/changes", query, how, waitsMs);
+    copy.apply(body, since, freshAt);
     return body.complete;
   }
 

@@ -7,6 +7,7 @@ const { setFlagsFromString } = require("node:v8");
 const { runInNewContext } = require("node:vm");
 const { Client, HistoryLost, MayHaveHappened, Session } = require("../index.js");
 const { Follower } = require("../lib/follower.js");
+const { Pace } = require("../lib/pace.js");
 const {
   CUT, HOUR, Queue, all, control, fixture, foreignToken, indexOf, isPoll, monotonicClock, nodes, problem, then, times,
 } = require("./support.js");
@@ -310,4 +311,40 @@ test("a mirror ends when it and its client are dropped", { skip: isOtherRuntime 
   while (!closed.includes(`${prefix}dropped`)) await new Promise(setImmediate).then(() => runInNewContext("gc")());
   assert.ok(await kept.wait({ timeoutMs: 100_000 }));
   kept.close();
+});
+
+/** Makes the node unable to prove a bound below `ms`. Long polls get no answer. */
+const proveOnly = (ms) => async (request) => {
+  const answer = await (isPoll(request) ? new Promise(() => {}) : request.forward());
+  const isTooShort = Number(/max_staleness_ms=(\d+)/.exec(request.url)[1]) < ms;
+  delete answer.headers["content-length"];
+  return isTooShort ? { ...answer, body: answer.body.replace(/"complete": ?true/, '"complete":false') } : answer;
+};
+
+test("a distant node gets more of the bound, which counts for the copy's age", async (t) => {
+  const { through, proxy, prefix, key } = await fixture(t);
+  const skip = monotonicClock(t);
+  proxy.meddle = proveOnly(0.7 * HOUR);
+  const mirror = through.mirror(prefix, { maxStalenessMs: HOUR, assumeNew: true });
+  assert.ok(await mirror.wait());
+  await mirror.get(key);
+  skip(0.26 * HOUR);
+  await mirror.get(key);
+  assert.deepEqual([mirror.hits, mirror.misses], [1, 1]);
+});
+
+test("a mirror that cannot keep its bound warns once", async (t) => {
+  const { through, proxy, prefix } = await fixture(t);
+  const [warn, polled] = [t.mock.method(process, "emitWarning", () => {}), new Queue()];
+  proxy.meddle = (request) => (proxy.seen.length > 20 && polled.put(), proveOnly(Infinity)(request));
+  through.mirror(prefix);
+  await polled.get();
+  assert.deepEqual(warn.mock.calls.map((call) => /raise its maxStalenessMs/.test(call.arguments[0])), [true]);
+});
+
+test("polls get shorter on a slow link, and longer again when the node no longer needs its share", (t) => {
+  const [pace, skip] = [new Pace(1000), monotonicClock(t)];
+  const after = (ms, ...reply) => (skip(ms), pace.note(...reply), [pace.nodeBoundMs, pace.waitMs]);
+  assert.deepEqual([after(0, false, 0), after(9000, true, 0), after(2000, true, 0), after(0, true, 280)],
+    [[500, 166], [500, 166], [250, 250], [250, 57]]);
 });

@@ -14,12 +14,14 @@ from typing import Any
 from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost, Unavailable
 from ._operations import Operations, Scanner, SoftBound, text
+from ._pace import Pace
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, T, Wait, may_start_threads, run
 from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 _CATCH_UP_SECONDS = 0.05  # how long a read that is ahead of the copy waits before it asks a node
+_LATE_POLLS = 8  # in a row, after which the bound counts as too short
 _OUTAGE_SECONDS = 1  # without an answer. This is more than two election timeouts of a node with the defaults
 
 
@@ -60,7 +62,7 @@ class _Copy:
         self._items: _Items | None = None
         self.position = position
         self.proven = {position.line: position.at}  # tokens of these lines, up to these indexes, are part of the copy
-        self.asked_at: tuple[float, float] | None = None  # for the last complete reply
+        self.fresh_at: tuple[float, float] | None = None  # it has all writes from before this time
 
     def covers(self, token: Token) -> bool:
         return token.at <= self.proven.get(token.line, 0)
@@ -70,7 +72,7 @@ class _Copy:
             self._items = _Items(self.values)
         return self._items
 
-    def apply(self, page: dict[str, Any], since: Token, asked_at: tuple[float, float]) -> None:
+    def apply(self, page: dict[str, Any], since: Token, fresh_at: tuple[float, float]) -> None:
         position = Token.parse(page["since"])
         # Another request has moved the copy meanwhile. Only within one line are both known to be of one history.
         if since != self.position and position.line != self.position.line:
@@ -87,7 +89,7 @@ class _Copy:
             self.position = position
             self.proven[position.line] = position.at
         if page["complete"]:
-            self.asked_at = max(asked_at, self.asked_at or asked_at)
+            self.fresh_at = max(fresh_at, self.fresh_at or fresh_at)
 
     def learn(self, reply: Reply) -> None:
         """A node has found the session's tokens in the history of its own token, which may be that of the copy."""
@@ -115,8 +117,8 @@ class Follower:
         self.hits = self.stale_hits = self.misses = 0
         self._stop = Stop()
         self._operations, self._prefix, self._bound = operations, text(prefix, "prefix"), max_staleness
-        # The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
-        self._quarter = int(max_staleness * 250) / 1000
+        self._pace = Pace(max_staleness)
+        self._late_polls, self._has_warned_of_bound = 0, False
         self._locals = PerProcess(_Local)
 
     @property
@@ -185,9 +187,9 @@ class Follower:
 
     def _age(self, copy: _Copy | None) -> float:
         """Is infinite unless the copy is a state that the cluster has had."""
-        if self.closed or self._forwards_all or copy is None or copy.asked_at is None:
+        if self.closed or self._forwards_all or copy is None or copy.fresh_at is None:
             return math.inf
-        return max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
+        return max(now - then for now, then in zip(_now(), copy.fresh_at))
 
     def _recall(self, session: Session, max_age: float | None, look: Callable[[_Copy], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
@@ -225,7 +227,8 @@ class Follower:
         copy = local.copy
         if copy and not local.is_cut_off and self._bound <= self._age(copy) < max_age:
             with contextlib.suppress(Error):
-                yield from self._poll(local, copy, Session(copy.position.text), self._quarter, 0, _OUTAGE_SECONDS)
+                session = Session(copy.position.text)
+                yield from self._poll(local, copy, session, self._pace.node_bound, 0, _OUTAGE_SECONDS)
 
     def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
         """A long poll does not end for a write to another prefix, so a second request passes such writes."""
@@ -271,9 +274,7 @@ class Follower:
                 if local.copy is None:
                     session = Session()
                     local.copy = run(self._stop.guard(self._load(session)))
-                # The pages show several states. A complete reply covers the session of the scan, and so its last page.
-                waits = min(self._quarter, 5) if local.copy.asked_at else 0
-                run(self._stop.guard(self._poll(local, local.copy, session, self._quarter, waits)))
+                run(self._stop.guard(self._poll_in_pace(local, local.copy, session)))
                 has_warned = False
             except Stopped:
                 break
@@ -287,8 +288,20 @@ class Follower:
                 time.sleep(0.5)
         local.copy = None
 
+    def _poll_in_pace(self, local: _Local, copy: _Copy, session: Session) -> Steps[None]:
+        # The pages show several states. A complete reply covers the session of the scan, and so its last page.
+        waits, began, age = self._pace.wait if copy.fresh_at else 0, time.monotonic(), self._age(copy)
+        page = yield from self._poll(local, copy, session, self._pace.node_bound, waits)
+        took = time.monotonic() - began
+        self._pace.note(page["complete"], took - waits)
+        self._late_polls = self._late_polls + 1 if age + took >= self._bound else 0
+        if self._late_polls >= _LATE_POLLS and not self._has_warned_of_bound:
+            self._has_warned_of_bound = True
+            _log.warning("the mirror of %r cannot stay within %g s, so reads go to a node: raise its max_staleness",
+                         self._prefix, self._bound)
+
     def _load(self, session: Session) -> Steps[_Copy]:
-        scanner = self._scanner(session, self._quarter)
+        scanner = self._scanner(session, self._pace.node_bound)
         values: dict[str, bytes | None] = {}
         # The token of a second page would make a lazy replica catch up.
         while (entry := (yield from scanner.next())) and not self._forwards_all:
@@ -296,8 +309,8 @@ class Follower:
         return _Copy(values, Token.parse(scanner.since or ""))
 
     def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float,
-              timeout: float = math.inf) -> Steps[None]:
-        since, asked_at = copy.position, _now()
+              timeout: float = math.inf) -> Steps[dict[str, Any]]:
+        since, (monotonic, wall) = copy.position, _now()
         try:
             reply = yield from self._operations.page(
                 "/v1/changes", session, bound, waits, timeout, prefix=self._prefix, since=since.text,
@@ -308,4 +321,5 @@ class Follower:
             raise
         with local.lock:
             local.is_cut_off = False
-            copy.apply(reply.body, since, asked_at)
+            copy.apply(reply.body, since, (monotonic - bound, wall - bound))
+        return reply.body
