@@ -92,7 +92,9 @@ class Connection {
   /** @param {Error} error @param {Partial<Broken>} [details] */
   #fail(error, details) {
     const sent = this.#isConnected;
-    const untrusted = !sent && Boolean(/** @type {any} */ (this.#socket).authorizationError);
+    // Deno has only the code.
+    const refusal = Reflect.get(this.#socket, "authorizationError") || /CERT|_VERIFY_/.test(Reflect.get(error, "code"));
+    const untrusted = !sent && Boolean(refusal);
     this.#request?.finish({ error, sent, wasKept: this.idleSince > 0, timedOut: false, untrusted, ...details });
     this.close();
   }

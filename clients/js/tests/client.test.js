@@ -154,8 +154,9 @@ test("close() ends changes, whatever they are doing", async (t) => {
 
 test("neither connections nor mirrors keep a process alive, but calls do", async (t) => {
   const { key } = await fixture(t);
-  const program = `const db = new (require(process.argv[1]).Client)(process.argv[2], { maxConnections: 1 });
-    const key = process.argv[3], mirror = db.mirror(key, { maxStalenessMs: 100_000 });
+  const program = `const [library, endpoints, key] = process.argv.slice(-3);
+    const db = new (require(library).Client)(endpoints, { maxConnections: 1 });
+    const mirror = db.mirror(key, { maxStalenessMs: 100_000 });
     db.put(key, 1).then(() => mirror.wait()).then(() => db.get(key)).then(console.log)`;
   const all = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
   assert.equal((await promisify(execFile)(process.execPath, all, { timeout: 50_000 })).stdout.trim(), "1");
