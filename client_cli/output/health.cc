@@ -67,6 +67,18 @@ std::string Verdict(const Health& health) {
                                 : "");
 }
 
+// Returns an empty text if the data is far from its limit. The state stays "healthy", because the
+// remedy is to restart the nodes with more memory, and scripts for that wait for this state.
+std::string DataWarning(const Health& health) {
+  constexpr uint64_t kLargeWrite = uint64_t{1} << 20;
+  const uint64_t limit = health.max_data_bytes;
+  const uint64_t left = limit - std::min(limit, health.data_bytes);
+  if (limit == 0 || left > std::max(limit / 10, kLargeWrite)) return "";
+  return Concat("the data has ", health.data_bytes, " bytes, and its limit is ", limit,
+                ", so writes that add ", left == 0 ? "data" : Concat("more than ", left, " bytes"),
+                " fail with data_full");
+}
+
 // The clients of a sidecar often have no credentials for the members, or no route to them.
 // REQUIRES: `health` has a node for each member, and no others.
 void JudgeThroughReplica(const std::vector<Probe>& probes, const Probe& informed, Health* health) {
@@ -126,6 +138,8 @@ Health JudgeHealth(const std::vector<Probe>& probes) {
   if (informed != nullptr) {
     health.healthy = true;
     health.changing = informed->members->changing;
+    health.data_bytes = informed->status->data_bytes.value_or(0);
+    health.max_data_bytes = informed->status->max_data_bytes;
     for (const protocol::MemberState& member : informed->members->members) {
       const Probe* const probe = ProbeOf(member, probes);
       const std::string problem =
@@ -166,7 +180,8 @@ std::string RenderHealth(const Health& health) {
                         ? ready
                         : (node.is_unknown ? "not checked: " : "not ready: ") + node.problem});
   }
-  return Concat(RenderTable(rows), "\n", StateOf(health), ": ", Verdict(health));
+  const std::string warning = DataWarning(health);
+  return Concat(RenderTable(rows), "\n", warning.empty() ? "" : Concat("warning: ", warning, "\n"), StateOf(health), ": ", Verdict(health));
 }
 
 std::vector<json::Json::Member> HealthAsJson(const Health& health) {
@@ -180,13 +195,17 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
     if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
     nodes.push_back(Json::Object(std::move(row)));
   }
-  return {{"type", Json::String("health")},
+  std::vector<Json::Member> all = {{"type", Json::String("health")},
           {"state", Json::String(std::string(StateOf(health)))},
           {"may_stop", Json::Bool(health.may_stop())},
           {"voters", Json::Number(uint64_t{health.voters})},
           {"ready_voters", Json::Number(uint64_t{health.ready_voters})},
           {"leader", health.leader.empty() ? Json() : Json::String(health.leader)},
           {"nodes", Json::Array(std::move(nodes))}};
+  if (std::string warning = DataWarning(health); !warning.empty()) {
+    all.emplace_back("warning", Json::String(std::move(warning)));
+  }
+  return all;
 }
 
 }  // namespace tidemark::cli

@@ -3,6 +3,7 @@
 #define TIDEMARK_CLIENT_CLI_OUTPUT_HEALTH_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,6 +45,8 @@ struct Health {
   // This client can check no member, but a read replica has served it a linearizable read. Then
   // `healthy` means only that no member is known to be down.
   bool through_replica = false;
+  uint64_t data_bytes = 0;
+  uint64_t max_data_bytes = 0;  // zero: there is no limit
 
   // Whether a majority is left without any one more node.
   bool may_stop() const { return !changing && ready_voters > voters / 2 + 1; }

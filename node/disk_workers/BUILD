@@ -18,6 +18,7 @@ bundled_library(
         "log_read_pace.cc",
         "log_worker.cc",
         "snapshot_worker.cc",
+        "transfer_watch.cc",
         "workers.cc",
     ],
     hdrs = [
@@ -25,6 +26,7 @@ bundled_library(
         "log_read_pace.h",
         "log_worker.h",
         "snapshot_worker.h",
+        "transfer_watch.h",
         "workers.h",
     ],
     deps = [

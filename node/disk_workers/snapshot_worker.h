@@ -41,6 +41,7 @@ class SnapshotWorker {
   void Read(const raft::SnapshotRead& read);
   void Read(const raft::LogRead& read) { Submit(read); }
   void Keep(std::vector<raft::Snapshot> snapshots);
+  void AbandonReceived() { Submit(storage::AbandonedTransfer{}); }
   // Frees a state, which takes as long as it is large.
   void Free(std::shared_ptr<kv::StateMachine> state);
   // Tells the thread to end after the task that is running. The destructor waits for that.

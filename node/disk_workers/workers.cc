@@ -5,6 +5,13 @@
 #include <variant>
 
 namespace tidemark::disk_workers {
+namespace {
+
+Time SteadyNow() {
+  return Time{std::chrono::steady_clock::now().time_since_epoch() / std::chrono::microseconds(1)};
+}
+
+}  // namespace
 
 Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
                  const WorkersOptions& options)
@@ -14,9 +21,9 @@ Workers::Workers(storage::LogStore* log, storage::SnapshotStore* snapshots,
       snapshots_(snapshots, &inbox_, options.snapshots) {}
 
 void Workers::Submit(server::Output* out) {
-  if (pace_.active()) {
-    const auto now = std::chrono::steady_clock::now().time_since_epoch();
-    pace_.Apply(Time{now / std::chrono::microseconds(1)}, out);
+  if (pace_.active()) pace_.Apply(SteadyNow(), out);
+  if (transfer_.Concerns(*out) && transfer_.IsAbandoned(SteadyNow(), *out)) {
+    snapshots_.AbandonReceived();
   }
   if (!out->records.empty()) {
     submitted_ = out->sequence;

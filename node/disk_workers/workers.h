@@ -12,6 +12,7 @@
 #include "node/disk_workers/log_read_pace.h"
 #include "node/disk_workers/log_worker.h"
 #include "node/disk_workers/snapshot_worker.h"
+#include "node/disk_workers/transfer_watch.h"
 #include "node/server/io.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/snapshot/snapshot_store.h"
@@ -69,6 +70,7 @@ class Workers {
   uint64_t submitted_ = 0;
   uint64_t persisted_ = 0;
   LogReadPace pace_{options_.log_bytes_per_s};
+  TransferWatch transfer_;
   Inbox inbox_;
   LogWorker log_;
   SnapshotWorker snapshots_;

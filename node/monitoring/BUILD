@@ -66,6 +66,7 @@ bundled_library(
         "//node/host",
         "//node/net:clients",
         "//node/net:mailbox",
+        "//node/net:memory_guard",
         "//node/net:peers",
         "//node/net:security",
         "//node/net/http",

@@ -168,6 +168,8 @@ void ExposeKeys(const kv::Keyspace& state, Exposition* out) {
   out->Metric("tidemark_keys", "The keys in the state.").Add(state.data().size());
   out->Metric("tidemark_expiring_keys", "Those that have a lifetime.").Add(state.expiring());
   out->Metric("tidemark_state_bytes", "The size of all keys and values.").Add(state.bytes());
+  out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
+      .Add(state.data_bytes());
 }
 
 void ExposeServer(const server::Server& server, Time now, Exposition* out) {
@@ -176,8 +178,6 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeReads(server.read_counters(), out);
   const kv::StateMachine& state = server.machine();
   ExposeKeys(state, out);
-  out->Metric("tidemark_data_bytes", "What they count towards the limit for the data.")
-      .Add(state.data_bytes());
   out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")
       .Add(state.max_data_bytes());
   out->Metric("tidemark_log_bytes", "The size of the entries in the log.")

@@ -6,13 +6,23 @@
 
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/process/memory.h"
 #include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
 #include "node/net/http/problem.h"
+#include "node/net/memory_guard.h"
 
 namespace tidemark::monitoring {
 namespace {
+
+// A replica that loads a new copy keeps the old one, so it needs as much memory as a node.
+void ExposeCapacity(const replica::Copy& copy, Exposition* out) {
+  constexpr uint64_t kUsualThreads = 7;
+  const uint64_t best = net::DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
+  out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
+      .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
+}
 
 void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   const replica::Copy* const copy = parts.replica->copy();
@@ -23,6 +33,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   out->Metric("tidemark_applied_index", "The last entry that reads from the copy see.")
       .Add(position.index);
   if (copy != nullptr) ExposeKeys(*copy, out);
+  if (copy != nullptr) ExposeCapacity(*copy, out);
   out->Metric("tidemark_replica_has_copy", "1 if there is a complete copy.").Add(copy != nullptr);
   out->Metric("tidemark_replica_loading", "1 while a copy is loaded.").Add(all.loading);
   out->Metric("tidemark_replica_loads_total",

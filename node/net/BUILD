@@ -170,7 +170,6 @@ bundled_library(
         "command/serve_flags.cc",
         "command/usage.cc",
         "driver.cc",
-        "memory_guard.cc",
         "network_driver.cc",
         "ports.cc",
         "replica/replica_command.cc",
@@ -189,7 +188,6 @@ bundled_library(
         "command/serve_flags.h",
         "command/usage.h",
         "driver.h",
-        "memory_guard.h",
         "network_driver.h",
         "ports.h",
         "replica/replica_driver.h",
@@ -203,6 +201,7 @@ bundled_library(
         ":clients",
         ":hello",
         ":mailbox",
+        ":memory_guard",
         ":peers",
         ":security",
         "//common/base",
@@ -242,6 +241,16 @@ bundled_library(
 )
 
 cc_library(
+    name = "memory_guard",
+    srcs = ["memory_guard.cc"],
+    hdrs = ["memory_guard.h"],
+    deps = [
+        "//common/base",
+        "//node/kv",
+    ],
+)
+
+cc_library(
     name = "mailbox",
     srcs = ["mailbox.cc"],
     hdrs = ["mailbox.h"],
@@ -264,6 +273,7 @@ bundled_tests(
         ":clients",
         ":hello",
         ":mailbox",
+        ":memory_guard",
         ":peers",
         ":security",
         ":serve",

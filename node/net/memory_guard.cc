@@ -17,18 +17,45 @@ uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
   return (memory - std::min(kMemoryBesideData, memory / 3)) / (snapshots_in_memory ? 4 : 2);
 }
 
+// `best` assumes two states that take just what the data counts. But the first has spare room and
+// gaps too. Gaps count with their bound, because they can appear while the data does not grow.
+uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
+  // The least data to judge by, so that the first few keys do not decide.
+  const uint64_t assumed = best / 8 - std::min(best / 8, data_bytes);
+  const uint64_t present = memory.present + assumed;
+  const uint64_t both = present + present / kv::kBytesPerGap + memory.when_loaded + assumed;
+  const uint64_t counted = 2 * (data_bytes + assumed);
+  return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
+}
+
 // What a node replays at its start is no growth. So data that was large already, and stays as it
 // is, gets no limit.
 bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
-  if (usage.max_data_bytes != 0) lowest_.reset();
-  if (usage.max_data_bytes != 0 || !usage.is_current) return false;
-  lowest_ = std::min(lowest_.value_or(usage.data_bytes), usage.data_bytes);
-  if (usage.data_bytes <= *lowest_ + capacity_ / 64) return false;
-  if (now >= find_again_at_) {
-    find_again_at_ = now + kCapacityInterval;
-    capacity_ = find_capacity_();
+  if (std::exchange(limit_, usage.max_data_bytes) != usage.max_data_bytes) {
+    lowest_.reset();
+    find_again_at_ = now;
   }
-  return usage.data_bytes >= capacity_ - capacity_ / 32;
+  const uint64_t held = usage.memory.present;
+  if (usage.is_current) lowest_ = std::min(lowest_.value_or(held), held);
+  const bool grows = usage.is_current && held > *lowest_ + best_ / 64;
+  if (grows && now >= find_again_at_) {
+    find_again_at_ = now + kCapacityInterval;
+    best_ = find_capacity_();
+  }
+  capacity_ = ActualCapacity(best_, usage.data_bytes, usage.memory);
+  const uint64_t margin = capacity_ / 32;
+  return grows && usage.data_bytes >= capacity_ - margin &&
+         (limit_ == 0 || limit_ > capacity_ + margin);
+}
+
+// Data that is too large already may keep its size. But if its limit would suit other data, it has
+// become more wasteful, and could go on with that at the same size.
+std::optional<uint64_t> MemoryGuard::Limit(const Usage& usage, uint64_t unapplied_bytes) const {
+  const uint64_t present = usage.max_data_bytes;
+  if (present != 0 && present <= best_ + best_ / 8) return capacity_;
+  const uint64_t limit = std::max(capacity_, usage.data_bytes + unapplied_bytes);
+  if (present != 0 && present <= limit + limit / 32) return std::nullopt;
+  return limit;
 }
 
 }  // namespace tidemark::net

@@ -1,6 +1,6 @@
-// Decides when a cluster without a data limit needs one, because its nodes would run out of memory
-// together. The limit goes through the log: a node that refused writes by itself could refuse a
-// retry whose first copy commits.
+// Decides when a cluster needs a data limit, or a lower one, because its nodes would run out of
+// memory together. The limit goes through the log: a node that refused writes by itself could
+// refuse a retry whose first copy commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -10,34 +10,44 @@
 #include <utility>
 
 #include "common/base/time.h"
+#include "node/kv/data/data.h"
 
 namespace tidemark::net {
 
-// Returns how much data a node can hold in `memory` bytes, if it still has to take snapshots, to
-// receive them, and to restart.
+// Returns how much data a node can hold at best in `memory` bytes, if it still has to take
+// snapshots, to receive them, and to restart.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
+// Returns what is left of that `best` capacity, given the `memory` that the present data takes.
+uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
 class MemoryGuard {
  public:
   struct Usage {
     uint64_t data_bytes = 0;
+    kv::MemoryUse memory;
     uint64_t max_data_bytes = 0;  // zero: there is no limit
     bool is_current = false;      // the node has applied an entry of the present term
   };
 
-  // `capacity` is called again while the data grows, because a container can be resized.
+  // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
+  // can be resized.
   explicit MemoryGuard(std::function<uint64_t()> capacity)
-      : find_capacity_(std::move(capacity)), capacity_(find_capacity_()) {}
+      : find_capacity_(std::move(capacity)), best_(find_capacity_()), capacity_(best_) {}
 
-  // Returns whether the data has no limit, is growing, and has nearly reached capacity().
+  // Returns whether the data is growing and has nearly reached capacity(), with no limit near that.
   bool NeedsLimit(Time now, const Usage& usage);
+  // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is lower.
+  std::optional<uint64_t> Limit(const Usage& usage, uint64_t unapplied_bytes) const;
+  // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
 
  private:
   const std::function<uint64_t()> find_capacity_;
+  uint64_t best_;
   uint64_t capacity_;
   Time find_again_at_;
-  std::optional<uint64_t> lowest_;  // size of the data since the node is current and has no limit
+  uint64_t limit_ = 0;
+  std::optional<uint64_t> lowest_;  // memory of the data since the node is current and has `limit_`
 };
 
 }  // namespace tidemark::net

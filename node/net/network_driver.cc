@@ -233,14 +233,16 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
   const uint64_t data_bytes = server.machine().data_bytes();
   const bool is_current = !raft.leader().empty() && server.applied() &&
                           raft.log().TermAt(server.applied()) == raft.term();
-  const bool needs_limit =
-      memory_guard_->NeedsLimit(now, {data_bytes, server.machine().max_data_bytes(), is_current});
+  const MemoryGuard::Usage usage{data_bytes, server.machine().data().memory(),
+                                 server.machine().max_data_bytes(), is_current};
+  const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
   observer_.set_data_capacity(capacity);
   if (!needs_limit) return;
-  // The entries before the limit must not take the data beyond it.
-  const protocol::SetLimit limit{
-      std::max(capacity, data_bytes + raft.log().BytesAfter(server.applied()))};
+  const std::optional<uint64_t> bytes =
+      memory_guard_->Limit(usage, raft.log().BytesAfter(server.applied()));
+  if (!bytes) return;
+  const protocol::SetLimit limit{*bytes};
   if (raft.leads() && raft.Allows(raft::Level(kv::LevelOf(protocol::Operation(limit))))) {
     if (now < guard_again_at_) return;
     guard_again_at_ = now + options_.server.request_timeout;
@@ -250,7 +252,7 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
     warn_again_at_ = now + kMemoryWarningInterval;
     Log(logging::Level::kWarning,
         Concat("the data has grown to ", data_bytes, " bytes, and the memory of ", options_.id,
-               " safely holds ", capacity, ". Give it more memory, or set a limit with `",
+               " safely holds ", capacity, ". Give it more memory, or set a lower limit with `",
                NameOf(Program::kClient), " limit BYTES`"));
   }
 }
@@ -288,6 +290,10 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
   }
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
+    if (memory_guard_) {
+      ConcatTo(&error->text, ". The memory of ", options_.id, " safely holds ",
+               memory_guard_->capacity(), " bytes; for more, first give all nodes more memory");
+    }
   }
   SendToClient(std::move(reply));
 }

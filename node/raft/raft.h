@@ -51,6 +51,7 @@ enum class Behavior : uint8_t {
   // peer's state is compared after it has connected.
   kRelease05,
   // A poll begins before the writes that arrive after it, and reports its progress before it fails.
+  // After a full disk, the freed space stays reserved for snapshots.
   kRelease06,
   kNewest = kRelease06,
 };

@@ -16,7 +16,7 @@ namespace {
 // begins.
 bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room& room) {
   if (!snapshots.needs_space()) return false;
-  const bool between_attempts = snapshots.failed() && !node.state().copying();
+  const bool between_attempts = snapshots.failed_with_free_space() && !node.state().copying();
   return node.raft().filters_commands() || node.leads() || room.full || !between_attempts;
 }
 

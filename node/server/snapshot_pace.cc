@@ -1,6 +1,7 @@
 #include "node/server/snapshot_pace.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace tidemark::server {
 namespace {
@@ -25,12 +26,22 @@ uint64_t LogBytesFor(uint64_t size, const Options& options) {
 void SnapshotPace::Taken(const kv::StateMachine& state) {
   snapshot_size_ = SizeOfState(state);
   peak_size_ = std::max(peak_size_, snapshot_size_);
+  if (!scarce_) was_full_ = false;
 }
 
-void SnapshotPace::DiskHas(const Room& room) {
+void SnapshotPace::DiskHas(const NodeView& node, const Room& room) {
+  // The operator may have stopped this node to free some space.
+  const bool restarted = !std::exchange(knows_room_, true) && !node.log().empty();
+  if (node.Follows(raft::Behavior::kRelease06) && (room.full || (restarted && room.scarce))) {
+    was_full_ = true;
+  }
   scarce_ = room.scarce;
-  nearly_full_ = room.scarce && (room.full || nearly_full_);
+  nearly_full_ = room.scarce && (room.full || nearly_full_ || was_full_);
   if (room.full) snapshot_size_ = 0;
+}
+
+void SnapshotPace::Begun(const NodeView& node) {
+  if (nearly_full_ && node.Follows(raft::Behavior::kRelease06)) unaffordable_ = node.applied();
 }
 
 // The peak outlives the usual snapshots, because one that is taken near the end of the deletions
@@ -68,7 +79,7 @@ raft::Retention SnapshotPace::RetentionOf(const NodeView& node) const {
   return {.applied = node.applied(),
           .resident_bytes = options.snapshot_log_bytes,
           .absent_bytes = LogBytesFor(SizeOfState(node.state()), options) / kPartsOfDistance,
-          .outdated = outdated_};
+          .outdated = std::max(outdated_, unaffordable_)};
 }
 
 }  // namespace tidemark::server

@@ -19,9 +19,11 @@ class SnapshotPace {
   void Taken(const kv::StateMachine& state);
   // The distance is the least one while room is scarce, and after a full disk until the next
   // snapshot.
-  void DiskHas(const Room& room);
-  // The disk has been full, and room has been scarce ever since.
+  void DiskHas(const NodeView& node, const Room& room);
+  // Room is scarce, and the disk has not recovered from being full.
   bool nearly_full() const { return nearly_full_; }
+  // A snapshot begins at the applied index.
+  void Begun(const NodeView& node);
   // Looks whether the state has shrunk. To be called after entries were applied, and at deadline().
   void Watch(const NodeView& node);
 
@@ -40,6 +42,9 @@ class SnapshotPace {
   uint64_t low_size_ = 0;
   Time settled_at_ = Time::Never();
   Index outdated_;
+  Index unaffordable_;  // the disk has no room to keep the log up to here for peers
+  bool knows_room_ = false;
+  bool was_full_ = false;  // and no snapshot has been written with room to spare since
   bool scarce_ = false;
   bool nearly_full_ = false;
 };

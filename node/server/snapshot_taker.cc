@@ -24,6 +24,21 @@ void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
   replay_.Applied(node_, bytes);
 }
 
+void SnapshotTaker::Replaced() {
+  pace_.Taken(node_.state());
+  if (node_.Follows(raft::Behavior::kRelease06)) failed_ = false;
+}
+
+void SnapshotTaker::DiskHas(const Room& room) {
+  disk_full_ = room.full;
+  met_full_disk_ |= room.full;
+  pace_.DiskHas(node_, room);
+}
+
+bool SnapshotTaker::failed_with_free_space() const {
+  return failed_ && !(met_full_disk_ && node_.Follows(raft::Behavior::kRelease06));
+}
+
 bool SnapshotTaker::needs_space() const {
   if (!pace_.nearly_full()) return false;
   const uint64_t distance = pace_.Distance(node_);
@@ -63,6 +78,8 @@ void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {
   taking_ = raft::Snapshot{.last_included = {log.TermAt(applied), applied},
                            .configuration = *configuration};
   taking_bytes_ = applied_bytes_;
+  met_full_disk_ = disk_full_;
+  pace_.Begun(node_);
   replay_.Reset();
   state->BeginCopy();
   copying_ = first_ = slice_due_ = true;

@@ -30,14 +30,16 @@ class SnapshotTaker {
   void Advanced(kv::StateMachine* state, Index wanted);
   Time deadline() const;
   // The node's state was loaded from a snapshot.
-  void Replaced() { pace_.Taken(node_.state()); }
-  void DiskHas(const Room& room) { pace_.DiskHas(room); }
+  void Replaced();
+  void DiskHas(const Room& room);
   raft::Retention retention() const { return pace_.RetentionOf(node_); }
 
   // Whether the next snapshot must get the disk's space before the log does, and whether the last
   // one has found too little.
   bool needs_space() const;
   bool failed() const { return failed_; }
+  // Whether it has failed although the disk was at no time too full for the log.
+  bool failed_with_free_space() const;
   // The file of the current snapshot does not have its checksum any more, and is written again.
   void Damaged();
 
@@ -74,6 +76,8 @@ class SnapshotTaker {
   uint64_t unanswered_ = 0;
   Time not_before_;  // when the next one may begin, after one that failed
   bool failed_ = false;
+  bool disk_full_ = false;
+  bool met_full_disk_ = false;  // since the last snapshot began
   bool damaged_ = false;
 };
 

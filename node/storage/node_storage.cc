@@ -74,7 +74,7 @@ void Append(std::vector<std::string> more, std::vector<std::string>* notices) {
   std::move(more.begin(), more.end(), std::back_inserter(*notices));
 }
 
-absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Options& options,
+absl::Status OpenStores(FileSystem* file_system, LogPlace place, const Options& options,
                         NodeStorage* storage) {
   absl::Status prepared = CheckPrepared(file_system, place.node_dir);
   if (prepared.ok()) prepared = CheckWritable(file_system, place.node_dir);
@@ -97,6 +97,7 @@ absl::Status OpenStores(FileSystem* file_system, const LogPlace& place, const Op
       OpenSnapshots(file_system, place.node_dir, *std::move(newest));
   if (!snapshots.ok()) return snapshots.status();
   Append(std::move(snapshots->notices), &storage->notices);
+  place.snapshot_bytes = snapshots->installed_bytes;
   absl::StatusOr<std::unique_ptr<LogStore>> log =
       OpenLog(file_system, place, *found, &storage->notices);
   if (!log.ok()) return log.status();

@@ -29,6 +29,7 @@ class LittleStore final : public SnapshotStore {
   absl::Status Add(std::string_view /*state*/) override { return absl::OkStatus(); }
   absl::StatusOr<raft::Snapshot> Finish() override { return SnapshotOf(1); }
   void Abandon() override {}
+  void AbandonReceived() override {}
   absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }

@@ -161,6 +161,7 @@ class FakeSnapshots final : public storage::SnapshotStore {
     return begun;
   }
   void Abandon() override { calls.push_back("abandon"); }
+  void AbandonReceived() override { calls.push_back("abandon received"); }
   absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }

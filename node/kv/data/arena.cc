@@ -9,10 +9,10 @@ using protocol::Scan;
 
 namespace {
 
-constexpr size_t kMinGaps = size_t{2} << 20;
-// A slice of a move takes about as long as copying so many bytes, and an item as so many more.
-constexpr size_t kBytesPerMove = size_t{1} << 20;
-constexpr size_t kWorkOfItem = 2'048;
+// Smaller gains are not worth a new region.
+constexpr size_t kMinUnusedHandles = 16'384;
+constexpr size_t kMinGapsOfQueues = size_t{2} << 20;
+constexpr size_t kKeysPerSlice = 512;
 
 }  // namespace
 
@@ -47,33 +47,35 @@ const Item* Arena::After(ExpiryQueue queue, const Item* passed) const {
   return first;
 }
 
-// The gaps pay for the move, so a deletion costs a few moved items on average. And both regions
-// together must not be much larger than one has been: who deletes keys may be short of memory.
-bool Arena::WantsToMove() const {
-  if (next_ != nullptr) return true;
-  const size_t held = region_->items.held();
-  const size_t used = region_->items.used();
-  const size_t max_held = std::max(held, max_held_);
-  return held - used >= std::max(kMinGaps, used / 4) && held + used <= max_held + max_held / 2;
+Item* Arena::MoveItem(Item* item, BlockPool* to, BlockPool* from) {
+  ++moves_;
+  Region& region = Of(item->key());
+  if (item->expires()) region.deadlines->Remove(*item);
+  item = item->MoveTo(to, from);
+  region.ordered->Move(*item, item);
+  if (item->expires()) region.deadlines->Add(*item);
+  return item;
 }
 
-void Arena::MoveSome(absl::FunctionRef<Item**(const Item&)> place_of) {
-  ++moves_;
+// The deletions pay for the move, so each costs about one moved key.
+bool Arena::WantsToReindex(size_t keys) const {
+  if (next_ != nullptr) return true;
+  return region_->ordered->max_size() >= keys + std::max(kMinUnusedHandles, keys) ||
+         region_->nodes.gaps() >= std::max(kMinGapsOfQueues, region_->nodes.used() + 8 * keys);
+}
+
+void Arena::ReindexSome() {
   if (next_ == nullptr) next_ = std::make_unique<Region>(/*is_ordered=*/true);
-  for (size_t work = 0; Item* item = region_->ordered->First();) {
-    if (work >= kBytesPerMove) {
+  for (size_t keys = 0; Item* item = region_->ordered->First(); ++keys) {
+    if (keys == kKeysPerSlice) {
       boundary_ = item->key();
       return;
     }
-    work += kWorkOfItem + item->key().size() + item->text().size();
-    Item** const place = place_of(*item);
     region_->ordered->Remove(*item);
     if (item->expires()) region_->deadlines->Remove(*item);
-    *place = item = item->MoveTo(&next_->items, &region_->items);
     next_->ordered->Add(item);
     if (item->expires()) next_->Expiring().Add(*item);
   }
-  max_held_ = std::max(max_held_, region_->items.held());
   region_ = std::move(next_);
   std::string().swap(boundary_);
 }

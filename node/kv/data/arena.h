@@ -1,6 +1,6 @@
-// The memory of a state's items, with the indexes that order them. Deleted items leave gaps between
-// the others, which only new items can use. To give that memory back, all items move to a new
-// region in the order of their keys, a few at a time, and the old region is freed as a whole.
+// The memory of a state's items, with the indexes that order them. The indexes do not shrink
+// by themselves. So after many deletions all keys move to the indexes of a new region, a few at a
+// time and in their order, and the old region is freed as a whole.
 #ifndef TIDEMARK_NODE_KV_DATA_ARENA_H_
 #define TIDEMARK_NODE_KV_DATA_ARENA_H_
 
@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "node/kv/data/block_pool.h"
 #include "node/kv/data/deadlines.h"
 #include "node/kv/data/item.h"
+#include "node/kv/data/item_pools.h"
 #include "node/kv/data/ordered_keys.h"
 #include "protocol/query.h"
 
@@ -28,7 +28,6 @@ struct Region {
   }
   Deadlines& Expiring() { return deadlines ? *deadlines : deadlines.emplace(&nodes); }
 
-  BlockPool items;
   BlockPool nodes;  // of the queues, which are searched faster if they lie close together
   std::optional<OrderedKeys> ordered;
   std::optional<Deadlines> deadlines;  // made when needed
@@ -39,7 +38,8 @@ class Arena {
   // That of a fork has no order of keys, and never moves.
   explicit Arena(bool is_ordered) : region_(std::make_unique<Region>(is_ordered)) {}
 
-  // Where the item with this key is, or belongs.
+  ItemPools& pools() { return pools_; }
+  // Where this key is indexed, or is to be.
   Region& Of(std::string_view key) {
     return next_ != nullptr && KeyBefore(key, boundary_) ? *next_ : *region_;
   }
@@ -51,24 +51,24 @@ class Arena {
   KeyCount Count(const protocol::Scan& scan, size_t max) const;
   const Item* After(ExpiryQueue queue, const Item* passed) const;
 
-  // Whether a move has begun, or is worth its cost.
-  bool WantsToMove() const;
-  // Moves the next items, in less than a millisecond. `place_of` returns the owner's pointer to an
-  // item, which is updated. REQUIRES: every item that was not deleted is in `ordered`.
-  void MoveSome(absl::FunctionRef<Item**(const Item&)> place_of);
+  // Moves an item that is in the indexes to another pool, and returns it there.
+  Item* MoveItem(Item* item, BlockPool* to, BlockPool* from);
   // Changes whenever items have moved.
   uint64_t moves() const { return moves_; }
 
-  size_t chunks() const { return region_->items.chunks() + (next_ ? next_->items.chunks() : 0); }
+  // Whether a move to a new region has begun, or is worth its cost with so many keys left.
+  bool WantsToReindex(size_t keys) const;
+  // Moves the next keys, in less than a millisecond.
+  void ReindexSome();
 
  private:
   // The regions in the order in which `scan` meets them. One of them may be null.
   std::array<const Region*, 2> RegionsFor(const protocol::Scan& scan) const;
 
+  ItemPools pools_;
   std::unique_ptr<Region> region_;
   std::unique_ptr<Region> next_;  // during a move: has all keys before `boundary_`
   std::string boundary_;
-  size_t max_held_ = 0;  // by the items of any earlier region
   uint64_t moves_ = 0;
 };
 

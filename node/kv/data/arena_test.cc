@@ -115,21 +115,63 @@ class MovingItems : public testing::Test {
 TEST_F(MovingItems, DefragmentationFreesMemoryIncrementally) {
   Fill(1'500);
   EXPECT_FALSE(data_.untidy());
-  const size_t chunks = data_.chunks();
+  const size_t held = data_.pooled_bytes();
   KeepEveryTenth();
   EXPECT_GT(DefragmentAll(), 3u);
-  EXPECT_LE(data_.chunks(), chunks / 6);
+  EXPECT_LE(data_.pooled_bytes(), held / 6);
   ExpectAsTheModel();
 }
 
-TEST_F(MovingItems, WaitUntilBothRegionsTogetherAreSmallEnough) {
+TEST_F(MovingItems, DefragmentationNeedsLittleFurtherMemory) {
   Fill(1'000);
-  for (size_t number = 0; number < kKeys; number += 3) Erase(number);
-  EXPECT_FALSE(data_.untidy());
-  for (size_t number = 1; number < kKeys; number += 3) Erase(number);
+  for (size_t number = 0; number < kKeys; number += 4) Erase(number);
+  const size_t held = data_.pooled_bytes();
+  while (data_.untidy()) {
+    data_.Defragment();
+    ASSERT_LT(data_.pooled_bytes(), held + held / 8);
+  }
+  EXPECT_LT(data_.pooled_bytes(), held * 7 / 8);
+}
+
+// Nobody calls Defragment while a start replays the log.
+TEST_F(MovingItems, GrowingValuesCloseTheirOwnGapsDuringALoad) {
+  data_.BeginLoad();
+  for (size_t bytes = 900; bytes <= 1'500; bytes += 200) {
+    Fill(bytes);
+    EXPECT_LT(data_.pooled_bytes(), data_.memory().present * 7 / 5) << bytes;
+  }
+  data_.EndLoad();
+  KeepEveryTenth();
+  ExpectAsTheModel();
+}
+
+TEST_F(MovingItems, MemoryUseCountsSpareRoomButNotWhatACopyRetains) {
+  Put(1, 1'200);
+  const MemoryUse small = data_.memory();
+  EXPECT_GT(small.present, data_.bytes());
+  data_.BeginCopy();
+  Put(1, 2'000);
+  Put(1, 1'200);
+  EXPECT_GT(data_.memory().present, 2'000u);
+  EXPECT_EQ(data_.memory().when_loaded, small.present);
+  Erase(1);
+  EXPECT_EQ(data_.memory().present, 0u);
+}
+
+TEST_F(MovingItems, ACopyKeepsTheFormerLifetimeOfAMovedItem) {
+  Fill(Item::kLongText);
+  KeepEveryTenth();
+  data_.BeginCopy();
+  for (const auto& [key, stored] : model_) data_.SetExpiring(*data_.ItemOf(key), {++index_, 5, 0});
   EXPECT_GT(DefragmentAll(), 0u);
-  for (size_t number = 2; number < kKeys; number += 9) Erase(number);
-  EXPECT_GT(DefragmentAll(), 0u) << "the node has had room for that before";
+  std::vector<StatePart> parts;
+  for (bool all = false; !all;) {
+    Slice slice(20'000, &parts);
+    all = data_.NextParts(&slice);
+    for (const StatePart& part : std::exchange(parts, {})) {
+      ASSERT_EQ(std::get<KeyPart>(part).version.ttl_ms, 0u);
+    }
+  }
 }
 
 TEST_F(MovingItems, StayReadableAndWritableDuringDefragmentation) {
@@ -147,16 +189,17 @@ TEST_F(MovingItems, StayReadableAndWritableDuringDefragmentation) {
   }
 }
 
-TEST_F(MovingItems, DefragmentationPausesDuringACopy) {
+TEST_F(MovingItems, DefragmentationDoesNotDisturbACopy) {
   Fill();
   KeepEveryTenth();
-  data_.Defragment();
+  const size_t held = data_.pooled_bytes();
   const std::map<std::string, Stored> copied = model_;
   data_.BeginCopy();
-  EXPECT_FALSE(data_.untidy());
   size_t parts_seen = 0;
   for (bool all = false; !all;) {
-    data_.Defragment();
+    if (parts_seen > 0) DefragmentAll();
+    // Something else takes the memory that the items had.
+    const std::vector<std::string> others(20, std::string(250'000, '\x7f'));
     for (int i = 0; i < 100; ++i) Put(random_.Next() % kKeys / 10 * 10, 300);
     std::vector<StatePart> parts;
     Slice slice(20'000, &parts);
@@ -169,7 +212,7 @@ TEST_F(MovingItems, DefragmentationPausesDuringACopy) {
   }
   data_.EndCopy();
   EXPECT_EQ(parts_seen, copied.size());
-  EXPECT_GT(DefragmentAll(), 0u);
+  EXPECT_LT(data_.pooled_bytes(), held / 2);
   ExpectAsTheModel();
 }
 
@@ -179,7 +222,7 @@ TEST_F(MovingItems, MemoryRetainedForACopyIsFreed) {
   for (size_t number = 0; number < kKeys; ++number) Erase(number);
   data_.EndCopy();
   EXPECT_GT(DefragmentAll(), 0u);
-  EXPECT_EQ(data_.chunks(), 0u);
+  EXPECT_EQ(data_.pooled_bytes(), 0u);
 }
 
 TEST_F(MovingItems, DoNotDisturbAFork) {

@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -21,21 +22,25 @@ static_assert(kFirstChunk << kDoublings == kLargestChunk);
 
 // A large pool asks for huge pages. Otherwise nearly each look-up also misses the TLB, and a start
 // spends a quarter of its time on that and on page faults. Such a chunk costs the process a mapping
-// or two, so it has several huge pages.
-constexpr size_t kChunksBeforeHugePages = 256;
-constexpr std::align_val_t kHugePage{2 << 20};
-constexpr size_t kHugeChunk = 8 << 20;
+// or two, so those of a very large pool have several huge pages.
+constexpr size_t kChunksBeforeHugePages = 32;
+constexpr size_t kChunksOfOneHugePage = 32;
+constexpr size_t kHugePage = 2 << 20;
 
-char* NewHugeChunk() {
-  void* const chunk = ::operator new(kHugeChunk, kHugePage);
-  (void)madvise(chunk, kHugeChunk, MADV_HUGEPAGE);
+size_t HugeChunkBytes(size_t number) {
+  return number < kChunksBeforeHugePages + kChunksOfOneHugePage ? kHugePage : 4 * kHugePage;
+}
+
+char* NewHugeChunk(size_t bytes) {
+  void* const chunk = ::operator new (bytes, std::align_val_t{kHugePage});
+  (void)madvise(chunk, bytes, MADV_HUGEPAGE);
   return static_cast<char*>(chunk);
 }
 
 // The allocator may use the range for a few small objects next.
-void DeleteHugeChunk(char* chunk) {
-  (void)madvise(chunk, kHugeChunk, MADV_NOHUGEPAGE);
-  ::operator delete(chunk, kHugePage);
+void DeleteHugeChunk(char* chunk, size_t bytes) {
+  (void)madvise(chunk, bytes, MADV_NOHUGEPAGE);
+  ::operator delete (chunk, std::align_val_t{kHugePage});
 }
 
 // AddressSanitizer detects the use of a freed block only if the general allocator has freed it. So
@@ -50,7 +55,8 @@ constexpr bool kEachByItself = false;
 
 BlockPool::~BlockPool() {
   for (size_t i = 0; i < chunks_.size(); ++i) {
-    i < kChunksBeforeHugePages ? ::operator delete(chunks_[i]) : DeleteHugeChunk(chunks_[i]);
+    i < kChunksBeforeHugePages ? ::operator delete(chunks_[i])
+                               : DeleteHugeChunk(chunks_[i], HugeChunkBytes(i));
   }
   while (large_ != nullptr) ::operator delete(std::exchange(large_, large_->next));
 }
@@ -64,6 +70,13 @@ size_t BlockPool::RoundUp(size_t bytes) {
   if (bytes > kMaxPooled) return bytes;
   const size_t step = StepAt(bytes);
   return (bytes + step - 1) & ~(step - 1);
+}
+
+// jemalloc has four size classes between two powers of two.
+size_t BlockPool::Footprint(size_t bytes) {
+  if (bytes <= kMaxPooled) return RoundUp(bytes);
+  const size_t step = std::bit_floor(bytes) / 4;
+  return (sizeof(Large) + bytes + step - 1) & ~(step - 1);
 }
 
 size_t BlockPool::SizeClass(size_t bytes) {
@@ -123,8 +136,8 @@ void* BlockPool::TakeFresh(size_t bytes) {
       fresh_bytes_ = std::max(bytes, kFirstChunk << std::min(chunks_.size(), kDoublings));
       fresh_ = static_cast<char*>(::operator new(fresh_bytes_));
     } else {
-      fresh_bytes_ = kHugeChunk;
-      fresh_ = NewHugeChunk();
+      fresh_bytes_ = HugeChunkBytes(chunks_.size());
+      fresh_ = NewHugeChunk(fresh_bytes_);
     }
     chunks_.push_back(fresh_);
     held_ += fresh_bytes_;

@@ -22,6 +22,8 @@ class BlockPool {
   // The size of the block that holds `bytes` bytes: at most 7 bytes or a quarter larger, and exact
   // beyond kMaxPooled.
   static size_t RoundUp(size_t bytes);
+  // The memory that such a block takes. The general allocator rounds up too.
+  static size_t Footprint(size_t bytes);
   // Returns a block aligned to 8 bytes. `bytes` must be a result of RoundUp.
   void* Take(size_t bytes);
   // Takes back a block that came from Take(bytes).
@@ -29,11 +31,13 @@ class BlockPool {
   // Makes a block of `other` one of this pool's, with the same contents. Returns its new address.
   void* TakeOver(BlockPool* other, void* block, size_t bytes);
 
-  // The number of chunks that it has allocated for blocks of up to kMaxPooled bytes, their bytes,
-  // and how many of these are in blocks that were taken. Only the destructor frees a chunk.
-  size_t chunks() const { return chunks_.size(); }
+  // The bytes of the chunks that it has allocated for blocks of up to kMaxPooled bytes, and how
+  // many of these are in blocks that were taken. Only the destructor frees a chunk.
   size_t held() const { return held_; }
   size_t used() const { return used_; }
+  // The unused bytes between the blocks.
+  size_t gaps() const { return held_ - used_ - fresh_bytes_; }
+  size_t chunks() const { return chunks_.size(); }
 
  private:
   struct Free {
@@ -45,7 +49,7 @@ class BlockPool {
   };
   static constexpr size_t kFine = 256;  // up to this size, size classes are kFineStep apart
   static constexpr size_t kFineStep = 8;
-  static constexpr size_t kCoarse = 1024;
+  static constexpr size_t kCoarse = 4096;
   static constexpr size_t kCoarseStep = 64;
   // Larger blocks have pages of their own, which the general allocator can give back one by one.
   static constexpr size_t kMaxPooled = 16 << 10;

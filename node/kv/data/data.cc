@@ -18,9 +18,6 @@ using protocol::Scan;
 
 namespace {
 
-// With a million keys each table holds 244, so growing one takes microseconds.
-constexpr int kTableBits = 12;
-constexpr size_t kTables = size_t{1} << kTableBits;
 // Up to this many keys stay in one table: kTables tables would take more memory than the keys.
 constexpr size_t kFewKeys = 1024;
 
@@ -32,6 +29,10 @@ constexpr size_t kKeysPerShare = 2048;
 
 constexpr size_t kSweepPerChange = 4;
 constexpr size_t kSweepPerSlice = 4096;
+
+// What a key takes in its table and in the order of keys, and in a queue if it expires.
+constexpr size_t kIndexBytesPerKey = 56;
+constexpr size_t kQueueBytesPerKey = 24;
 
 // Determines the order of a copy, so it must be the same in every process.
 uint64_t OrderOf(std::string_view key) { return HashText(0, key); }
@@ -92,6 +93,7 @@ struct Data::Share {
   size_t end_table = 0;
 
   uint64_t hash = 0;
+  uint64_t footprint = 0;
   std::vector<Item*> left_over;  // of other tables, or there twice
 };
 
@@ -154,7 +156,7 @@ LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion
   if (slot != nullptr) Detach(*slot->item);
   if (slot == nullptr || Frozen(table, *slot->item) ||
       !slot->item->Fits(text.size(), version.expires())) {
-    return Store(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
+    return StoreAndDefragment(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
   }
   const LogIndex before = slot->item->version().mod_index;
   Uncount(*slot->item);
@@ -172,7 +174,7 @@ LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex m
     Item* item = list == nullptr ? Item::List(BlocksOf(key), key, element, epoch_)
                                  : Item::Longer(BlocksOf(key), *list, element, epoch_);
     item->SetVersion({.mod_index = mod_index});
-    return Store(table, slot, item);
+    return StoreAndDefragment(table, slot, item);
   }
   const LogIndex before = slot->item->version().mod_index;
   Uncount(*slot->item);
@@ -265,7 +267,7 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
     keys = {end, keys.end()};
     share.places.reserve(share.keys.size());
     for (const KeyPart& part : share.keys) {
-      void* const block = Item::Allocate(&region.items, part);
+      void* const block = Item::Allocate(BlocksOf(part.key), part);
       share.places.push_back({block, region.ordered->Reserve(static_cast<Item*>(block))});
       bytes_ += part.key.size() + part.value.size();
     }
@@ -277,6 +279,8 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
     }
     size_ += share.keys.size();
     hash_ += share.hash;
+    items_.present += share.footprint;
+    items_.when_loaded += share.footprint;
     for (size_t i = 0; i < share.keys.size(); ++i) {
       if (!share.keys[i].version.expires()) continue;
       ++expiring_;
@@ -291,6 +295,7 @@ void Data::Fill(Share* share) {
   orders.reserve(share->keys.size());
   for (const KeyPart& part : share->keys) orders.push_back(OrderOf(part.key));
   uint64_t hash = 0;
+  uint64_t footprint = 0;
   for (size_t i = 0, end = 0; i < orders.size();) {
     const size_t table = TableOfHash(orders[i]);
     while (end < orders.size() && TableOfHash(orders[end]) == table) ++end;
@@ -300,10 +305,12 @@ void Data::Fill(Share* share) {
       Item* const item = Item::NewAt(share->places[i].block, share->keys[i], orders[i], epoch_);
       item->set_handle(share->places[i].handle);
       hash += item->Hash();
+      footprint += item->Footprint();
       if (!own || !tables_[table].insert(Slot{item}).second) share->left_over.push_back(item);
     }
   }
   share->hash = hash;
+  share->footprint = footprint;
 }
 
 void Data::EndLoad(RunBoth run_both) { arena_->EndLoad(run_both); }
@@ -349,21 +356,60 @@ void Data::EndCopy() {
 }
 
 bool Data::untidy() const {
-  return !copy_.has_value() && (!garbage_.empty() || arena_->WantsToMove());
+  if (base_ != nullptr) return false;
+  return !garbage_.empty() || arena_->pools().WantsToMove() || arena_->WantsToReindex(size_);
 }
 
-// What a copy has set aside is in no index, so it must be gone before anything moves.
 void Data::Defragment() {
   TM_ASSERT(base_ == nullptr);
-  if (!untidy()) return;
-  if (!garbage_.empty()) return Sweep(kSweepPerSlice);
-  arena_->MoveSome(
-      [this](const Item& item) { return &SlotOf(TableOf(item.key()), item.key())->item; });
+  if (!garbage_.empty() || arena_->pools().WantsToMove()) return MoveItems();
+  if (arena_->WantsToReindex(size_)) arena_->ReindexSome();
 }
 
-size_t Data::chunks() const { return arena_->chunks(); }
+// Garbage belongs to no table, so it must be gone before anything moves.
+void Data::MoveItems() {
+  Sweep(kSweepPerSlice);
+  if (!garbage_.empty() || !arena_->pools().WantsToMove()) return;
+  if (tables_.size() == 1) Spread();
+  arena_->pools().MoveSome(
+      [this](size_t table, BlockPool* to, BlockPool* from) { return MoveTable(table, to, from); });
+}
 
-BlockPool* Data::BlocksOf(std::string_view key) { return &arena_->Of(key).items; }
+// A busy node copies its state most of the time, so moves cannot wait for the end of a copy.
+size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
+  size_t work = 0;
+  const auto move = [&](Item* item, bool is_indexed) {
+    decltype(Copy::versions)::node_type version;
+    if (copy_) version = copy_->versions.extract(item);
+    Item* const moved = is_indexed ? arena_->MoveItem(item, to, from) : item->MoveTo(to, from);
+    if (version) copy_->versions.emplace(moved, version.mapped());
+    work += ItemPools::WorkOf(moved == item ? 0 : moved->Footprint());
+    return moved;
+  };
+  for (const Slot& slot : tables_[table]) slot.Prefetch();
+  for (const Slot& slot : tables_[table]) slot.item = move(slot.item, /*is_indexed=*/true);
+  if (!copy_) return work;
+  for (ItemList aside = std::exchange(copy_->aside[table], {}); !aside.empty();) {
+    copy_->aside[table].Push(move(aside.Pop(), /*is_indexed=*/false));
+  }
+  if (copy_->begun && copy_->table == table) {
+    copy_->items.clear();
+    BeginTable();  // finds the same items in the same order
+  }
+  return work;
+}
+
+MemoryUse Data::memory() const {
+  const uint64_t indexes = size_ * kIndexBytesPerKey + expiring_ * kQueueBytesPerKey;
+  return {items_.present + indexes, items_.when_loaded + indexes};
+}
+
+size_t Data::pooled_bytes() const { return arena_->pools().held(); }
+
+// A fork is small and never moves, so one pool is enough.
+BlockPool* Data::BlocksOf(std::string_view key) {
+  return arena_->pools().Of(base_ != nullptr ? 0 : OrderOf(key) >> (64 - kTableBits));
+}
 
 size_t Data::TableOf(std::string_view key) const {
   return tables_.size() == 1 ? 0 : TableOfHash(OrderOf(key));
@@ -422,6 +468,13 @@ LogIndex Data::Store(size_t table, const Slot* slot, Item* item) {
   return before;
 }
 
+LogIndex Data::StoreAndDefragment(size_t table, const Slot* slot, Item* item) {
+  const LogIndex before = Store(table, slot, item);
+  if (base_ != nullptr) return before;
+  for (size_t owed = arena_->pools().MovesOwedFor(item->Footprint()); owed > 0; --owed) MoveItems();
+  return before;
+}
+
 void Data::Detach(const Item& item) {
   if (refs_ == nullptr || item.text().size() < kMinReferredBytes) return;
   refs_->Detach(item.key(), item.text());
@@ -429,6 +482,8 @@ void Data::Detach(const Item& item) {
 
 void Data::Count(const Item& item) {
   hash_ += item.Hash();
+  items_.present += item.Footprint();
+  items_.when_loaded += item.MinFootprint();
   bytes_ += item.key().size() + item.text().size();
   if (!item.expires()) return;
   ++expiring_;
@@ -437,6 +492,8 @@ void Data::Count(const Item& item) {
 
 void Data::Uncount(const Item& item, bool own) {
   hash_ -= item.Hash();
+  items_.present -= item.Footprint();
+  items_.when_loaded -= item.MinFootprint();
   bytes_ -= item.key().size() + item.text().size();
   if (!item.expires()) return;
   --expiring_;

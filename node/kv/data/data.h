@@ -26,6 +26,15 @@ namespace tidemark::kv {
 class Slice;
 class Arena;
 
+// Defragmentation leaves at most one byte of gaps for so many bytes of items.
+inline constexpr size_t kBytesPerGap = 8;
+
+// The memory of the keys with their values and indexes, without gaps.
+struct MemoryUse {
+  uint64_t present = 0;
+  uint64_t when_loaded = 0;  // from a snapshot, which gives no value spare room
+};
+
 class Data {
  public:
   Data();
@@ -89,17 +98,19 @@ class Data {
   bool NextParts(Slice* slice);
   void EndCopy();
 
-  // Whether Tidy has work. It has none during a copy.
+  // Whether Defragment has work.
   bool untidy() const;
   // Does a slice of the work of giving back the memory of deleted items, in less than a
-  // millisecond. Items may move. REQUIRES: this is not a fork.
+  // millisecond. Items may move, as they may in Put and Append. REQUIRES: this is not a fork.
   void Defragment();
 
   size_t size() const { return size_; }
   // Of all keys and values.
   uint64_t bytes() const { return bytes_; }
-  // The number of chunks of memory that small items take up; see BlockPool.
-  size_t chunks() const;
+  // REQUIRES: this is not a fork.
+  MemoryUse memory() const;
+  // The memory that is allocated for small items, with its gaps; see BlockPool.
+  size_t pooled_bytes() const;
   // Depends on the keys, values and versions only, not on the changes that led to them.
   uint64_t hash() const { return hash_; }
 
@@ -144,6 +155,10 @@ class Data {
   // Puts `item` into its table, replacing the item in `slot` (nullptr: there is none). Returns
   // what Put returns.
   protocol::LogIndex Store(size_t table, const Slot* slot, Item* item);
+  // The same, but then closes gaps if there are too many, so any item may move.
+  protocol::LogIndex StoreAndDefragment(size_t table, const Slot* slot, Item* item);
+  void MoveItems();
+  size_t MoveTable(size_t table, BlockPool* to, BlockPool* from);
   void Detach(const Item& item);
   // Add an item to the sums and queues, and take it out. It is `own` unless it is base's.
   void Count(const Item& item);
@@ -172,6 +187,7 @@ class Data {
   size_t expiring_ = 0;
   size_t size_ = 0;
   uint64_t bytes_ = 0;
+  MemoryUse items_;    // without the indexes
   uint64_t hash_ = 0;  // the sum of the items' hashes, so their order does not matter
 
   // The number of copies begun so far. Each item stores the number that was current when it was

@@ -151,7 +151,7 @@ TEST(DataTest, TheMemoryOfFormerValuesIsUsedAgain) {
   for (const bool copies : {false, true}) {
     SCOPED_TRACE(copies ? "replaced during copies" : "replaced at other times");
     Data data;
-    size_t chunks = 0;
+    size_t held = 0;
     for (size_t round = 0; round < 100; ++round) {
       if (copies) data.BeginCopy();
       for (size_t key = 0; key < 100; ++key) {
@@ -159,9 +159,9 @@ TEST(DataTest, TheMemoryOfFormerValuesIsUsedAgain) {
         if (key % 4 == 0) data.Erase(std::to_string(key));
       }
       if (copies) data.EndCopy();
-      if (round == 10) chunks = data.chunks();
+      if (round == 10) held = data.pooled_bytes();
     }
-    EXPECT_LE(data.chunks(), chunks + 1);
+    EXPECT_LE(data.pooled_bytes(), held + (256 << 10));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include "common/base/assert.h"
+#include "node/kv/data/block_pool.h"
 #include "node/kv/hash.h"
 
 namespace tidemark::kv {
@@ -121,6 +122,12 @@ void Item::SetVersion(const KeyVersion& version) {
 
 uint64_t Item::Hash() const {
   return HashWithVersion(GrowingTextHash(hash_state_, text_bytes_).Finish(text()), version());
+}
+
+size_t Item::Footprint() const { return BlockPool::Footprint(kHeadBytes + key_bytes_ + arena_); }
+
+size_t Item::MinFootprint() const {
+  return BlockPool::Footprint(kHeadBytes + key_bytes_ + RoomFor(text_bytes_, expires_));
 }
 
 bool Item::Fits(size_t text_bytes, bool expires) const {

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <utility>
 
-#include "node/kv/data/block_pool.h"
 #include "node/kv/snapshot/state_part.h"
 
 namespace tidemark::kv {
@@ -28,6 +27,7 @@ enum class ExpiryQueue {
   kFixed,  // to be deleted; by deadline and key
 };
 
+class BlockPool;
 class Item;
 
 // How many keys a scan selects, up to some limit.
@@ -73,6 +73,9 @@ class Item {
   void set_handle(uint32_t handle) { handle_ = handle & kMaxHandle; }
   // The hash of key, text and version.
   uint64_t Hash() const;
+  // The memory that it takes, and that it would take without spare room.
+  size_t Footprint() const;
+  size_t MinFootprint() const;
 
   // Whether a text of `text_bytes` bytes fits without wasting much room.
   bool Fits(size_t text_bytes, bool expires = false) const;

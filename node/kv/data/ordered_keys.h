@@ -43,6 +43,8 @@ class OrderedKeys {
   uint32_t Reserve(Item* item);
   void EndLoad(RunBoth run_both);
 
+  // The highest number of items that were here at one time. Their handles keep their memory.
+  size_t max_size() const { return cells_.size(); }
   // The item with the lowest key, or nullptr.
   Item* First() const;
   // Appends the items that `scan` selects, in its direction, until there are `max` in all.

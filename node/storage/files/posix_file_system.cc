@@ -98,6 +98,10 @@ void CloseGradually(Descriptor file) {
   static constexpr off_t kStep = off_t{4} << 20;
   struct stat about = {};
   if (fstat(file.number(), &about) != 0 || about.st_nlink > 0 || about.st_size <= 8 * kStep) return;
+  // The next snapshot may need the room at once.
+  struct statvfs disk = {};
+  if (fstatvfs(file.number(), &disk) != 0) return;
+  if (disk.f_bavail * disk.f_frsize / 2 < static_cast<uint64_t>(about.st_size)) return;
   absl::StatusOr<Descriptor> writable =
       Descriptor::Open(absl::StrCat("/proc/self/fd/", file.number()), O_WRONLY | O_NONBLOCK);
   if (!writable.ok()) return;

@@ -99,6 +99,7 @@ absl::StatusOr<OpenedSnapshots> OpenSnapshots(FileSystem* file_system, const std
   if (newest.snapshot) {
     if (absl::Status adopted = store->SettleOn(*newest.snapshot); !adopted.ok()) return adopted;
   }
+  opened.installed_bytes = store->installed_bytes();
   opened.store = std::move(store);
   opened.snapshot = std::move(newest.snapshot);
   opened.machine = std::move(newest.machine);

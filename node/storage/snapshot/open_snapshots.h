@@ -3,6 +3,8 @@
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_OPEN_SNAPSHOTS_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_OPEN_SNAPSHOTS_H_
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +48,7 @@ struct OpenedSnapshots {
   std::optional<raft::Snapshot> snapshot;
   std::shared_ptr<kv::StateMachine> machine;
   std::vector<std::string> notices;  // for the operator, one line each
+  std::shared_ptr<const std::atomic<uint64_t>> installed_bytes;  // the store keeps it up to date
 };
 
 // Goes on with what ReadNewestSnapshot has returned. Removes snapshots that are incomplete after a

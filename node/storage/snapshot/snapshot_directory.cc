@@ -38,15 +38,25 @@ absl::Status SnapshotDirectory::Adopt(const raft::Snapshot& installed) {
   absl::StatusOr<std::unique_ptr<File>> file =
       file_system_->Open(PathOf(SnapshotName(installed.last_included)), FileSystem::Mode::kRead);
   if (!file.ok()) return file.status();
-  if (former_ && Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
+  CloseFormer();
+  *installed_bytes_ = installed.bytes;
   former_ = std::exchange(installed_, Installed{installed, *std::move(file)});
   // An open file keeps its room on the disk, which should come back after deletions.
   const bool shrunk =
       former_ && former_->snapshot.bytes > installed.bytes + installed.bytes / 4 + kSmallBytes;
-  if (!shrunk) return absl::OkStatus();
-  if (Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
-  former_.reset();
+  if (shrunk) CloseFormer();
+  MakeRoomFor(installed.bytes);
   return absl::OkStatus();
+}
+
+void SnapshotDirectory::CloseFormer() {
+  if (former_ && Wants(former_->snapshot)) kept_.push_back(*std::move(former_));
+  former_.reset();
+}
+
+// The state may have grown, and the log needs room meanwhile.
+void SnapshotDirectory::MakeRoomFor(uint64_t bytes) {
+  if (former_ && file_system_->FreeBytes(directory_) / 3 < bytes) CloseFormer();
 }
 
 absl::Status SnapshotDirectory::SettleOn(const raft::Snapshot& installed) {
@@ -80,11 +90,8 @@ absl::Status SnapshotDirectory::Drop(const char* draft, const absl::Status& why)
 // --- Taking one ---------------------------------------------------------------------------------
 
 absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
-  // The node has caught up without the snapshot that it was being sent, whose state takes memory.
-  if (receiving_ && receiving_->snapshot.last_included.index <= snapshot.last_included.index) {
-    receiving_->loader.reset();
-  }
   taking_.reset();
+  MakeRoomFor(*installed_bytes_);
   absl::StatusOr<SnapshotWriter> writer =
       SnapshotWriter::Create(file_system_, PathOf(kTakingName), snapshot);
   if (!writer.ok()) return DropTaking(writer.status());
@@ -205,13 +212,14 @@ absl::Status SnapshotDirectory::Receive(const raft::SnapshotPiece& piece) {
   TM_ASSERT(receiving_ && receiving_->snapshot == piece.snapshot);
   TM_ASSERT(receiving_->draft.bytes() == piece.offset);
   const absl::Status put = receiving_->draft.Append(piece.bytes);
-  if (put.ok() && receiving_->loader != nullptr) receiving_->loader->Advance(piece.end());
+  if (put.ok()) receiving_->loader->Advance(piece.end());
   return put.ok() ? put : DropReceiving(put);
 }
 
 absl::Status SnapshotDirectory::BeginReceiving(const raft::Snapshot& snapshot) {
   receiving_.reset();
   receiving_dropped_.reset();
+  MakeRoomFor(snapshot.bytes);
   absl::StatusOr<SnapshotDraft> draft = SnapshotDraft::Create(file_system_, PathOf(kReceivingName));
   if (!draft.ok()) {
     receiving_dropped_ = Dropped{snapshot, Drop(kReceivingName, draft.status())};
@@ -230,6 +238,14 @@ absl::Status SnapshotDirectory::DropReceiving(const absl::Status& why) {
   return receiving_dropped_->why;
 }
 
+void SnapshotDirectory::AbandonReceived() {
+  if (!receiving_) return;
+  receiving_dropped_ = Dropped{receiving_->snapshot, absl::ResourceExhaustedError("abandoned")};
+  receiving_.reset();
+  // As in Abandon, it does no harm if this fails.
+  file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
+}
+
 absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::Install(
     const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
@@ -245,8 +261,7 @@ absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::LoadReceive
   absl::Status same = CheckIsWhat(announced, receiving_->draft);
   if (!same.ok()) return same;
   absl::StatusOr<LoadedSnapshot> loaded =
-      receiving_->loader != nullptr ? receiving_->loader->Finish(Sorting::kNow)
-                                    : LoadSnapshot(file_system_, receiving_->draft.path());
+receiving_->loader->Finish(Sorting::kNow);
   if (absl::IsDataLoss(loaded.status()) || absl::IsFailedPrecondition(loaded.status())) {
     return Unlike(std::string(loaded.status().message()));
   }

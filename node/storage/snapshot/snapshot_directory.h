@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_DIRECTORY_H_
 #define TIDEMARK_NODE_STORAGE_SNAPSHOT_SNAPSHOT_DIRECTORY_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -32,6 +33,8 @@ class SnapshotDirectory final : public SnapshotStore {
   // Opens the snapshot whose file has just got its final name, and removes those that it replaces.
   // To be called at a start too, because the process may have been killed before it had done that.
   absl::Status SettleOn(const raft::Snapshot& installed);
+  // The size of the installed snapshot, for other threads.
+  std::shared_ptr<const std::atomic<uint64_t>> installed_bytes() const { return installed_bytes_; }
 
   absl::Status Begin(const raft::Snapshot& snapshot) override;
   absl::Status Add(std::string_view state) override;
@@ -47,6 +50,7 @@ class SnapshotDirectory final : public SnapshotStore {
   absl::Status Receive(const raft::SnapshotPiece& piece) override;
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
       const raft::Snapshot& snapshot) override;
+  void AbandonReceived() override;
 
  private:
   struct Installed {
@@ -60,7 +64,7 @@ class SnapshotDirectory final : public SnapshotStore {
     raft::Snapshot snapshot;
     SnapshotDraft draft;
     std::unique_ptr<SnapshotLoader>
-        loader;  // builds the state while the pieces arrive; may be null
+        loader;  // builds the state while the pieces arrive
   };
   // A snapshot that was dropped while it was being received, and why. More of its pieces may still
   // arrive.
@@ -72,6 +76,9 @@ class SnapshotDirectory final : public SnapshotStore {
   std::string PathOf(std::string_view name) const;
   bool HasOneAsLate(const raft::Snapshot& snapshot) const;
   absl::Status Adopt(const raft::Snapshot& installed);
+  void CloseFormer();
+  // Gives up `former_` if a new snapshot of about this size could need its room.
+  void MakeRoomFor(uint64_t bytes);
   bool Wants(const raft::Snapshot& snapshot) const;
   Installed* Find(const raft::Snapshot& snapshot);
   static absl::Status ReadChecked(Installed* from, raft::SnapshotPiece* piece);
@@ -94,8 +101,9 @@ class SnapshotDirectory final : public SnapshotStore {
   std::string directory_;
   EntryReader entries_{file_system_, directory_};
   std::optional<Installed> installed_;
+  std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ = std::make_shared<std::atomic<uint64_t>>();
   // The previously installed snapshot, whose file has no name any more. It stays open so that a
-  // node that has received half of it need not start again, unless it is much larger.
+  // node that has received half of it need not start again, unless its room is needed.
   std::optional<Installed> former_;
   // The snapshots that are being sent, and the open files of those that are older than `former_`.
   std::vector<raft::Snapshot> wanted_;

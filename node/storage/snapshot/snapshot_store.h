@@ -59,6 +59,9 @@ class SnapshotStore {
   // state. DataLoss: its contents are not what the sender announced; it has been removed.
   virtual absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
       const raft::Snapshot& snapshot) = 0;
+  // Drops the unfinished snapshot and its state, if there is one. Its further pieces are refused
+  // with ResourceExhausted, so that a sender starts again.
+  virtual void AbandonReceived() = 0;
 };
 
 }  // namespace tidemark::storage

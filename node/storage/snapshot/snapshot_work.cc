@@ -98,6 +98,11 @@ absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::
   return absl::OkStatus();
 }
 
+absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/, std::vector<server::Input>* /*news*/) {
+  store_->AbandonReceived();
+  return absl::OkStatus();
+}
+
 absl::Status SnapshotWork::DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news) {
   raft::SnapshotPiece gone{read.snapshot, read.offset, ""};
   absl::StatusOr<raft::SnapshotPiece> piece = store_->Read(read);

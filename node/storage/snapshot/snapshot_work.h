@@ -37,8 +37,11 @@ struct ReplacedState {
   std::shared_ptr<kv::StateMachine> state;
 };
 
+// The rest of the snapshot that is being received is not expected any more.
+struct AbandonedTransfer {};
+
 using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead,
-                                  raft::LogRead, KeptSnapshots, ReplacedState>;
+                                  raft::LogRead, KeptSnapshots, ReplacedState, AbandonedTransfer>;
 
 // Carries out tasks in the given order. Appends the following inputs for the node to `news`:
 // - For the last slice: SnapshotTaken, which has no snapshot if there was no room for one of the
@@ -48,7 +51,7 @@ using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::Snaps
 //   until the snapshot starts again. If there was no room to install the snapshot, a second
 //   PieceWritten says so.
 // - For each read: SnapshotBytes or LogEntries.
-// - For KeptSnapshots and ReplacedState: nothing.
+// - For the other tasks: nothing.
 class SnapshotWork {
  public:
   // `store` must outlive this object.
@@ -64,6 +67,7 @@ class SnapshotWork {
   absl::Status DoOne(const raft::SnapshotRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const raft::LogRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const KeptSnapshots& kept, std::vector<server::Input>* news);
+  absl::Status DoOne(const AbandonedTransfer& abandoned, std::vector<server::Input>* news);
   static absl::Status DoOne(const ReplacedState& /*replaced*/,
                             std::vector<server::Input>* /*news*/) {
     return absl::OkStatus();

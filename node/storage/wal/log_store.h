@@ -42,8 +42,8 @@ class LogStore {
   virtual uint64_t room() const = 0;
   // Whether the disk was full at the last MakeRoom.
   virtual bool full() const { return false; }
-  // Whether the log takes more than a quarter of what is free on the disk. While there is plenty,
-  // this is checked only when the segments change.
+  // Whether the log takes more than a quarter of what is free on the disk beyond the room for
+  // the next snapshot. While there is plenty, this is checked only when the segments change.
   virtual bool scarce() const { return false; }
   // Prepares more room, one part at a time. Returns true if there is more to prepare: call it again
   // soon, for example after the next Sync. A full disk is no error: room() stays the same, and the

@@ -162,6 +162,7 @@ class SegmentedLog final : public LogStore {
     for (const FoundSegment& segment : found.segments) {
       segments_.push_back({segment.header.number, segment.highest});
     }
+    scarce_ = IsScarce();
     active_ = std::move(active);
     header_ = found.segments.back().header;
     named_ = true;
@@ -238,8 +239,7 @@ class SegmentedLog final : public LogStore {
     const absl::Status made = Prepare();
     full_ = absl::IsResourceExhausted(made);
     if (std::exchange(judged_segments_, segments_.size()) != segments_.size() || full_ || scarce_) {
-      scarce_ =
-          segments_.size() * SegmentBytes(place_) > file_system_->FreeBytes(place_.node_dir) / 4;
+      scarce_ = IsScarce();
     }
     if (full_) return MayDrop();
     if (!made.ok()) {
@@ -278,6 +278,12 @@ class SegmentedLog final : public LogStore {
     uint64_t number = 0;
     Index highest;  // the highest of its entries that may still be needed
   };
+
+  bool IsScarce() const {
+    const uint64_t free = file_system_->FreeBytes(place_.node_dir);
+    const uint64_t snapshot = place_.snapshot_bytes ? place_.snapshot_bytes->load() : 0;
+    return segments_.size() * SegmentBytes(place_) > (free - std::min(free, snapshot)) / 4;
+  }
 
   bool MayDrop() const { return segments_.size() > 1 && segments_.front().highest < needed_; }
 

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_STORAGE_WAL_SEGMENTED_LOG_H_
 #define TIDEMARK_NODE_STORAGE_WAL_SEGMENTED_LOG_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -22,6 +23,8 @@ struct LogPlace {
   std::string node_dir;
   Identity identity;
   uint64_t segment_bytes = 0;
+  // The size of the snapshot beside the log, whose successor needs room too. May be null.
+  std::shared_ptr<const std::atomic<uint64_t>> snapshot_bytes = nullptr;
 };
 
 // Creates an empty first segment and the reserve. Both are on disk, with their names, when this

@@ -1,0 +1,71 @@
+#include "node/kv/data/item_pools.h"
+
+#include <utility>
+
+#include "node/kv/data/data.h"
+
+namespace tidemark::kv {
+namespace {
+
+constexpr size_t kMinGapsOfPool = size_t{256} << 10;
+// A slice of a move takes about as long as copying so many bytes, and an item as so many more.
+constexpr size_t kBytesPerMove = size_t{1} << 20;
+constexpr size_t kWorkOfItem = 1'024;
+// Writes help when there are fewer used bytes than this for each byte of gaps. They then close
+// gaps twice as fast as they can make them.
+constexpr size_t kUrgentBytesPerGap = kBytesPerGap * 3 / 4;
+constexpr size_t kMovedPerWritten = 2 * kUrgentBytesPerGap;
+
+}  // namespace
+
+BlockPool* ItemPools::Of(size_t table) {
+  const size_t pool = table / kTablesPerPool;
+  if (next_ != nullptr && pool == next_table_ / kTablesPerPool && table < next_table_) {
+    return next_.get();
+  }
+  if (pools_[pool] == nullptr) pools_[pool] = std::make_unique<BlockPool>();
+  return pools_[pool].get();
+}
+
+size_t ItemPools::MostFragmented() const {
+  size_t found = kPools;
+  size_t most = kMinGapsOfPool;
+  for (size_t i = 0; i < kPools; ++i) {
+    const size_t gaps = pools_[i] == nullptr ? 0 : pools_[i]->gaps();
+    if (gaps <= most || gaps <= pools_[i]->used() / kBytesPerGap) continue;
+    found = i;
+    most = gaps;
+  }
+  return found;
+}
+
+void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*)> move) {
+  if (next_ == nullptr) {
+    next_table_ = MostFragmented() * kTablesPerPool;
+    next_ = std::make_unique<BlockPool>();
+  }
+  std::unique_ptr<BlockPool>& pool = pools_.at(next_table_ / kTablesPerPool);
+  for (size_t work = 0; work < kBytesPerMove;) {
+    work += move(next_table_, next_.get(), pool.get());
+    if (++next_table_ % kTablesPerPool != 0) continue;
+    pool = std::move(next_);
+    return;
+  }
+}
+
+size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
+
+size_t ItemPools::MovesOwedFor(size_t item_bytes) {
+  owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
+  if (owed_work_ < kBytesPerMove) return 0;
+  const size_t moves = std::exchange(owed_work_, owed_work_ % kBytesPerMove) / kBytesPerMove;
+  return Sum(&BlockPool::gaps) > Sum(&BlockPool::used) / kUrgentBytesPerGap ? moves : 0;
+}
+
+size_t ItemPools::Sum(size_t (BlockPool::*bytes)() const) const {
+  size_t sum = next_ == nullptr ? 0 : (*next_.*bytes)();
+  for (const auto& pool : pools_) sum += pool == nullptr ? 0 : (*pool.*bytes)();
+  return sum;
+}
+
+}  // namespace tidemark::kv

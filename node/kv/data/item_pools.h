@@ -1,0 +1,56 @@
+// The memory of a state's items. Replaced and deleted items leave gaps, which larger items cannot
+// use. To give that memory back, the items of a pool move to a new pool, and the old one is freed.
+// The hash tables are divided among several pools, so a move needs only a little more memory.
+#ifndef TIDEMARK_NODE_KV_DATA_ITEM_POOLS_H_
+#define TIDEMARK_NODE_KV_DATA_ITEM_POOLS_H_
+
+#include <array>
+#include <cstddef>
+#include <memory>
+
+#include "absl/functional/function_ref.h"
+#include "node/kv/data/block_pool.h"
+
+namespace tidemark::kv {
+
+// With a million keys each table holds 244, so growing one takes microseconds.
+inline constexpr int kTableBits = 12;
+inline constexpr size_t kTables = size_t{1} << kTableBits;
+
+class ItemPools {
+ public:
+  // Where the items of that table are, or belong.
+  BlockPool* Of(size_t table);
+
+  // Whether a move has begun, or is worth its cost.
+  bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
+  // Moves the next tables, in about a millisecond at most. `move` must move all items of a table,
+  // and return the sum of their WorkOf. REQUIRES: WantsToMove().
+  void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
+  static size_t WorkOf(size_t item_bytes);
+
+  // Writes can make gaps faster than moves in the background close them. So after an item was
+  // allocated, this returns how often the write itself has to call MoveSome.
+  size_t MovesOwedFor(size_t item_bytes);
+
+  // As in BlockPool, for all pools.
+  size_t held() const { return Sum(&BlockPool::held); }
+
+ private:
+  static constexpr size_t kPools = 8;
+  static constexpr size_t kTablesPerPool = kTables / kPools;
+
+  // Returns kPools if no pool is worth a move.
+  size_t MostFragmented() const;
+  size_t Sum(size_t (BlockPool::*bytes)() const) const;
+
+  std::array<std::unique_ptr<BlockPool>, kPools> pools_;  // made when needed
+  // During a move: has those tables of the moving pool that come before `next_table_`.
+  std::unique_ptr<BlockPool> next_;
+  size_t next_table_ = 0;
+  size_t owed_work_ = 0;
+};
+
+}  // namespace tidemark::kv
+
+#endif  // TIDEMARK_NODE_KV_DATA_ITEM_POOLS_H_
