@@ -157,5 +157,39 @@ TEST_F(WorkersTest, EndsWhileWorkIsWaiting) {
   EXPECT_THAT(log_.batches, ElementsAre(1));
 }
 
+TEST_F(WorkersTest, AnIncompleteSnapshotIsDroppedWhenTheLogOvertakesIt) {
+  Make(Runs::kInCall);
+  Submit(WithPiece(At(5, 30), 0, 10));
+  for (const uint64_t committed : {4, 5, 6}) {
+    server::Output out;
+    out.committed = Index(committed);
+    Submit(std::move(out));
+    EXPECT_EQ(snapshots_.calls.size(), committed < 5 ? 1u : 2u);
+  }
+  EXPECT_EQ(snapshots_.calls.back(), "abandon received");
+}
+
+TEST(TransferWatchTest, GivesUpWhenEntriesComeInPlaceOfPieces) {
+  server::Output entry;
+  entry.records.emplace_back(raft::EntryRef());
+  for (const size_t received : {10, 30}) {
+    TransferWatch watch;
+    EXPECT_FALSE(watch.IsAbandoned(Time(), WithPiece(At(5, 30), 0, received)));
+    EXPECT_EQ(watch.IsAbandoned(Time(), entry), received < 30);
+  }
+}
+
+TEST(TransferWatchTest, WaitsForASlowLeaderButNotForALostOne) {
+  const auto at = [](int seconds) { return Time() + Duration::Millis(1'000) * seconds; };
+  server::Output term;
+  term.records.emplace_back(raft::HardState());
+  TransferWatch watch;
+  EXPECT_FALSE(watch.IsAbandoned(at(0), WithPiece(At(5, 30), 0, 10)));
+  EXPECT_FALSE(watch.IsAbandoned(at(100), term));
+  EXPECT_FALSE(watch.IsAbandoned(at(105), WithPiece(At(5, 30), 10, 10)));
+  EXPECT_FALSE(watch.IsAbandoned(at(200), term));
+  EXPECT_TRUE(watch.IsAbandoned(at(210), {}));
+}
+
 }  // namespace
 }  // namespace tidemark::disk_workers

@@ -121,5 +121,50 @@ TEST_F(Costs, FollowersWithoutRoomForASnapshotStillCommitDeletions) {
       cluster_.Ask("n1", protocol::WriteRequest{protocol::Delete{Text("a")}})));
 }
 
+// The disk of n3 is full, and n3 lacks a value.
+class FreedFollower : public Costs {
+ protected:
+  FreedFollower() {
+    Set("a", Long(500'000));
+    cluster_.Advance(200);
+    disk().room = 0;
+    disk().scarce = true;
+    disk().snapshots_fit = false;
+    cluster_.Advance(200);
+    Set("b", "1");
+  }
+  MemoryDisk& disk() { return cluster_.disk("n3"); }
+  bool HasAll() { return Log("n3").last_index() == Log("n1").last_index(); }
+  void ExpectSnapshotBeforeValue() {
+    disk().snapshots_fit = true;
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return HasAll(); }));
+    EXPECT_TRUE(disk().snapshot());
+  }
+};
+
+TEST_F(FreedFollower, IgnoresTheFailureOfASnapshotThatBeganOnTheFullDisk) {
+  disk().slow = true;
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").machine().copying(); }));
+  disk().room = 1'000'000;
+  cluster_.DeliverTogether("n3", {Room{1'000, 1'000'000, /*full=*/false, /*scarce=*/true}});
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !cluster_.node("n3").machine().copying(); }));
+  ExpectSnapshotBeforeValue();
+}
+
+TEST_F(FreedFollower, TakesASnapshotEarlyAfterARestart) {
+  disk().hints = true;
+  cluster_.Kill("n3");
+  disk().room = 1'000'000;
+  disk().snapshots_fit = true;
+  cluster_.Restart("n3");
+  ExpectSnapshotBeforeValue();
+}
+
+TEST_F(FreedFollower, KeepsNoLogThatItsSnapshotReplaces) {
+  disk().room = 1'000'000;
+  ExpectSnapshotBeforeValue();
+  EXPECT_EQ(Log("n3").base().index, cluster_.node("n3").raft().snapshot_index());
+}
+
 }  // namespace
 }  // namespace tidemark::server::testing

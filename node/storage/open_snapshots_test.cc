@@ -584,5 +584,24 @@ TEST_F(SnapshotFiles, WhatIsUnderWayWhenTheDiskIsFullIsRefusedToo) {
       store()->Receive({file.snapshot, 300, file.bytes.substr(300, 300)})));
 }
 
+TEST_F(SnapshotFiles, AnAbandonedTransferLeavesNothingAndCanBeginAgain) {
+  SnapshotStore* const snapshots = opened_.store.get();
+  const raft::SnapshotPiece file = FileOf(SampleUpTo(50));
+  ASSERT_EQ(snapshots->Receive({file.snapshot, 0, file.bytes.substr(0, 300)}), absl::OkStatus());
+  snapshots->AbandonReceived();
+  EXPECT_FALSE(files_.Exists(kReceiving));
+  EXPECT_TRUE(absl::IsResourceExhausted(Receive(snapshots, file, 300, /*from=*/300)));
+  EXPECT_EQ(ReceiveAndInstall(snapshots, file).status(), absl::OkStatus());
+}
+
+TEST_F(SnapshotFiles, TheFormerOneIsGivenUpIfTheNextNeedsItsRoom) {
+  SnapshotStore* const snapshots = opened_.store.get();
+  const absl::StatusOr<raft::Snapshot> former = Take(snapshots, SampleUpTo(50, 2'000));
+  ASSERT_TRUE(former.ok());
+  files_.set_capacity(files_.used_bytes() + former->bytes * 3 / 2);
+  ASSERT_EQ(Take(snapshots, SampleUpTo(51, 2'000)).status(), absl::OkStatus());
+  EXPECT_TRUE(absl::IsNotFound(snapshots->Read({*former, 0, 1}).status()));
+}
+
 }  // namespace
 }  // namespace tidemark::storage

@@ -47,7 +47,7 @@ struct OpenedSnapshots {
   std::unique_ptr<SnapshotStore> store;
   std::optional<raft::Snapshot> snapshot;
   std::shared_ptr<kv::StateMachine> machine;
-  std::vector<std::string> notices;  // for the operator, one line each
+  std::vector<std::string> notices;                              // for the operator, one line each
   std::shared_ptr<const std::atomic<uint64_t>> installed_bytes;  // the store keeps it up to date
 };
 

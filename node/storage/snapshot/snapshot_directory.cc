@@ -260,8 +260,7 @@ absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::LoadReceive
   const raft::Snapshot& announced = receiving_->snapshot;
   absl::Status same = CheckIsWhat(announced, receiving_->draft);
   if (!same.ok()) return same;
-  absl::StatusOr<LoadedSnapshot> loaded =
-receiving_->loader->Finish(Sorting::kNow);
+  absl::StatusOr<LoadedSnapshot> loaded = receiving_->loader->Finish(Sorting::kNow);
   if (absl::IsDataLoss(loaded.status()) || absl::IsFailedPrecondition(loaded.status())) {
     return Unlike(std::string(loaded.status().message()));
   }

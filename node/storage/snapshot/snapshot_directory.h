@@ -63,8 +63,7 @@ class SnapshotDirectory final : public SnapshotStore {
   struct Receiving {
     raft::Snapshot snapshot;
     SnapshotDraft draft;
-    std::unique_ptr<SnapshotLoader>
-        loader;  // builds the state while the pieces arrive
+    std::unique_ptr<SnapshotLoader> loader;  // builds the state while the pieces arrive
   };
   // A snapshot that was dropped while it was being received, and why. More of its pieces may still
   // arrive.
@@ -101,7 +100,8 @@ class SnapshotDirectory final : public SnapshotStore {
   std::string directory_;
   EntryReader entries_{file_system_, directory_};
   std::optional<Installed> installed_;
-  std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ = std::make_shared<std::atomic<uint64_t>>();
+  std::shared_ptr<std::atomic<uint64_t>> installed_bytes_ =
+      std::make_shared<std::atomic<uint64_t>>();
   // The previously installed snapshot, whose file has no name any more. It stays open so that a
   // node that has received half of it need not start again, unless its room is needed.
   std::optional<Installed> former_;

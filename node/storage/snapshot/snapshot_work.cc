@@ -98,7 +98,8 @@ absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::
   return absl::OkStatus();
 }
 
-absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/, std::vector<server::Input>* /*news*/) {
+absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/,
+                                 std::vector<server::Input>* /*news*/) {
   store_->AbandonReceived();
   return absl::OkStatus();
 }
