@@ -181,7 +181,8 @@ std::string RenderHealth(const Health& health) {
                         : (node.is_unknown ? "not checked: " : "not ready: ") + node.problem});
   }
   const std::string warning = DataWarning(health);
-  return Concat(RenderTable(rows), "\n", warning.empty() ? "" : Concat("warning: ", warning, "\n"), StateOf(health), ": ", Verdict(health));
+  return Concat(RenderTable(rows), "\n", warning.empty() ? "" : Concat("warning: ", warning, "\n"),
+                StateOf(health), ": ", Verdict(health));
 }
 
 std::vector<json::Json::Member> HealthAsJson(const Health& health) {
@@ -195,13 +196,14 @@ std::vector<json::Json::Member> HealthAsJson(const Health& health) {
     if (!node.problem.empty()) row.emplace_back("text", Json::String(OneLine(node.problem)));
     nodes.push_back(Json::Object(std::move(row)));
   }
-  std::vector<Json::Member> all = {{"type", Json::String("health")},
-          {"state", Json::String(std::string(StateOf(health)))},
-          {"may_stop", Json::Bool(health.may_stop())},
-          {"voters", Json::Number(uint64_t{health.voters})},
-          {"ready_voters", Json::Number(uint64_t{health.ready_voters})},
-          {"leader", health.leader.empty() ? Json() : Json::String(health.leader)},
-          {"nodes", Json::Array(std::move(nodes))}};
+  std::vector<Json::Member> all = {
+      {"type", Json::String("health")},
+      {"state", Json::String(std::string(StateOf(health)))},
+      {"may_stop", Json::Bool(health.may_stop())},
+      {"voters", Json::Number(uint64_t{health.voters})},
+      {"ready_voters", Json::Number(uint64_t{health.ready_voters})},
+      {"leader", health.leader.empty() ? Json() : Json::String(health.leader)},
+      {"nodes", Json::Array(std::move(nodes))}};
   if (std::string warning = DataWarning(health); !warning.empty()) {
     all.emplace_back("warning", Json::String(std::move(warning)));
   }

@@ -99,5 +99,19 @@ TEST(Health, AtASidecarASilentMemberIsDownIfOthersAnswer) {
   EXPECT_THAT(RenderHealth(JudgeHealth(probes)), ::testing::HasSubstr("\ndegraded: "));
 }
 
+TEST(Health, WarnsWhenTheDataIsNearItsLimit) {
+  const auto judge = [](uint64_t data_bytes) {
+    std::vector<Probe> probes = ProbesOf(1);
+    probes[0].status->data_bytes = data_bytes;
+    probes[0].status->max_data_bytes = 100'000'000;
+    return JudgeHealth(probes);
+  };
+  using ::testing::HasSubstr;
+  EXPECT_THAT(RenderHealth(judge(80'000'000)), ::testing::Not(HasSubstr("warning")));
+  EXPECT_THAT(RenderHealth(judge(99'999'990)), HasSubstr("more than 10 bytes fail with data_full"));
+  EXPECT_THAT(RenderHealth(judge(200'000'000)), HasSubstr("add data fail with data_full"));
+  EXPECT_EQ(HealthAsJson(judge(200'000'000)).back().first, "warning");
+}
+
 }  // namespace
 }  // namespace tidemark::cli

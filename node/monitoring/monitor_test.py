@@ -311,6 +311,8 @@ class Metrics(unittest.TestCase):
                             "replica_has_copy": 1, "replica_loading": 0, "replica_loads_total": 1,
                             "replica_lag_entries": 0, "subscribers": 0}.items():
             self.assertEqual(metrics[name], value, name)
+        self.assertEqual(metrics["data_bytes"], metrics["state_bytes"] + 100)
+        self.assertGreater(metrics["data_capacity_bytes"], 1 << 20)
         self.assertEqual(node.metrics()["subscribers"], 1)
         node.kill()
         wait_for(lambda: replica.metrics()["replica_age_seconds"] > metrics["replica_age_seconds"] + 1)

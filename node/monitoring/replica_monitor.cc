@@ -19,7 +19,8 @@ namespace {
 // A replica that loads a new copy keeps the old one, so it needs as much memory as a node.
 void ExposeCapacity(const replica::Copy& copy, Exposition* out) {
   constexpr uint64_t kUsualThreads = 7;
-  const uint64_t best = net::DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
+  const uint64_t best =
+      net::DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
       .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
 }

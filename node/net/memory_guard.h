@@ -36,7 +36,8 @@ class MemoryGuard {
 
   // Returns whether the data is growing and has nearly reached capacity(), with no limit near that.
   bool NeedsLimit(Time now, const Usage& usage);
-  // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is lower.
+  // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is
+  // lower.
   std::optional<uint64_t> Limit(const Usage& usage, uint64_t unapplied_bytes) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }

@@ -92,6 +92,40 @@ sh_test(
 )
 
 sh_test(
+    name = "memory_test",
+    size = "medium",
+    srcs = ["memory_test.py"],
+    args = [
+        "Memory.test_growing_values",
+        "Memory.test_megabyte_values",
+    ],
+    data = [
+        "//client_cli",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    tags = [
+        "long",
+        "no-sanitizers",
+    ],
+)
+
+sh_test(
+    name = "memory_full_test",
+    size = "large",
+    srcs = ["memory_test.py"],
+    data = [
+        "//client_cli",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    tags = [
+        "full",
+        "no-sanitizers",
+    ],
+)
+
+sh_test(
     name = "resilience_test",
     size = "medium",
     srcs = ["resilience_test.py"],

@@ -36,6 +36,13 @@ class Resilience(unittest.TestCase):
         self.assertEqual(decided(nodes[2], type="delete", key=0)["type"], "delete_ok")
         wait_for(lambda: any("has limited the cluster's data" in node.log() for node in nodes))
 
+    def test_a_limit_beyond_the_memory_does_not_turn_the_guard_off(self):
+        [node] = self.cluster(1, "--memory-guard", 16 << 20)
+        decided(node, type="set_limit", max_data_bytes=1 << 30)
+        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(120)][-1]
+        self.assertEqual(last.get("reason"), "data_full")
+        self.assertIn("give all nodes more memory", last["text"])
+
     def test_closed_connections_make_room_for_new_watchers(self):
         [node] = self.cluster(1, "--max-waiting-changes", 2)
         for _ in range(2):

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+"""Fills nodes that have 512 MiB each until they refuse more data. They must survive a backup, catch-ups and a restart.
+
+The cap is RLIMIT_DATA, which needs no privileges. It also counts memory that is mapped and not in use.
+"""
+import itertools
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, "cluster")
+from loopback import NODE, Node, Stack, members, wait_for
+
+MIB = 1 << 20
+CAPPED = ["prlimit", f"--data={512 * MIB}"]
+CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
+
+
+def batches(operations, length, keys=sys.maxsize):
+    """Yields transactions with the operations for each key, given a value of that length."""
+    each, value = max(1, 500_000 // (length + 100)), "v" * length
+    for first in range(0, keys, each):
+        yield [one for key in range(first, min(first + each, keys)) for one in operations(f"k/{key}", value)]
+
+
+def writes(length, keys=sys.maxsize):
+    return batches(lambda key, value: [["w", key, value]], length, keys)
+
+
+def growing_values():
+    for length in itertools.count(900, 250):
+        yield from writes(length, 80_000)
+
+
+def appends():
+    while True:
+        yield from batches(lambda key, value: [["append", key, value]], 1_000, 10_000)
+
+
+def expiring_keys():
+    return batches(lambda key, value: [["w", key, value], ["set_ttl", key, 3_600_000]], 100)
+
+
+class Memory(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.leader, self.follower = self.nodes = [Node(self.stack, name, http=False) for name in ("n1", "n2")]
+        for node in self.nodes:
+            self.start(node)
+        self.peak = 0
+        self.write_filler()
+
+    def start(self, node):
+        node.start("--cluster", members(self.nodes), "--learners", "n2", "--bootstrap", "--io-threads", 2,
+                   "--data-dir", self.stack.dir, program=[*CAPPED, NODE])
+
+    def ask(self, node, **body):
+        def decided():
+            try:
+                reply = node.ask(**body)
+            except OSError:
+                self.fail(f"{node.name} has ended: {node.log()[-1000:]}")
+            return reply.get("code") not in (11, 13) and reply
+
+        return wait_for(decided, body["type"])
+
+    def write_filler(self):
+        self.assertEqual(self.ask(self.leader, type="write", key="filler", value="v" * 1_000_000)["type"], "write_ok")
+
+    def fill(self, transactions):
+        self.keys = 0
+        for txn in transactions:
+            if (reply := self.ask(self.leader, type="txn", txn=txn))["type"] != "txn_ok":
+                break
+            self.keys = max(self.keys, int(txn[-1][1].removeprefix("k/")) + 1)
+        self.assertEqual(reply.get("reason"), "data_full", reply)
+        self.settle()
+
+    def delete_keys(self):
+        each = max(1, self.keys // 500)  # a deletion returns the value
+        for first in range(0, self.keys, each):
+            txn = [["delete", f"k/{key}"] for key in range(first, first + each)]
+            self.assertEqual(self.ask(self.leader, type="txn", txn=txn)["type"], "txn_ok")
+
+    def settle(self):
+        for node in self.nodes:
+            self.assertEqual(self.ask(node, type="read", key="missing")["code"], 20)
+            status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+            self.peak = max(self.peak, int(re.search(r"VmHWM:\s*(\d+)", status)[1]) >> 10)
+
+    def catch_up_by_snapshot(self, stop, resume):
+        stop()
+        for _ in range(56):  # more than sockets and the leader keep for a follower
+            self.write_filler()
+        backup = self.stack.dir / "backup"
+        subprocess.run([CLIENT, "--connect", self.leader.client, "backup", backup], check=True)
+        backup.unlink()
+        snapshot = self.ask(self.leader, type="status")["snapshot_index"]
+        resume()
+        self.settle()
+        self.assertEqual(self.ask(self.follower, type="status")["snapshot_index"], snapshot)
+
+    def survives(self, transactions):
+        self.fill(transactions)
+        data = self.ask(self.leader, type="status")["data_bytes"]
+        # The manual's rule for sizing. The stacks of eight threads count towards this cap too.
+        self.assertGreater(3 * data + 160 * MIB, (512 - 64) * MIB)
+        self.catch_up_by_snapshot(lambda: self.follower.process.send_signal(signal.SIGSTOP),
+                                  lambda: self.follower.process.send_signal(signal.SIGCONT))
+        self.catch_up_by_snapshot(self.follower.kill, lambda: self.start(self.follower))
+        self.leader.kill()
+        self.start(self.leader)
+        self.settle()
+        self.assertEqual([self.ask(node, type="status")["data_bytes"] for node in self.nodes], [data, data])
+        print(f"{self.id()}: {data // MIB} MiB of data, at most {self.peak} MiB resident", flush=True)
+
+    def test_small_keys(self):
+        self.survives(writes(8))
+
+    def test_kilobyte_values(self):
+        self.survives(writes(1_000))
+
+    def test_megabyte_values(self):
+        self.survives(writes(1_000_000))
+
+    def test_growing_values(self):
+        self.survives(growing_values())
+
+    def test_appends(self):
+        self.survives(appends())
+
+    def test_expiring_keys(self):
+        self.survives(expiring_keys())
+
+    def test_one_after_another(self):
+        for transactions in writes(8), writes(1_000_000), expiring_keys(), writes(1_000), growing_values():
+            self.fill(transactions)
+            self.delete_keys()
+        self.survives(appends())
+
+
+if __name__ == "__main__":
+    unittest.main()
