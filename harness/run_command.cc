@@ -15,6 +15,7 @@
 
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
+#include "common/process/units.h"
 #include "harness/run/program.h"
 #include "harness/run/run.h"
 #include "harness/transcript/terminal.h"
@@ -46,7 +47,13 @@ void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, i
   const auto set = [span, unit_us](const double& number) {
     span->us = std::llround(number * static_cast<double>(unit_us));
   };
-  command->add_option_function<double>(name, set, help)->check(NumberFrom("0"));
+  const auto without_unit = [unit_us](const std::string& text) {
+    const auto us = ParseWithUnit(text, BaseUnit::kMicroseconds);
+    return us ? std::to_string(static_cast<double>(*us) / static_cast<double>(unit_us)) : text;
+  };
+  command->add_option_function<double>(name, set, help)
+      ->transform(without_unit)
+      ->check(NumberFrom("0"));
 }
 
 std::set<run::Fault> FaultsNamed(const std::vector<std::string>& names) {

@@ -27,7 +27,8 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
     {Reason::kCompacted,
      "the changes are compacted: `scan` shows the present state, and `watch` without --since "
      "begins now"},
-    {Reason::kDataFull, "delete keys, or raise the limit with the command `limit` if the nodes have enough memory"},
+    {Reason::kDataFull,
+     "delete keys, or raise the limit with the command `limit` if the nodes have enough memory"},
 };
 
 // A node's advice follows the words that say what has become of the request.

@@ -17,7 +17,7 @@ import raft_mistakes
 HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
 NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
 EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
-BRIEF = ["--hold=0.5", "--time-limit=0.3"]
+BRIEF = ["--hold=500ms", "--time-limit=0.3"]
 
 # A node that is the right one but for these methods.
 VARIANT = """import json, os, subprocess, sys, time
