@@ -15,6 +15,7 @@
 
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
+#include "common/process/units.h"
 #include "harness/run/program.h"
 #include "harness/run/run.h"
 #include "harness/transcript/terminal.h"
@@ -46,7 +47,13 @@ void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, i
   const auto set = [span, unit_us](const double& number) {
     span->us = std::llround(number * static_cast<double>(unit_us));
   };
-  command->add_option_function<double>(name, set, help)->check(NumberFrom("0"));
+  const auto without_unit = [unit_us](const std::string& text) {
+    const auto us = ParseWithUnit(text, BaseUnit::kMicroseconds);
+    return us ? std::to_string(static_cast<double>(*us) / static_cast<double>(unit_us)) : text;
+  };
+  command->add_option_function<double>(name, set, help)
+      ->transform(without_unit)
+      ->check(NumberFrom("0"));
 }
 
 std::set<run::Fault> FaultsNamed(const std::vector<std::string>& names) {
@@ -122,7 +129,8 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   AddSpanOption(command, "--nemesis-interval", &options.fault_interval, kSecondUs,
                 "Seconds between random faults, on average [0.3]");
   AddSpanOption(command, "--hold", &options.hold, kSecondUs,
-                "Seconds for which a node is kept behind: more than it waits for an index [6]");
+                "Seconds for which a node is kept behind: more than it waits for an index. An "
+                "election may take 2.5 times as long [6]");
   AddSpanOption(command, "--init-seconds", &options.init_limit, kSecondUs,
                 "How long nodes may take to answer init, and then to acknowledge a write [10]");
   command->add_option("--rate", options.rate, "Random requests a second [200]")
@@ -133,9 +141,20 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
       ->check(CLI::IsMember({"constant", "exponential"}));
   command->add_option("--seed", options.seed, "Of the random requests and faults [a new one]");
   command
-      ->add_option("--store", options.store,
-                   "The folder for histories, pages and the nodes' stderr [harness-run]")
+      ->add_option(
+          "--store", options.store,
+          "The folder for failure.jsonl, histories, pages and the nodes' stderr [harness-run]")
       ->type_name("DIR");
+  command
+      ->add_option("--scenario", options.scenario_files,
+                   "A checked transcript to run after the built-in ones; may be repeated")
+      ->type_name("FILE")
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--jobs", options.jobs,
+          "How many clusters run at a time [12 of three nodes, or 1 if the nodes share files]")
+      ->check(CLI::Range(1, 64));
   command->add_flag("--like-maelstrom", options.like_maelstrom,
                     "Only send lin-kv's requests as Maelstrom does, and say what it would not "
                     "accept");

@@ -89,10 +89,12 @@ absl::StatusOr<Command> ParseDelete(Arguments& arguments) {
 absl::StatusOr<Command> ParseLock(Arguments& arguments) {
   LockAndRun lock;
   lock.words = arguments.TakeProgram();
-  arguments.KeepAsValues(1, {"--ttl", "--max-wait"});
+  arguments.KeepAsValues(1, {"--ttl", "--max-wait", "--conflict-exit-code"});
   lock.ttl = arguments.TakeTimeOption("--ttl").value_or(lock.ttl);
   if (lock.ttl.count() < 100) arguments.ReportError("--ttl must be at least 100ms");
   lock.max_wait = arguments.TakeTimeOption("--max-wait");
+  lock.conflict_exit_code =
+      arguments.TakeNumberOption("--conflict-exit-code", "an exit status", 255);
   arguments.RefuseOtherOptions();
   lock.name = arguments.Text("the name");
   return arguments.Finish(std::move(lock));
@@ -359,6 +361,13 @@ absl::StatusOr<Command> ParseCommand(std::vector<Word> words) {
   if (help == nullptr) {
     return absl::InvalidArgumentError(
         Concat("there is no command ", words.front().text, "; `help` lists all commands"));
+  }
+  // After a key, --help may be a value.
+  const bool has_subcommand =
+      words.size() == 3 &&
+      (help->name == "members" || (help->name == "backup" && words[1].text == "check"));
+  if ((words.size() == 2 || has_subcommand) && words.back() == Word{"--help"}) {
+    return Help{std::string(help->name)};
   }
   words.erase(words.begin());
   Arguments arguments(*help, std::move(words));

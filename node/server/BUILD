@@ -48,14 +48,14 @@ bundled_library(
         "reads/catch_up_requests.cc",
         "reads/change_history.cc",
         "reads/freshness.cc",
-        "reads/listing.cc",
-        "reads/pending_bounds.cc",
-        "reads/pending_counts.cc",
-        "reads/pending_listings.cc",
+        "reads/pending_observers.cc",
+        "reads/pending_polls.cc",
+        "reads/pending_questions.cc",
         "reads/pending_reads.cc",
         "reads/pending_ryw_reads.cc",
-        "reads/pending_window.cc",
+        "reads/poll.cc",
         "reads/proof.cc",
+        "reads/query.cc",
         "reads/read_window.cc",
         "reads/ryw_decision.cc",
         "reads/verdict.cc",
@@ -99,16 +99,19 @@ bundled_library(
         "reads/catch_up_forecast.h",
         "reads/catch_up_requests.h",
         "reads/change_history.h",
+        "reads/demand.h",
         "reads/freshness.h",
-        "reads/listing.h",
         "reads/pending_reads.h",
         "reads/pending_ryw_reads.h",
+        "reads/poll.h",
         "reads/proof.h",
+        "reads/query.h",
         "reads/read_counters.h",
         "reads/read_window.h",
         "reads/ryw_decision.h",
         "reads/staleness.h",
         "reads/verdict.h",
+        "reads/waiting_reads.h",
         "reads/watched_keys.h",
         "reads/watchers.h",
         "refusals.h",
@@ -155,6 +158,26 @@ cc_test(
         "//node/server/testing:cluster",
         "//third_party:gtest_main",
     ],
+)
+
+bundled_library(
+    name = "feeds_tests_lib",
+    testonly = True,
+    srcs = glob(["feeds/*_test.cc"]),
+    deps = [
+        ":server",
+        "//common/base",
+        "//node/kv",
+        "//node/server/testing:queries",
+        "//third_party:gtest_main",
+    ],
+    alwayslink = True,
+)
+
+cc_test(
+    name = "feeds_tests",
+    size = "small",
+    deps = [":feeds_tests_lib"],
 )
 
 moved(programs = {

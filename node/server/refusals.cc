@@ -343,7 +343,7 @@ Error Behind(const NodeView& node, Index need) {
           .need = need};
 }
 
-Error Compacted(const Served& served, Index horizon) {
+[[gnu::noinline]] Error Compacted(const Served& served, Index horizon) {
   const NodeId& node =
       std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
   return {
@@ -352,6 +352,15 @@ Error Compacted(const Served& served, Index horizon) {
                      " (--change-history-bytes): scan again, and continue from the position of "
                      "the first page"),
       .reason = Reason::kCompacted};
+}
+
+Error NoPosition(const NodeId& node) {
+  return {.code = ErrorCode::kUnavailable,
+          .text = Concat(
+              node,
+              " cannot tell where this request for changes has to begin to include the writes that "
+              "came after it; nothing was done: scan, and pass the scan's position as since"),
+          .reason = Reason::kTimedOut};
 }
 
 Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, const NodeId& leader,

@@ -19,9 +19,24 @@ constexpr uint64_t kCopiedPerReplayed = 16;
 }  // namespace
 
 void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
-  if (!node_.options().paces_by_work || !node_.options().snapshot_state_percent) return;
+  if (!node_.Follows(raft::Behavior::kRelease05) || !node_.options().snapshot_state_percent) return;
   applied_bytes_ += std::max<uint64_t>(work / kCopiedPerReplayed, bytes) - bytes;
   replay_.Applied(node_, bytes);
+}
+
+void SnapshotTaker::Replaced() {
+  pace_.Taken(node_.state());
+  if (node_.Follows(raft::Behavior::kRelease06)) failed_ = false;
+}
+
+void SnapshotTaker::DiskHas(const Room& room) {
+  disk_full_ = room.full;
+  met_full_disk_ |= room.full;
+  pace_.DiskHas(node_, room);
+}
+
+bool SnapshotTaker::failed_with_free_space() const {
+  return failed_ && !(met_full_disk_ && node_.Follows(raft::Behavior::kRelease06));
 }
 
 bool SnapshotTaker::needs_space() const {
@@ -63,6 +78,8 @@ void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {
   taking_ = raft::Snapshot{.last_included = {log.TermAt(applied), applied},
                            .configuration = *configuration};
   taking_bytes_ = applied_bytes_;
+  met_full_disk_ = disk_full_;
+  pace_.Begun(node_);
   replay_.Reset();
   state->BeginCopy();
   copying_ = first_ = slice_due_ = true;

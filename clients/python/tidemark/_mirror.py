@@ -13,13 +13,15 @@ from typing import Any
 
 from ._calls import Reply
 from ._errors import Compacted, Error, HistoryLost, Unavailable
-from ._operations import Operations, Scanner, text
+from ._operations import Operations, Scanner, SoftBound, text
+from ._pace import Pace
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, T, Wait, run
+from ._steps import Pause, PerProcess, Steps, T, Wait, may_start_threads, run
 from ._waiting import Stop, Stopped
 
 _log = logging.getLogger("tidemark")
 _CATCH_UP_SECONDS = 0.05  # how long a read that is ahead of the copy waits before it asks a node
+_LATE_POLLS = 8  # in a row, after which the bound counts as too short
 _OUTAGE_SECONDS = 1  # without an answer. This is more than two election timeouts of a node with the defaults
 
 
@@ -60,7 +62,7 @@ class _Copy:
         self._items: _Items | None = None
         self.position = position
         self.proven = {position.line: position.at}  # tokens of these lines, up to these indexes, are part of the copy
-        self.asked_at: tuple[float, float] | None = None  # for the last complete reply
+        self.fresh_at: tuple[float, float] | None = None  # it has all writes from before this time
 
     def covers(self, token: Token) -> bool:
         return token.at <= self.proven.get(token.line, 0)
@@ -70,7 +72,7 @@ class _Copy:
             self._items = _Items(self.values)
         return self._items
 
-    def apply(self, page: dict[str, Any], since: Token, asked_at: tuple[float, float]) -> None:
+    def apply(self, page: dict[str, Any], since: Token, fresh_at: tuple[float, float]) -> None:
         position = Token.parse(page["since"])
         # Another request has moved the copy meanwhile. Only within one line are both known to be of one history.
         if since != self.position and position.line != self.position.line:
@@ -87,7 +89,7 @@ class _Copy:
             self.position = position
             self.proven[position.line] = position.at
         if page["complete"]:
-            self.asked_at = max(asked_at, self.asked_at or asked_at)
+            self.fresh_at = max(fresh_at, self.fresh_at or fresh_at)
 
     def learn(self, reply: Reply) -> None:
         """A node has found the session's tokens in the history of its own token, which may be that of the copy."""
@@ -115,13 +117,18 @@ class Follower:
         self.hits = self.stale_hits = self.misses = 0
         self._stop = Stop()
         self._operations, self._prefix, self._bound = operations, text(prefix, "prefix"), max_staleness
-        # The node's own bound, and how long a poll waits. A copy gets as old as one bound and two polls.
-        self._quarter = int(max_staleness * 250) / 1000
+        self._pace = Pace(max_staleness)
+        self._late_polls, self._has_warned_of_bound = 0, False
         self._locals = PerProcess(_Local)
 
     @property
     def closed(self) -> bool:
         return self._stop.is_set
+
+    @property
+    def _forwards_all(self) -> bool:
+        """At a lazy replica, a copy would show the writes that a token lacks, and advance that token past them."""
+        return self._operations.caller.is_lazy
 
     def close(self) -> None:
         self._stop.set()
@@ -129,26 +136,26 @@ class Follower:
     def start(self) -> _Local:
         local = self._locals.get()
         with local.lock:
-            if not local.is_followed and not self.closed:
+            if not local.is_followed and not self.closed and may_start_threads():
                 threading.Thread(target=self._follow, args=(local,), name="tidemark-mirror", daemon=True).start()
                 local.is_followed = True
         return local
 
-    def get(self, key: str, default: Any, session: Session, max_age: float | None) -> Steps[Any]:
+    def get(self, key: str, default: Any, session: Session, is_user: bool, max_age: float | None) -> Steps[Any]:
         if not text(key, "a key").startswith(self._prefix):
             raise ValueError(f"the key {key!r} lacks the mirror's prefix {self._prefix!r}")
         known = yield from self._recall(session, max_age, lambda copy: copy.values.get(key, b""))
         if known is not None:
             return marshal.loads(known) if known else default
-        reply = yield from self._operations.read(key, self._bound, session, max_age)
+        reply = yield from self._operations.read(key, self._bound_for(is_user), session, max_age)
         self._learn(reply)
         return reply.body if reply.found else default
 
-    def items(self, session: Session, max_age: float | None) -> Steps[dict[str, Any]]:
+    def items(self, session: Session, is_user: bool, max_age: float | None) -> Steps[dict[str, Any]]:
         known = yield from self._recall(session, max_age, _Copy.items)
         if known is not None:
             return known.for_caller()
-        scanner = self._scanner(session, self._bound, max_age)
+        scanner = self._scanner(session, self._bound_for(is_user), max_age)
         items: dict[str, Any] = {}
         while entry := (yield from scanner.next()):
             if not items and scanner.reply:
@@ -161,6 +168,8 @@ class Follower:
     def wait(self, timeout: float, session: Session) -> Steps[bool]:
         local, deadline = self.start(), time.monotonic() + timeout
         while True:
+            if not self.closed and (self._forwards_all or not local.is_followed):
+                return True  # this process gets no copy
             with local.lock:
                 copy = self._fresh(local)
                 # A token of another line is not waited for: only a read can have it judged.
@@ -170,14 +179,17 @@ class Follower:
                 return False
             yield Pause(0.005)
 
+    def _bound_for(self, is_user: bool) -> float:
+        return SoftBound(self._bound) if is_user else self._bound
+
     def _fresh(self, local: _Local) -> _Copy | None:
         return local.copy if self._age(local.copy) < self._bound else None
 
     def _age(self, copy: _Copy | None) -> float:
         """Is infinite unless the copy is a state that the cluster has had."""
-        if self.closed or copy is None or copy.asked_at is None:
+        if self.closed or self._forwards_all or copy is None or copy.fresh_at is None:
             return math.inf
-        return max(now - then for now, then in zip(_now(), copy.asked_at)) + self._quarter
+        return max(now - then for now, then in zip(_now(), copy.fresh_at))
 
     def _recall(self, session: Session, max_age: float | None, look: Callable[[_Copy], T | None]) -> Steps[T | None]:
         # A session without a token may have lost it, so nothing is known to cover it.
@@ -215,7 +227,8 @@ class Follower:
         copy = local.copy
         if copy and not local.is_cut_off and self._bound <= self._age(copy) < max_age:
             with contextlib.suppress(Error):
-                yield from self._poll(local, copy, Session(copy.position.text), self._quarter, 0, _OUTAGE_SECONDS)
+                session = Session(copy.position.text)
+                yield from self._poll(local, copy, session, self._pace.node_bound, 0, _OUTAGE_SECONDS)
 
     def _catch_up_if_behind(self, local: _Local, held: list[Token]) -> concurrent.futures.Future[None] | None:
         """A long poll does not end for a write to another prefix, so a second request passes such writes."""
@@ -256,14 +269,12 @@ class Follower:
 
     def _follow(self, local: _Local) -> None:
         session, has_warned = Session(), False
-        while not self.closed:
+        while not self.closed and not self._forwards_all:
             try:
                 if local.copy is None:
                     session = Session()
                     local.copy = run(self._stop.guard(self._load(session)))
-                # The pages show several states. A complete reply covers the session of the scan, and so its last page.
-                waits = min(self._quarter, 5) if local.copy.asked_at else 0
-                run(self._stop.guard(self._poll(local, local.copy, session, self._quarter, waits)))
+                run(self._stop.guard(self._poll_in_pace(local, local.copy, session)))
                 has_warned = False
             except Stopped:
                 break
@@ -277,16 +288,29 @@ class Follower:
                 time.sleep(0.5)
         local.copy = None
 
+    def _poll_in_pace(self, local: _Local, copy: _Copy, session: Session) -> Steps[None]:
+        # The pages show several states. A complete reply covers the session of the scan, and so its last page.
+        waits, began, age = self._pace.wait if copy.fresh_at else 0, time.monotonic(), self._age(copy)
+        page = yield from self._poll(local, copy, session, self._pace.node_bound, waits)
+        took = time.monotonic() - began
+        self._pace.note(page["complete"], took - waits)
+        self._late_polls = self._late_polls + 1 if age + took >= self._bound else 0
+        if self._late_polls >= _LATE_POLLS and not self._has_warned_of_bound:
+            self._has_warned_of_bound = True
+            _log.warning("the mirror of %r cannot stay within %g s, so reads go to a node: raise its max_staleness",
+                         self._prefix, self._bound)
+
     def _load(self, session: Session) -> Steps[_Copy]:
-        scanner = self._scanner(session, self._quarter)
+        scanner = self._scanner(session, self._pace.node_bound)
         values: dict[str, bytes | None] = {}
-        while entry := (yield from scanner.next()):
+        # The token of a second page would make a lazy replica catch up.
+        while (entry := (yield from scanner.next())) and not self._forwards_all:
             values[entry.key] = _keep(entry.value)
         return _Copy(values, Token.parse(scanner.since or ""))
 
     def _poll(self, local: _Local, copy: _Copy, session: Session, bound: float, waits: float,
-              timeout: float = math.inf) -> Steps[None]:
-        since, asked_at = copy.position, _now()
+              timeout: float = math.inf) -> Steps[dict[str, Any]]:
+        since, (monotonic, wall) = copy.position, _now()
         try:
             reply = yield from self._operations.page(
                 "/v1/changes", session, bound, waits, timeout, prefix=self._prefix, since=since.text,
@@ -297,4 +321,5 @@ class Follower:
             raise
         with local.lock:
             local.is_cut_off = False
-            copy.apply(reply.body, since, asked_at)
+            copy.apply(reply.body, since, (monotonic - bound, wall - bound))
+        return reply.body
