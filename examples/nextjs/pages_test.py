@@ -81,13 +81,16 @@ class Pages(unittest.TestCase):
         self.cookie = ""
         self.post(0, "/note")
 
-    def post(self, server, path, *flags):
+    def post(self, server, path, *flags, script_action=""):
         self.note = uuid.uuid4().hex
         fields = dict.fromkeys(flags, "") | {"note": self.note}
-        body = "".join(f'--x\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
-                       for name, value in fields.items()) + "--x--\r\n"
         headers = {"Cookie": self.cookie, "Content-Type": "multipart/form-data; boundary=x",
                    "Origin": f"http://127.0.0.1:{self.ports[server]}"}
+        if script_action:  # as React sends a form
+            fields = {"_1_note": self.note, "0": '["$K1"]'}
+            headers["Next-Action"] = script_action.removeprefix("$ACTION_ID_")
+        body = "".join(f'--x\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                       for name, value in fields.items()) + "--x--\r\n"
         response = send(self.ports[server], path, headers, body)
         self.cookie = response.getheader("Set-Cookie", self.cookie).partition(";")[0]
         return response
@@ -118,6 +121,12 @@ class Pages(unittest.TestCase):
         page = self.post(0, "/", self.action_of("/"))
         self.assertIn(f"<output>{self.note}</output>", page.text)
         self.assertIn("no-store", page.getheader("Cache-Control"))
+
+    def test_the_answer_to_a_browser_with_scripts_shows_the_write_of_an_action(self):
+        for path in "/", "/redirects":
+            answer = self.post(0, path, script_action=self.action_of(path))
+            self.assertIn(self.note, answer.text)
+            self.assertTrue(self.shows_note(1))
 
     def test_without_the_wrappers_no_page_shows_the_write(self):
         self.assertEqual(self.count_fresh_pages(20, "/bare/note"), 0)
