@@ -1,7 +1,6 @@
 #include "client_cli/flags.h"
 
 #include "CLI/CLI.hpp"
-#include "absl/strings/numbers.h"
 #include "client/client.h"
 #include "client/environment.h"
 #include "client_cli/commands/help.h"
@@ -13,7 +12,7 @@
 #include "common/process/help_text.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
-#include "common/process/typed_values.h"
+#include "common/process/units.h"
 #include "protocol/command.h"
 #include "protocol/environment.h"
 #include "protocol/version.h"
@@ -26,7 +25,8 @@ constexpr char kBeforeName[] =
     "With a command after the flags, the client executes it and exits:\n";
 constexpr char kFooter[] =
     " --connect db1:7411,db2:7411 get x. Flags may also follow its last argument. Without\n"
-    "--connect, it goes to `tidemark-node serve --dev` on this machine. `help COMMAND` explains a\n"
+    "--connect, it goes to `tidemark-node serve --dev` on this machine. `COMMAND --help` explains "
+    "a\n"
     "command.\n\n"
     "Without a command, the client reads commands from stdin, one on each line; at a terminal it\n"
     "shows a prompt. Without --connect, these commands go to a temporary cluster.\n\n"
@@ -92,7 +92,8 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->capture_default_str()
       ->group(group);
   app->add_option("--node", flags->node,
-                  "The node's program [the one that was built with this client]")
+                  "The node's program, which also verifies backups [the one that was built with "
+                  "this client]")
       ->type_name("PATH")
       ->group(group);
   app->add_option("--log", flags->log,
@@ -110,13 +111,12 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
 
 std::chrono::milliseconds MaxAgeIn(const std::string& text) {
   if (text == "any") return client::kAnyAge;
-  std::string digits = text;
-  uint64_t ms = 0;
-  if (!MakeDecimal(&digits, /*is_signed=*/false).empty() || !absl::SimpleAtoi(digits, &ms) ||
-      ms > protocol::kMaxTtlMs) {
-    Refuse("--stale-if-error-ms needs a number of milliseconds, or any, not " + text);
+  const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
+  if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
+    Refuse("--stale-if-error-ms needs a number of milliseconds, a time such as 1h, or any, not " +
+           text);
   }
-  return std::chrono::milliseconds(ms);
+  return std::chrono::milliseconds(*ms);
 }
 
 void DescribeSession(CLI::App* app, Flags* flags) {
@@ -166,14 +166,12 @@ void DescribeScripts(CLI::App* app, Flags* flags) {
 
 // Names the commands that are not only for the prompt or for a temporary cluster.
 std::string ListOfCommands() {
-  std::string list = "Commands:\n";
-  for (const CommandHelp& command : AllCommands()) {
+  return ListCommands([](const CommandHelp& command) {
     const bool is_of_prompt =
         command.name == "use" || command.name == "clear" || command.name == "exit";
-    if (is_of_prompt || !Works(command, Mode::kRemote)) continue;
-    list += HelpEntry(command.name, command.summary);
-  }
-  return list;
+    if (is_of_prompt || !Works(command, Mode::kRemote)) return std::string();
+    return HelpEntry(command.name, command.summary);
+  });
 }
 
 void Describe(CLI::App* app, Flags* flags) {
@@ -182,7 +180,7 @@ void Describe(CLI::App* app, Flags* flags) {
   DescribeSession(app, flags);
   DescribeScripts(app, flags);
   app->prefix_command();
-  app->footer(Concat(ListOfCommands(), "\n", kBeforeName, NameOf(Program::kClient), kFooter));
+  app->footer(Concat(ListOfCommands(), kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
 }
 
@@ -234,7 +232,9 @@ std::vector<std::string> WithFlagsFirst(int argc, char** argv) {
 void ConnectByDefault(const CLI::App& app, Flags* flags) {
   // Whoever gives one of these does not mean the node that runs here.
   for (const char* flag : {"--nodes", "--delay-ms", "--node", "--log", "--replayable"}) {
-    if (app.count(flag) == 0) continue;
+    const bool verifies_backup =
+        std::string_view(flag) == "--node" && flags->command.front() == "backup";
+    if (app.count(flag) == 0 || verifies_backup) continue;
     Refuse(Concat("with ", flag,
                   ", a single command needs --data-dir, because a cluster that the client starts "
                   "stops with it"));
@@ -246,6 +246,15 @@ void ConnectByDefault(const CLI::App& app, Flags* flags) {
   CheckCertificate(*flags);
 }
 
+bool AsksForHelp(const std::vector<std::string>& command) {
+  if (command.empty() || command.back() != "--help") return false;
+  std::vector<Word> words;
+  words.reserve(command.size());
+  for (const std::string& word : command) words.push_back({word});
+  const absl::StatusOr<Command> parsed = ParseCommand(std::move(words));
+  return parsed.ok() && std::holds_alternative<Help>(*parsed);
+}
+
 // Takes the command out of the remaining words. Throws if the flags contradict each other.
 void Finish(const CLI::App& app, Flags* flags) {
   flags->command = app.remaining();
@@ -255,7 +264,8 @@ void Finish(const CLI::App& app, Flags* flags) {
   if (!flags->command.empty() && !flags->scripts.empty()) {
     Refuse(Concat("unexpected argument ", first, ": the commands of -c need quotes around them"));
   }
-  if (IsBackupCheck(flags->command)) return;
+  flags->explains_command = AsksForHelp(flags->command);
+  if (flags->explains_command || IsBackupCheck(flags->command)) return;
   const bool keeps = !flags->data_dir.empty();
   if (!keeps && app.count("--data-dir") > 0) Refuse("--data-dir needs the name of a directory");
   if (keeps && !flags->connect.empty()) {

@@ -42,6 +42,7 @@ expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node
 expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node" --update empty.jsonl
 expect 3 '/no/such/node' replay --node /no/such/node all/b
 expect 0 'replay' --help
+expect 0 '^Everyday commands:$' --help
 
 expect 0 '^updated all/wrong\.jsonl\. Check each changed line, because the test now expects it:$' replay --node "$node" --update all
 cmp all/wrong.jsonl "$conversation" || failures=$((failures + 1))
@@ -155,7 +156,7 @@ HARNESS_NODE=/no/such/variable expect 2 /no/such/argument run -- /no/such/argume
 HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
 
 # First transcripts pass.
-for template in one-node partition peers; do
+for template in one-node partition peers checked; do
   expect 0 "^wrote new/$template\.jsonl$" new new/$template --template $template
 done
 expect 0 '^3 passed, 0 failed$' replay --node "$node" --match bytes new

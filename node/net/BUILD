@@ -170,7 +170,6 @@ bundled_library(
         "command/serve_flags.cc",
         "command/usage.cc",
         "driver.cc",
-        "memory_guard.cc",
         "network_driver.cc",
         "ports.cc",
         "replica/replica_command.cc",
@@ -186,10 +185,10 @@ bundled_library(
         "command/client_flags.h",
         "command/dev_cluster.h",
         "command/open_files.h",
+        "command/probe_command.h",
         "command/serve_flags.h",
         "command/usage.h",
         "driver.h",
-        "memory_guard.h",
         "network_driver.h",
         "ports.h",
         "replica/replica_driver.h",
@@ -203,6 +202,7 @@ bundled_library(
         ":clients",
         ":hello",
         ":mailbox",
+        ":memory_guard",
         ":peers",
         ":security",
         "//common/base",
@@ -242,6 +242,16 @@ bundled_library(
 )
 
 cc_library(
+    name = "memory_guard",
+    srcs = ["memory_guard.cc"],
+    hdrs = ["memory_guard.h"],
+    deps = [
+        "//common/base",
+        "//node/kv",
+    ],
+)
+
+cc_library(
     name = "mailbox",
     srcs = ["mailbox.cc"],
     hdrs = ["mailbox.h"],
@@ -264,6 +274,7 @@ bundled_tests(
         ":clients",
         ":hello",
         ":mailbox",
+        ":memory_guard",
         ":peers",
         ":security",
         ":serve",

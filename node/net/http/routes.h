@@ -51,6 +51,7 @@ struct Site {
   std::optional<Duration> stale_if_error;            // relaxes only that bound
   std::string prefix;                                // a replica's --prefix, or empty
   bool is_lazy = false;                              // a replica's --lazy
+  Duration max_connection_age;                       // zero: none
 };
 
 }  // namespace tidemark::http

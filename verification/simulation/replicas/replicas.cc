@@ -160,6 +160,7 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
   }
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);
+  host->core->CheckInvariants();
   const bool is_lost = was_lost || HasLostCopy(*host);
   host->deadline = out.deadline;
   for (const replica::Connect& connect : out.connects) Open(host, connect);
@@ -181,6 +182,8 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
     }
     if (reply.to.client == kPoller) {
       JudgePoll(host, reply);
+    } else if (reply.to.client == kPollerBeforeWrite) {
+      JudgePollBeforeWrite(*host, reply);
     } else if (IsFromReplica(reply.to)) {
       Replied(std::move(reply), origin);
     } else {

@@ -1,0 +1,71 @@
+// Keeps log entries from nodes, for the prompt's `hold` and the directive `hold_entries`.
+//
+// A held node gets the leader's messages without their entries. If it got none at all, it would
+// forget who leads, and could not forward a read. Nodes of other programs may take the reply to
+// such a message for an acknowledgement of its entries, so their messages are kept whole.
+#ifndef TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
+#define TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/time.h"
+
+namespace tidemark::cluster {
+
+class EntryHolds {
+ public:
+  struct Message {
+    std::string from;
+    std::string to;
+    std::string line;
+    uint64_t number = 0;  // see Network::Observer
+  };
+
+  // How long a hold lasts after the read that ends it. Less than a node waits for entries.
+  static constexpr Duration kAfterRead = Duration::Millis(50);
+
+  // Replaces an earlier hold of this node.
+  void Begin(const std::string& node, bool until_read);
+  // All that was kept is due at once.
+  void EndAll();
+  bool Has(const std::string& node) const { return held_.contains(node); }
+
+  // A client has sent this node a line, which may be a read.
+  void Asked(const std::string& node, std::string_view line, Time now);
+  // The node has said something to the client.
+  void Answered(const std::string& node, Time now);
+
+  // To be called for each message between nodes when it arrives. Returns whether to deliver it, and
+  // may change it.
+  bool Admit(Message* message, Time now);
+  // Returns when TakeDue has something to do; Never if that is not foreseen.
+  Time NextDue() const;
+  // Returns the next message that was kept and is to be delivered now.
+  std::optional<Message> TakeDue(Time now);
+
+ private:
+  struct Held {
+    bool until_read = false;
+    bool asked = false;
+    Time ends = Time::Never();
+    // By the index before their first entry, so that a repeated message needs no more memory.
+    std::map<int64_t, Message> entries;
+    std::vector<Message> whole;    // of another program
+    std::vector<Message> answers;  // of the leader, about the read
+  };
+
+  void Release(Held* held, Time entries_at, Time answers_at);
+  void NoteReaction(const std::string& node, Time now);
+
+  std::map<std::string, Held> held_;
+  std::multimap<Time, Message> later_;
+};
+
+}  // namespace tidemark::cluster
+
+#endif  // TIDEMARK_CLUSTER_ENTRY_HOLDS_H_
