@@ -6,10 +6,18 @@ const { noOthers } = require("./reads.js");
 const { Session } = require("./session.js");
 const { secretsOf, signToken, verifyToken } = require("./signing.js");
 
-// With `assumeNew`, the cookie of a user who has written and has no token. Without one, that user would count as new.
+// The cookie of a user who has written and has no token. Without one, that user might count as new.
 const NO_TOKEN = "none";
-// The defaults of express-session, Fastify, Django, and Flask and Starlette.
-const LOGIN_COOKIES = ["connect.sid", "sessionId", "sessionid", "session"];
+const NO_TOKEN_MS = 3_600_000; // how long it is kept only for the sake of mirrors
+// The defaults of common frameworks and libraries for logins.
+const LOGIN_COOKIES = [
+  "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
+  "better-auth.session_token",
+];
+
+/** Next.js percent-encodes the values that it sets. @param {string} header @param {string} name */
+const valuesIn = (header, name) => header.split(";").map((pair) => pair.trim())
+  .filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
 
 class Cookie {
   #secrets;
@@ -42,15 +50,20 @@ class Cookie {
       const what = "a user's session begins anew, because the cluster lacks what it has seen";
       return process.emitWarning(`${what}: ${error.message}`, "TidemarkWarning");
     };
-    return new Session(this.#tokenIn(header ?? ""), { onLost: reportLoss });
+    const values = valuesIn(header ?? "", this.name);
+    const isNew = this.#options.assumeNew && !values.length && !this.#hasLogin(header ?? "");
+    const session = new Session(isNew ? "new" : this.#tokenIn(values), { onLost: reportLoss });
+    if (values.includes(NO_TOKEN)) ++session._doubts; // so that no mirror takes the user for new
+    return session;
   }
 
   /** @param {Session} session @param {boolean} isHttps */
   fieldsOf(session, isHttps) {
     const { domain, sameSite, maxAgeMs, assumeNew, secure } = this.#options;
-    const value = signToken(session, this.#secrets) || (assumeNew ? NO_TOKEN : "");
+    const value = signToken(session, this.#secrets) || (assumeNew || session._hasIncluded ? NO_TOKEN : "");
+    const ageMs = value === NO_TOKEN && !assumeNew ? NO_TOKEN_MS : maxAgeMs;
     return {
-      name: this.name, value, path: "/", maxAge: value ? Math.floor(maxAgeMs / 1000) : 0, httpOnly: true, sameSite,
+      name: this.name, value, path: "/", maxAge: value ? Math.floor(ageMs / 1000) : 0, httpOnly: true, sameSite,
       domain, secure: secure ?? (isHttps || /none/i.test(sameSite)),
     };
   }
@@ -65,13 +78,14 @@ class Cookie {
   }
 
   /** @param {string} header */
-  #tokenIn(header) {
-    const pairs = header.split(";").map((pair) => pair.trim());
-    /** Next.js percent-encodes the values that it sets. @param {string} name */
-    const valuesOf = (name) =>
-      pairs.filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
-    const [values, { assumeNew, loginCookies }] = [valuesOf(this.name), this.#options];
-    if (assumeNew && !values.length && !loginCookies.flatMap(valuesOf).length) return "new";
+  #hasLogin(header) {
+    const names = header.split(";").map((pair) => pair.trim().split("=")[0]);
+    return names.flatMap((name) => [name, name.replace(/^__(Host|Secure)-/, "")])
+      .some((name) => this.#options.loginCookies.includes(name));
+  }
+
+  /** @param {string[]} values */
+  #tokenIn(values) {
     const tokens = new Set(values.map((value) => verifyToken(value, this.#secrets).token).filter(Boolean));
     if (!tokens.size && !this.#hasWarned && values.some((value) => !["", '""', NO_TOKEN].includes(value))) {
       this.#hasWarned = true;

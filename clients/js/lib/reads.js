@@ -201,15 +201,21 @@ class Reads {
         }
       }
     };
+    /** It may have changes already. @type {any} */
+    let firstPage;
     // Without a position, the retry of a long poll would skip what has happened since its first try.
-    const ready = asked ? Promise.resolve() : poll().then((page) => void (changes.since = asked = page.since));
+    const ready = asked ? Promise.resolve() : poll().then((page) => {
+      firstPage = page;
+      changes.since = page.since;
+    });
     ready.catch(() => {}); // the iteration reports it
     async function* iterate() {
       /** @param {unknown} error */
       const unlessClosed = (error) => (isClosed() ? undefined : Promise.reject(error));
       await ready.catch(unlessClosed);
       while (!isClosed()) {
-        const page = await poll().catch(unlessClosed);
+        const page = firstPage ?? (await poll().catch(unlessClosed));
+        firstPage = undefined;
         if (!page) return;
         for (const [i, { kind, key, value, index, since: after }] of page.changes.entries()) {
           if (isClosed()) return;

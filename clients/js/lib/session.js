@@ -39,6 +39,7 @@ class Session {
   _writes = new Set();
   /** Those of the writes that a session store makes. @type {Set<Promise<unknown>>} */
   _saves = new Set();
+  _hasIncluded = false;
   wrote = false;
 
   /** @param {string | null} [token] @param {{onLost?: (error: any) => unknown}} [options] */
@@ -78,7 +79,7 @@ class Session {
     const areKnown = this.token && theirs.token;
     for (const token of theirs._held()) this._advance([], token);
     if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
-    this.wrote = true;
+    this.wrote = this._hasIncluded = true;
   }
 
   /** Whether it may have written more than its tokens say. */

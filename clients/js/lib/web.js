@@ -3,6 +3,7 @@
 
 const { Cookie } = require("./cookie.js");
 const { forOneUser } = require("./response.js");
+const { currentSession } = require("./session.js");
 const { shared } = require("./shared.js");
 
 /** @typedef {import("./session.js").Session} Session */
@@ -10,11 +11,19 @@ const { shared } = require("./shared.js");
 /** Wrappers share a request's session. Otherwise the last to end might set the older token. */
 const sessions = shared("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
 
-/** @param {Cookie} cookie @param {object} request @param {string | null} header its cookies */
+/** From which cookies each was made. An application that is mounted in another gets a copy of the request. */
+const origins = shared("sessionOrigins", () => /** @type {WeakMap<Session, string>} */ (new WeakMap()));
+
+/** @param {Cookie} cookie @param {object} request @param {string | null} header its cookies @returns {Session} */
 function sessionOf(cookie, request, header) {
   const byName = sessions.get(request) ?? new Map();
-  if (!byName.has(cookie.name)) sessions.set(request, byName.set(cookie.name, cookie.sessionOf(header, request)));
-  return /** @type {Session} */ (byName.get(cookie.name));
+  if (!byName.has(cookie.name)) {
+    const [outer, origin] = [currentSession(), `${cookie.name} ${header}`];
+    const session = outer && origins.get(outer) === origin ? outer : cookie.sessionOf(header, request);
+    origins.set(session, origin);
+    sessions.set(request, byName.set(cookie.name, session));
+  }
+  return byName.get(cookie.name);
 }
 
 /** Also waits for the writes that `body` has not awaited. @template T @param {Session} session @param {() => T} body */
@@ -59,6 +68,10 @@ function responseTo(error) {
 async function respond(cookie, session, request, handle) {
   /** @param {Response} response */
   const finish = (response) => {
+    // Ours would replace the cookie of a service whose response the handler passes on.
+    for (const theirs of (session.wrote && response?.headers?.getSetCookie?.()) || []) {
+      if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
+    }
     const line = cookie.lineOf(session, request.url.startsWith("https:") || isForwardedHttps(request.headers));
     return line ? withCookie(response, line) : response;
   };

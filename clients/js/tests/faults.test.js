@@ -177,3 +177,15 @@ test("an id is replaced if another process uses it, and after close()", async (t
   await through.put(key, 2);
   assert.equal(new Set(proxy.headers("PUT", "tidemark-once").map((once) => parseInt(once))).size, 3);
 });
+
+test("a watch from now on reports the changes of its first reply", async (t) => {
+  const { db, through, proxy, key } = await fixture(t);
+  const session = new Session();
+  await db.get(key, { session });
+  await db.put(key, 1);
+  proxy.script("GET", (request) => ((request.url += `&since=${session.token}`), request.forward()));
+  const changes = through.changes(key);
+  await changes.ready;
+  await db.put(key, 2);
+  assert.deepEqual([(await changes.next()).value.value, (await changes.next()).value.value], [1, 2]);
+});

@@ -64,10 +64,10 @@ test("an answer that nobody has asked for reaches no later request", async (t) =
   assert.throws(() => endpoint.exchange(GET, { "If-Match": "1\r\nA: b" }, HOUR), /invalid character/);
 });
 
-test("only a large integer makes a value be parsed twice", (t) => {
+test("only a large integer needs the slow parsing with a reviver", (t) => {
   const [parses, digits] = [t.mock.method(JSON, "parse"), "12345678901234567890"];
   parse(`[0.${digits}, "${digits}", "a: ${digits}, b", 1234567890123456]`);
-  assert.equal(parses.mock.callCount(), 1);
+  assert.deepEqual(parses.mock.calls.map((call) => call.arguments.length), [1]);
   assert.deepEqual([digits, `{"a":[null,-${digits}]}`, "9007199254740992"].map(parse),
     [BigInt(digits), { a: [null, -BigInt(digits)] }, 2n ** 53n]);
 });

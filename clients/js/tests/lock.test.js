@@ -271,7 +271,7 @@ test("a release that fails is a warning", async (t) => {
 
 test("a lock that is held does not keep the process alive", async (t) => {
   const { key } = await fixture(t);
-  const program = `new (require(process.argv[1]).Client)(process.argv[2]).lock(process.argv[3])
+  const program = `new (require(process.argv.at(-3)).Client)(process.argv.at(-2)).lock(process.argv.at(-1))
     .then((held) => console.log(held.name))`;
   const words = ["-e", program, require.resolve("../index.js"), nodes.endpoints.join(), key];
   assert.equal((await promisify(execFile)(process.execPath, words, { timeout: 50_000 })).stdout.trim(), key);

@@ -3,10 +3,10 @@
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { currentSession } = require("../index.js");
+const { Session, currentSession } = require("../index.js");
 const { nextSessions } = require("../next.js");
 const { withSession } = require("../web.js");
-const { fixture, indexOf } = require("./support.js");
+const { fixture, indexOf, nodes } = require("./support.js");
 
 const secret = "secret";
 const visit = (handler, headers, options) =>
@@ -38,7 +38,7 @@ test("an immutable response, a thrown one and an error get the cookie", async (t
 test("a visitor with a login cookie is not new", async () => {
   const tokenOf = async (cookie, loginCookies) =>
     (await visit(() => new Response(currentSession().token), { cookie }, { assumeNew: true, loginCookies })).text();
-  assert.deepEqual([await tokenOf("a=1"), await tokenOf("a=1; connect.sid=x"), await tokenOf("a=1", ["a"])],
+  assert.deepEqual([await tokenOf("a=1"), await tokenOf("a=1; __Host-session=x"), await tokenOf("a=1", ["a"])],
     ["new", "", ""]);
 });
 
@@ -53,4 +53,25 @@ test("an action that ends last keeps the token of a later write, and a page that
   headers = new Headers();
   await page(() => db.put(key, 3))();
   assert.match(warn.mock.calls[0].arguments[0], /a page cannot set the cookie/);
+});
+
+test("a mounted application sees the outer one's write, and the last cookie covers its own", async (t) => {
+  const { client, key } = await fixture(t);
+  const db = client(nodes.lazy);
+  for (const headers of [{}, { cookie: "not=copied" }]) {
+    const inner = async () => Response.json([await db.get(key), (await db.put(key, "inner")).modIndex]);
+    const outer = () => db.put(key, "outer").then(() => visit(inner, {}, { assumeNew: !headers.cookie }));
+    const response = await visit(outer, headers);
+    assert.deepEqual(await response.json(), ["outer", indexOf(response.headers.getSetCookie().at(-1))]);
+  }
+});
+
+test("after include, no mirror takes a user without a token for new", async (t) => {
+  const { client, key, prefix } = await fixture(t);
+  const [db, job] = [client(nodes.lazy), new Session()];
+  await db.put(key, "new", { session: job });
+  const [cookie] = (await visit(() => (currentSession().include(job), new Response()))).headers.getSetCookie();
+  assert.match(cookie, /Max-Age=3600;/);
+  const page = await visit(async () => new Response(await db.mirror(prefix, { assumeNew: true }).get(key)), { cookie });
+  assert.equal(await page.text(), "new");
 });

@@ -42,7 +42,7 @@ class Signing(unittest.TestCase):
         self.assertEqual(["wrong signature" in line for line in logs.output], [True])
 
     def test_a_visitor_with_a_login_cookie_is_not_new(self):
-        for header, options, token in [("a=1", {}, "new"), ("a=1; session=x", {}, None),
+        for header, options, token in [("a=1", {}, "new"), ("a=1; __Host-session=x", {}, None),
                                        ("a=1", {"login_cookies": ["a"]}, None)]:
             self.assertEqual(Cookie("secret", assume_new=True, **options).session(header, None).token, token)
 
@@ -189,6 +189,19 @@ class WebSocket(Asgi):
 
 
 class WsgiBodies(Case):
+    def test_the_cookie_covers_a_write_before_an_error(self):
+        def fail(*_):
+            return self.db.put(self.key, 1).mod_index / 0
+
+        started = []
+        for app in fail, lambda *_: (yield fail()):
+            parts = iter(tidemark.wsgi.Middleware(app, "secret")({}, lambda *given: started.append(given)))
+            self.assertEqual(next(parts), b"Internal Server Error")
+            self.assertRaises(ZeroDivisionError, next, parts)
+            status, headers = started.pop()
+            index = int(dict(headers)["Set-Cookie"].split(":")[1])
+            self.assertEqual((status[:3], index), ("500", self.db.read(self.key).mod_index))
+
     def call(self, app):
         started, written = [], []
 

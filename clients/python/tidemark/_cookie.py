@@ -15,10 +15,13 @@ from ._session import Session
 
 Secret = str | bytes | Sequence[str | bytes]
 Hook = Callable[[Any, HistoryLost], object]
-# With `assume_new`, the cookie of a user who has written and has no token. Without one, that user would count as new.
+# The cookie of a user who has written and has no token. Without one, that user might count as new.
 _NO_TOKEN = "none"
-# The defaults of express-session, Fastify, Django, and Flask and Starlette.
-LOGIN_COOKIES = ("connect.sid", "sessionId", "sessionid", "session")
+_NO_TOKEN_SECONDS = 3600  # how long it is kept only for the sake of mirrors
+# The defaults of common frameworks and libraries for logins.
+LOGIN_COOKIES = (
+    "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
+    "better-auth.session_token")
 _log = logging.getLogger("tidemark")
 
 
@@ -97,7 +100,7 @@ class Cookie:
             raise TypeError("on_lost must be a plain function; it can start a task")
         self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
-        self._login_cookies = set(login_cookies)
+        self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
         self._has_warned = False
 
     def session(self, header: str, request: Any) -> Session:
@@ -118,11 +121,19 @@ class Cookie:
             self._has_warned = True
             _log.warning("the cookie %s has a wrong signature, so its user's reads go to the leader: check that all "
                          "web servers have the same secret", self.name)
-        return _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
+        session = _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
+        if _NO_TOKEN in values:
+            session._doubt(wrote=False)  # so that no mirror takes the user for new
+        return session
 
     def value(self, session: Session) -> str:
         """Is empty if the cookie is to be removed."""
-        return sign_token(session, self._secrets) or (_NO_TOKEN if self._assume_new else "")
+        return sign_token(session, self._secrets) or (_NO_TOKEN if self._assume_new or session._has_included else "")
+
+    def max_age_of(self, value: str) -> int:
+        if value == _NO_TOKEN and not self._assume_new:
+            return _NO_TOKEN_SECONDS
+        return self.max_age if value else 0
 
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
@@ -133,7 +144,7 @@ class Cookie:
         if not session.wrote:
             return headers
         value = self.value(session)
-        parts = [f"{self.name}={value}", "Path=/", f"Max-Age={self.max_age if value else 0}", "HttpOnly",
+        parts = [f"{self.name}={value}", "Path=/", f"Max-Age={self.max_age_of(value)}", "HttpOnly",
                  f"SameSite={self.same_site}"]
         parts += [f"Domain={self.domain}"] if self.domain else []
         parts += ["Secure"] if self.is_secure(is_https) else []

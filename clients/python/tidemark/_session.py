@@ -47,6 +47,7 @@ class Session:
         self._on_lost = on_lost
         self._lock = threading.Lock()
         self._is_new = token == "new"
+        self._has_included = False
         self._stand_in: Session | None = None
         self._stale_age: float | None = None
         self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
@@ -93,7 +94,7 @@ class Session:
             self._advance((), one)
         if len(self._held()) > _MAX_INCLUDED_LINES:
             self._doubt()
-        self.wrote = True
+        self.wrote = self._has_included = True
 
     def __repr__(self) -> str:
         return f"Session({self.token!r})"
@@ -102,13 +103,17 @@ class Session:
         """Whether it may have written more than its tokens say."""
         return self._doubts > self._settled
 
+    def _has_writes(self) -> bool:
+        """Unlike `wrote`, this is false if it has only lost its history, as when `on_lost` has raised."""
+        return self.wrote and (bool(self._tokens) or self._is_unsure())
+
     def _or_new(self) -> "Session":
         """Returns this session, or a Session("new") in its place if it has no token.
 
         The stand-in keeps its tokens to itself, so the first read of this session is still linearizable.
         """
         with self._lock:
-            if self._tokens or self._is_new or self.wrote:
+            if self._tokens or self._is_new or self.wrote or self._is_unsure():
                 return self
             self._stand_in = self._stand_in or Session("new", on_lost=lambda _: None)
             return self._stand_in

@@ -58,7 +58,7 @@ class Middleware:
             try:
                 await self._app(scope, receive, send_with_cookie)
             except Exception as error:
-                if session.wrote and not has_begun and scope["type"] == "http":
+                if session._has_writes() and not has_begun and scope["type"] == "http":
                     with contextlib.suppress(Exception):  # the server is to log the first error
                         await _send_error(error, scope, receive, send_with_cookie)
                 raise

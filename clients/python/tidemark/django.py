@@ -89,7 +89,7 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     def finish(request: Any, session: Session, response: Any) -> Any:
         if session.wrote:
             value = cookie.value(session)
-            response.set_cookie(cookie.name, value, max_age=cookie.max_age if value else 0, domain=cookie.domain,
+            response.set_cookie(cookie.name, value, max_age=cookie.max_age_of(value), domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
             cache_control = private([response.get("Cache-Control", "")])
             for name in [name for name, _ in response.items() if is_cache_header(name)]:
