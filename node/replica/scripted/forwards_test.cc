@@ -150,6 +150,28 @@ TEST_F(Forwarding, AfterALostConnectionOnlyTheFirstReplicaRepeatsAndOnlyReads) {
   EXPECT_EQ(statistics().forwarded_writes, 2);
 }
 
+TEST_F(Forwarding, CountsALostConnectionAsARepeatAndMovesNoReadAfterTheLast) {
+  options_.upstreams = {"a", "b"};
+  Start();
+  const int64_t read = Send(Get("x"));
+  for (int i = 0; i < 4; ++i) {
+    Break(Last(kForward));
+    Advance(50);
+  }
+  Mark();
+  CutOff(Last(kForward).upstream);
+  EXPECT_EQ(Next(kForward, 3'000), "never");
+  Answer(Last(kForward), Unavailable(Reason::kNoLeader));
+  EXPECT_EQ(Result(read), "no_leader");
+}
+
+TEST_F(Forwarding, LetsAnOpenWriteFinishAtAMisconfiguredUpstream) {
+  const int64_t write = Send(Put());
+  Feed(Error{.code = ErrorCode::kNotSupported});
+  Answer(Last(kForward), protocol::WriteOk());
+  EXPECT_EQ(Result(write), "ok");
+}
+
 TEST_F(Forwarding, WaitsForAnUpstreamAndKeepsTheOrder) {
   Kill("a");
   EXPECT_EQ(Try(once_, At(9)), "no_leader after 10000");

@@ -177,6 +177,14 @@ TEST_F(PollAtReplica, DoesNotWaitForACopyThatIsBeingReplaced) {
   EXPECT_EQ(Try(Poll({}, 0)), "[] to 10 after 0") << "in an outage there is nothing better";
 }
 
+TEST_F(PollAtReplica, DoesNotWaitAfterAPageThatHasGivenUp) {
+  protocol::FeedOk many{10, At(11)};
+  many.changes.assign(100'000, {.index = 11, .key = "1", .value = "1"});
+  Feed(std::move(many));
+  Push("x");
+  EXPECT_EQ(Try(Poll(At(10), 500)), "[] to 11 incomplete after 0");
+}
+
 TEST_F(PollAtReplica, EndsWhenItsClientLeaves) {
   ++upstream_index_;
   for (const char* const client : {"c1", "c2", "c3"}) {
@@ -404,6 +412,28 @@ TEST_F(PollBeforeWrites, MakesUpNoTokenInATermThatTheCopyLacks) {
     Answer(write, protocol::WriteOk{Index(row.written)}, row.token);
     EXPECT_EQ(Last(kForward).poll().watch.since, row.begins) << row.written;
   }
+}
+
+TEST_F(PollBeforeWrites, TakesItsTokenFromTheCopyOnceThatHasTheEntry) {
+  const Sent poll = Pass(Poll({}, 0));
+  const Sent write = Pass(Put());
+  header_.terms.push_back({7, 20, 2, 22});
+  Feed(protocol::FeedOk{.after = 10, .position = header_.terms[1], .header = header_});
+  Answer(poll, protocol::ChangesOk{{.since = header_.terms[1], .complete = true}});
+  Answer(write, protocol::WriteOk{Index(15)});
+  EXPECT_EQ(Last(kForward).poll().watch.since, At(14));
+}
+
+TEST_F(PollBeforeWrites, ForgetsWhereItHasArrivedIfThatHistoryWasLost) {
+  const Sent poll = Pass(Poll({}, 0));
+  const Sent write = Pass(Put());
+  scripts_["a"].replies[kProbe] = Error{.reason = Reason::kTokenFromFuture};
+  upstream_index_ = 6;
+  Break(Last(kCredit));
+  Next(kSubscribe);
+  Commit(write, 8);
+  Answer(poll, ChangesUpTo(9));
+  EXPECT_EQ(Asked(), "7 for 0");
 }
 
 TEST_F(PollBeforeWrites, WithoutACopyWaitsAsLongAsTheWrite) {

@@ -326,6 +326,11 @@ TEST_F(ReadAtReplica, IsForwardedUnlessAllItsKeysHaveThePrefix) {
   EXPECT_EQ(statistics().open_requests, 19);
 }
 
+TEST_F(ReadAtReplica, WithoutAPrefixIsServedForKeysThatAreNoStrings) {
+  Start();
+  EXPECT_EQ(Try(ReadRequest{"17"}), "error 20 after 0");
+}
+
 TEST_F(ReadAtReplica, IsForwardedIfTheCopyCannotPlaceItsToken) {
   const uint64_t restored = uint64_t{1} << 33;
   header_ = {.terms = {At(1), {7, restored, 2, 22}}, .parents = {{6, 100}}};
@@ -377,6 +382,82 @@ TEST_F(ReadAtReplica, IsTakenBackFromASlowUpstreamOnceTheCopyCanServeIt) {
   EXPECT_EQ(All(kForward).size(), 5);
   EXPECT_EQ(statistics().open_requests, 4);
   EXPECT_EQ(statistics().reads.waited, 0) << "it has counted as forwarded";
+}
+
+TEST_F(ReadAtReplica, ThatIsLazyGetsTheOldestStateThatItAllows) {
+  options_.lazy = true;
+  Enter(kFresh);
+  for (const char* const value : {"1", "2"}) Push("x", value);
+  Advance(500);
+  Send(Get(""), At(12));
+  Send(Poll(At(12), 0));
+  Send(Poll({}, 0));
+  EXPECT_EQ(Try(Get("x", {Ms(0)})), "2 after 0");
+  EXPECT_EQ(Try(Get("x", {Ms(0)}), At(12)), "2 after 0");
+  EXPECT_EQ(Try(Get("x", {Ms(600)})), "2 after 0");
+  EXPECT_EQ(Try(Get("x", {Ms(700)})), "0 after 0");
+  Send(Get(""), At(10));
+  EXPECT_EQ(reply().session, At(10));
+  EXPECT_EQ(replica_->lazy_report()->without_token, 1);
+  scripts_["a"].ignores = {kQuestion};
+  Send(Get("x"));
+  Advance(300);
+  EXPECT_EQ(Try(Get("x"), At(11)), "1 after 700") << "it waits for the feed until an outage";
+  Enter(kLagging);
+  EXPECT_EQ(Try(Get("x")), "0 after 1000");
+}
+
+TEST_F(ReadAtReplica, ThatIsLazyBeginsAnewWithAnotherCopy) {
+  options_.lazy = true;
+  Enter(kFresh);
+  Push("x");
+  upstream_index_ = 20;
+  Feed(Unavailable(Reason::kCompacted));
+  Next(kSubscribe);
+  Push("x", "2");
+  EXPECT_EQ(Try(Get("x")), "0 after 0");
+  EXPECT_EQ(reply().session, At(20));
+  EXPECT_EQ(Try(Get("x"), At(21)), "2 after 0");
+}
+
+TEST_F(ReadAtReplica, ThatIsLazyIsReportedIfItSelectsAKeyThatHasChanged) {
+  options_.lazy = true;
+  Enter(kFresh);
+  Push("m");
+  const std::string a = Quoted("a"), m = Quoted("m"), z = Quoted("z");
+  const auto reported = [&](const RequestBody& read) {
+    Send(read, At(10));
+    return std::exchange(replica_->lazy_report()->outdated, 0) == 1;
+  };
+  for (const std::string& key : {a, m, z}) {
+    EXPECT_EQ(reported(Get(key.substr(1, 1))), key == m);
+    EXPECT_EQ(reported(ScanRequest{BatchRead{{a, key}}}), key == m);
+    EXPECT_EQ(reported(ScanRequest{Scan{.prefix = key}}), key == m);
+    EXPECT_EQ(reported(ScanRequest{Scan{.start = key}}), key != z);
+    EXPECT_EQ(reported(ScanRequest{Scan{.end = key}}), key == z);
+    EXPECT_EQ(reported(ScanRequest{Scan{.after = key}}), key == a);
+    EXPECT_EQ(reported(ScanRequest{Scan{.after = key, .reverse = true}}), key == z);
+  }
+  for (int i = 0; i < 101; ++i) reported(Get("m"));
+  EXPECT_EQ(replica_->lazy_report()->latest.size(), 100);
+  EXPECT_TRUE(
+      Has(replica_->lazy_report()->ToText("r1"), "index 10, and missed the write at index 11"));
+}
+
+TEST_F(ReadAtReplica, ThatComesBackIsExplainedAnewAndCountedOnce) {
+  Enter(kLagging);
+  Try(ScanRequest{.explain = true}, At(11));
+  Push("x");
+  Break(Last(kForward));
+  EXPECT_EQ(reply().explanation.value().decision, Decision::kServe);
+  Enter(kLagging);
+  Try(ReadRequest{Quoted("x")});
+  Try(Get("x", {Ms(100)}));
+  Kill("a");
+  Advance(5'000);
+  EXPECT_EQ(Result(last_request_), "stale");
+  EXPECT_EQ(statistics().reads.redirected, 1);
+  EXPECT_EQ(statistics().reads.stale, 0);
 }
 
 TEST_F(ReadAtReplica, WaitsForTheNextStepIfItsClassHasSpentItsBudget) {

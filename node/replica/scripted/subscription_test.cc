@@ -70,6 +70,7 @@ TEST_F(Subscribing, DropsTheCopyAtAVerdictAndLoadsWhatTheLeaderHasConfirmed) {
     Break(Last(kCredit));
     EXPECT_EQ(Resubscribed(), "a loads at 8");
     EXPECT_EQ(events_.back().kind, Event::Kind::kCopyDropped);
+    EXPECT_TRUE(Last(kCheck).request.body == RequestBody(protocol::ReadRequest{Quoted("")}));
     EXPECT_EQ(replica_->copy(), nullptr);
     EXPECT_EQ(Result(below), "cancelled");
     EXPECT_EQ(ForwardReasons(), "no_copy=1");
@@ -142,6 +143,28 @@ TEST_F(Subscribing, ShowsNoChangeOfALoadToTheWatchersOfTheOldCopy) {
                         .position = At(21),
                         .changes = {{.index = 21, .key = Quoted("x"), .value = "1"}}});
   EXPECT_EQ(Try(Poll(At(10), 0)), "[] to 10 after 0");
+}
+
+TEST_F(Subscribing, ReloadsAfterNoOtherErrorAndKeepsItsSubscribersIfItDoes) {
+  Start();
+  const int64_t below = Send(FeedRequest{.since = At(20)});
+  upstream_index_ = 20;
+  Feed(Unavailable(Reason::kOverloaded));
+  EXPECT_EQ(Resubscribed(), "a resumes at 10");
+  Feed(Unavailable(Reason::kCompacted));
+  EXPECT_EQ(Resubscribed(), "a loads at 10");
+  EXPECT_EQ(Result(below), "ok");
+}
+
+TEST_F(Subscribing, TakesNoOtherReplyForThatOfItsProbe) {
+  scripts_["a"].ignores = {kProbe};
+  Start();
+  Break(Last(kCredit));
+  Next(kProbe);
+  Try(Put());
+  Answer(Last(kForward), protocol::WriteOk(), At(11));
+  EXPECT_EQ(Result(last_request_), "ok");
+  EXPECT_EQ(Times(kSubscribe), "");
 }
 
 TEST_F(Subscribing, GivesASecondChanceOnlyToAFeedThatHasEnded) {

@@ -253,6 +253,52 @@ TEST_F(ChoiceOfUpstream, BlamesNobodyForItsOwnPauseOrForAReplyThatIsStillArrivin
   }
 }
 
+TEST_F(ChoiceOfUpstream, KeepsItsFeederWhenAFormerOneHangs) {
+  Start();
+  Try(Put());
+  scripts_["a"].hangs = true;
+  Feed(Unavailable(Reason::kOverloaded));
+  EXPECT_EQ(Outcome(last_request_), "error 13 after 800");
+  EXPECT_EQ(statistics().upstream_changes, 1);
+}
+
+TEST_F(ChoiceOfUpstream, LeavesOneThatRefusesTheConnectionOfTheFeed) {
+  scripts_["a"].ignores = {kSubscribe, kQuestion};
+  Start();
+  Break(Last(kSubscribe));
+  EXPECT_TRUE(AwaitFeeder("b", 20));
+}
+
+TEST_F(ChoiceOfUpstream, AwaitsAStatusAlthoughAnotherConnectionBreaks) {
+  Start();
+  Send(Get("x"), LostAt(9));
+  Answer(Last(kForward), Error());
+  scripts_["a"].ignores = {kStatus};
+  Break(Last(kCredit));
+  Next(kStatus);
+  Break(Last(kForward));
+  EXPECT_EQ(statistics().upstream_changes, 1);
+}
+
+TEST_F(ChoiceOfUpstream, ForgetsASuspicionWhenTheFeederRenews) {
+  Start();
+  CutOff("a");
+  Advance(400);
+  scripts_.clear();
+  Advance(1'000);
+  Mark();
+  scripts_["a"].ignores = {kQuestion};
+  Advance(1'000);
+  EXPECT_EQ(Times(kCheck, "b"), "");
+}
+
+TEST_F(ChoiceOfUpstream, SendsWaitingRequestsToAFeederThatReachesNoLeaderYet) {
+  CutOff("a");
+  scripts_["a"].round_trip = Ms(5);
+  Start();
+  EXPECT_EQ(Try(Put()), "forwarded after 5");
+}
+
 TEST_F(ChoiceOfUpstream, KeepsAConnectionForItsOpenWrite) {
   options_.upstreams = {"name"};
   scripts_["name"].hangs = true;
