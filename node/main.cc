@@ -1,4 +1,5 @@
 // The node's program: reads the flags and runs the driver.
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -41,18 +42,32 @@
 // NOLINTNEXTLINE(readability-identifier-naming)
 extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_bytes, void* value,
                                      size_t bytes);
-// By default it returns a block of 8 MiB to the system as soon as it is freed, and each batch of
-// large values would need new pages.
+// - By default it returns a block of 8 MiB to the system as soon as it is freed, and each batch of
+//   large values would need new pages.
+// - Several threads make steps. With an arena each, one could not use what another has freed.
+//   Shards of the small size classes keep them from waiting for each other.
+#define TM_MALLOC_CONF "oversize_threshold:33554432,narenas:1,bin_shards:1-4096:4"
 extern "C" {
-const char* malloc_conf = "oversize_threshold:33554432";
+const char* malloc_conf = TM_MALLOC_CONF;
 }
 
 namespace tidemark {
 namespace {
 
-// jemalloc maps 8 MiB for the first allocation, and an arena for the first one of a new thread. It
+// These limits count mappings, which jemalloc keeps for ever by default. They can reach twice the
+// memory in use. To unmap freed memory at once is slower, so it is done only under such a limit.
+void UnmapFreedMemoryIfLimited() {
+  for (const auto resource : {RLIMIT_DATA, RLIMIT_AS}) {
+    rlimit limit{};
+    if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) continue;
+    malloc_conf = TM_MALLOC_CONF ",retain:false,dirty_decay_ms:0";
+  }
+}
+
+// jemalloc maps 8 MiB for the first allocation, and a cache for the first one of a new thread. It
 // crashes if the system refuses either.
 [[gnu::constructor(101)]] void LookForRoomToStart() {
+  UnmapFreedMemoryIfLimited();
   RequireAddressSpace(size_t{12} << 20);
   if (mallctl != nullptr) ReportAllocatorCrashes();
 }

@@ -33,7 +33,7 @@ def writes(length, keys=sys.maxsize):
 
 
 def growing_values():
-    for length in itertools.count(900, 250):
+    for length in itertools.count(900, 500):
         yield from writes(length, 80_000)
 
 

@@ -72,11 +72,12 @@ size_t BlockPool::RoundUp(size_t bytes) {
   return (bytes + step - 1) & ~(step - 1);
 }
 
-// jemalloc has four size classes between two powers of two.
+// jemalloc has four size classes between two powers of two, and adds a page to a large block.
 size_t BlockPool::Footprint(size_t bytes) {
   if (bytes <= kMaxPooled) return RoundUp(bytes);
+  constexpr size_t kPage = 4 << 10;
   const size_t step = std::bit_floor(bytes) / 4;
-  return (sizeof(Large) + bytes + step - 1) & ~(step - 1);
+  return ((sizeof(Large) + bytes + step - 1) & ~(step - 1)) + kPage;
 }
 
 size_t BlockPool::SizeClass(size_t bytes) {
