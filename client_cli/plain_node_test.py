@@ -45,6 +45,10 @@ class PlainNodes(unittest.TestCase):
         shown = self.session("hold n3; write x new; use n3; get x; get x --index 0")
         self.assertRegex(shown, r'ok at index 1 .*\n.*\n"new"   served by n1 .* forwarded .*\nnull   served by n3 at index 0')
 
+    def test_a_node_may_refuse_arguments_but_not_its_data_directory(self):
+        self.assertIn("ok at index 1", self.session("write x 1", "if sys.argv[1:]: sys.exit(2)"))
+        self.session("write x 1", "if sys.argv[1:]: sys.exit(3)", status=3)
+
     def test_a_refused_write_goes_to_the_next_node(self):
         quirk = 'if kind and self.name != "n3": return answer(type="error", code=11, text="not here")'
         self.assertIn("ok at index 1 (n3", self.session("write x 1", quirk))

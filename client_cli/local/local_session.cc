@@ -8,6 +8,7 @@
 #include <string>
 #include <system_error>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "client_cli/commands/help.h"
@@ -68,14 +69,32 @@ int Converse(const Flags& flags, const Timing& timing, bool resumed, LocalNodes*
   return conversation.Run(cluster, timeout, timing.request_timeout, resumed);
 }
 
+// With a status from 3 to 10, Tidemark's node reports trouble with its data or its machine. It must
+// not go on without a data directory then.
+bool MayHaveRefusedArguments(const cluster::Seen& seen) {
+  const auto* const exit = std::get_if<cluster::Exit>(&seen);
+  return exit != nullptr && exit->status.signal == 0 &&
+         (exit->status.code < 3 || exit->status.code > 10);
+}
+
 // `kept` may be null.
-int RunInRealTime(const Flags& flags, const cluster::WorldOptions& options, const Timing& timing,
+int RunInRealTime(const Flags& flags, cluster::WorldOptions options, const Timing& timing,
                   KeptCluster* kept) {
   Signals signals;
-  cluster::RealWorld world(options);
-  if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
-    return CannotStart(DescribeFailure(status, options));
+  std::optional<cluster::RealWorld> started(std::in_place, options);
+  if (absl::Status status = started->StartAndInit(options.names); !status.ok()) {
+    const std::string failure = DescribeFailure(status, options);
+    if (kept != nullptr || flags.node.empty() ||
+        std::ranges::none_of(started->seen(), MayHaveRefusedArguments)) {
+      return CannotStart(failure);
+    }
+    options.command.resize(1);
+    options.data_dir.clear();
+    if (!started.emplace(options).StartAndInit(options.names).ok()) return CannotStart(failure);
+    std::fputs("note: the nodes did not start with --data-dir, so they run without arguments\n",
+               stderr);
   }
+  cluster::RealWorld& world = *started;
   SessionTranscript transcript({}, nullptr);
   transcript.Forget(kept != nullptr ? kKeptIsNotRecorded
                                     : "the nodes of this session have real clocks, so it cannot be "

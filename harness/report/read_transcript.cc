@@ -447,6 +447,7 @@ class Reader {
       return absl::OkStatus();
     }
     Tick();
+    if (fault) fault_note_line_ = line_;
     if (const int64_t ms = LastsMs(words); fault && ms > 0) {
       run_.bands.push_back({now_us_, now_us_ + ms * kMs, lane, std::string(words)});
     }
@@ -488,7 +489,9 @@ class Reader {
   void AddFault(int64_t lane, std::string text) {
     const bool reported = !run_.events.empty() && run_.events.back().kind == "fault" &&
                           run_.events.back().line >= line_before_ && run_.events.back().to == lane;
-    if (!reported) AddWords(lane, "fault", std::move(text));
+    const bool same = reported && (run_.events.back().line == fault_note_line_ ||
+                                   run_.events.back().text == text);
+    if (!same) AddWords(lane, "fault", std::move(text));
   }
 
   void AddWords(int64_t lane, std::string_view kind, std::string text) {
@@ -506,7 +509,8 @@ class Reader {
   std::map<int64_t, std::pair<size_t, size_t>> stops_;  // by lane: the last one's event and band
   std::map<int64_t, bool> entry_holds_;                 // by lane: whether a read ends it
   size_t line_ = 0;
-  size_t line_before_ = 0;  // the last one above it that is not empty
+  size_t fault_note_line_ = 0;  // of the last note that describes a fault
+  size_t line_before_ = 0;      // the last one above it that is not empty
   int64_t now_us_ = 0;
   int64_t stated_us_ = 0;  // the sum of all advance_ms
 };

@@ -229,6 +229,14 @@ TEST(ReadTranscript, HeldLinksAndPausesAreDrawnAtTheNodesOfTheirRoles) {
               ElementsAre("n2 2-6: messages from n1 are held", "n1 3-5: paused"));
 }
 
+TEST(ReadTranscript, AFaultRightAfterAnotherOneIsNamedToo) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(R"({"start": ["n1", "n2"]}
+{"hold": "n1"}
+{"partition": [["n2"]]})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  EXPECT_EQ(run->events.back().text, "partition: n2");
+}
+
 TEST(ReadRun, TimesOfAHistoryAreMicrosecondsUnlessThatIsImplausible) {
   const auto end_us = [](int64_t took, int64_t end, TimeUnit unit = TimeUnit::kGuessed) {
     const std::string path = testing::TempDir() + "/times.history";

@@ -62,7 +62,7 @@ class TextRenderer {
       ConcatTo(&out_, TimeText(event.at_us, 10), "  ", Arrow(event), " ", OneLine(What(event)),
                "\n");
     }
-    out_.append("\n┃ leads   ┊ down or cut off   × lost\n");
+    out_.append("\n┃ leads   ┊ down, cut off or held   × lost\n");
     return std::move(out_);
   }
 
