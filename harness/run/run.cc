@@ -181,16 +181,24 @@ class Runner {
 
   void PlayScenarios(WorkloadRun* test, ScenarioRunner* runner) {
     FindSharedFiles(test);
-    std::vector<PlayedScenario> played =
-        runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
-    const auto never_served = [](const PlayedScenario& one) {
-      return std::ranges::none_of(one.outcome.result.calls, &Call::ok);
-    };
-    if (runner->jobs() > 1 && std::ranges::any_of(played, never_served)) {
-      test->status.Begin("a cluster did not start beside the others: again, one at a time");
-      conditions_.shares_files = true;
-      played = runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
+    while (test->GoesOn() && !test->unplayed.empty()) {
+      std::vector<PlayedScenario> played =
+          runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
+      // The other clusters may have taken the CPU time or the ports, so that is no verdict yet.
+      const auto stalled = [](const PlayedScenario& one) { return one.stalled; };
+      if (runner->jobs() > 1 && std::erase_if(played, stalled) > 0) {
+        conditions_.max_jobs = std::max<size_t>(1, runner->jobs() / 4);
+        test->status.Begin(Concat("a cluster did not serve beside the others: again, ",
+                                  runner->jobs(), " at a time"));
+        test->outcomes[0].result.notes.emplace_back(
+            "A cluster did not serve while others ran, but did when its scenario was repeated. If "
+            "the machine was not busy, the nodes may hang at times.");
+      }
+      AddOutcomes(std::move(played), test);
     }
+  }
+
+  static void AddOutcomes(std::vector<PlayedScenario> played, WorkloadRun* test) {
     // A wrong answer says more than a crash.
     std::ranges::stable_sort(played, {}, [](const PlayedScenario& one) {
       return std::pair(!one.outcome.result.violations.empty(), one.outcome.failed());

@@ -209,7 +209,7 @@ class Run(Case):
             return self.send(src, {"type": "error", "code": 10, "in_reply_to": body["msg_id"]})
         super().handle(src, body)""")
         self.assertIn("after a restart, no node acknowledged",
-                      self.verdict(3, node, *BRIEF, "--nodes=1", "--nemesis=restart", init_seconds=10))
+                      self.verdict(3, node, *BRIEF, "--nodes=1", "--nemesis=restart", "--jobs=1", init_seconds=10))
 
     def test_a_leader_that_waits_for_all_does_not_shield_its_followers(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and waited > 3") + """
@@ -342,6 +342,15 @@ class Run(Case):
     def test_clusters_that_share_their_data_take_turns(self) -> None:
         node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + WAITS_FOR_ITS_INDEX)
         self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--nodes=2")
+
+    def test_clusters_that_cannot_run_together_are_played_alone(self) -> None:
+        node = self.variant(f"""
+    def handle(self, src, body):
+        if body["type"] == "init":
+            os.lockf(os.open("{self.folder}/" + body["node_id"], os.O_CREAT | os.O_RDWR), os.F_TLOCK, 0)
+        super().handle(src, body)""")
+        said = self.verdict(0, node, "--hold=3", "--time-limit=0.3", "--workload=ryw", "--nemesis=lag", "--nodes=2", "--jobs=2")
+        self.assertIn("did not serve while others ran", said)
 
 
 class Regression(Case):

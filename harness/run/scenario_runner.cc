@@ -54,14 +54,19 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
     std::error_code error;
     std::filesystem::remove_all(play.dir, error);  // it may be in memory
   }
-  if (absl::IsCancelled(played.run) || !played.checked) return std::nullopt;
-  Outcome outcome = {*std::move(played.checked), TroubleOf(played, *script, play), play.dir};
+  if (absl::IsCancelled(played.run)) return std::nullopt;
+  Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
+                     TroubleOf(played, *script, play), play.dir};
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out =
         Concat(scenario.title, " (", OneLine(first.substr(first.find(' ') + 1)), ")");
   }
-  return PlayedScenario{scenario, std::move(outcome)};
+  const bool stalled =
+      !outcome.trouble.empty() &&
+      (std::ranges::none_of(outcome.result.calls, &Call::ok) ||
+       (played.mismatch && played.mismatch->kind == transcript::Mismatch::Kind::kCannot));
+  return PlayedScenario{scenario, std::move(outcome), stalled};
 }
 
 }  // namespace
@@ -83,8 +88,9 @@ bool ScenarioRunner::OutOfTime() const {
 size_t ScenarioRunner::jobs() const {
   constexpr int kMaxProcesses = 36;
   if (conditions_.shares_files) return 1;
-  return static_cast<size_t>(options_.jobs > 0 ? options_.jobs
-                                               : std::max(1, kMaxProcesses / options_.nodes));
+  const int wanted =
+      options_.jobs > 0 ? options_.jobs : std::max(1, kMaxProcesses / options_.nodes);
+  return std::min(static_cast<size_t>(wanted), conditions_.max_jobs);
 }
 
 std::string ScenarioRunner::TextOf(const Scenario& scenario) const {

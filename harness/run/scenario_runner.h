@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_RUN_SCENARIO_RUNNER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -17,6 +18,7 @@ namespace tidemark::run {
 // What the node needs of the machine.
 struct Conditions {
   bool own_folder = true;
+  size_t max_jobs = SIZE_MAX;
   bool shares_files = false;  // so clusters must take turns, and use different keys
   Duration init_time;  // clusters start so far apart, because a start takes the most CPU time
 };
@@ -24,6 +26,7 @@ struct Conditions {
 struct PlayedScenario {
   Scenario scenario;
   Outcome outcome;
+  bool stalled = false;  // the nodes never served, or stopped serving without a crash
 };
 
 class ScenarioRunner {
