@@ -49,10 +49,19 @@ class PlainNodes(unittest.TestCase):
         self.assertIn("ok at index 1", self.session("write x 1", "if sys.argv[1:]: sys.exit(2)"))
         self.session("write x 1", "if sys.argv[1:]: sys.exit(3)", status=3)
 
+    def test_the_leader_may_answer_a_forwarded_request_directly(self):
+        self.assertIn("ok at index 1", self.session("use n2; write x 1", 'body["asked"] = self.name'))
+
     def test_a_refused_write_goes_to_the_next_node(self):
         quirk = 'if kind and self.name != "n3": return answer(type="error", code=11, text="not here")'
         self.assertIn("ok at index 1 (n3", self.session("write x 1", quirk))
         self.assertEqual(self.writes, ["n1", "n2", "n3"])
+
+    def test_a_write_that_all_nodes_refuse_waits_for_a_leader_until_the_timeout(self):
+        refusal = 'return answer(type="error", code=11, text="no leader")'
+        self.assertIn("ok at index 1", self.session("write x 1", f'if kind == "write" and body["msg_id"] < 12: {refusal}'))
+        self.assertGreater(len(self.writes), 3)
+        self.assertIn("no leader", self.session("write x 1", f'if kind == "write": {refusal}', status=1, timeout_ms=3000))
 
     def test_a_write_with_an_unknown_outcome_is_never_repeated(self):
         for reaction in 'answer(type="error", code=0)', 'answer(type="error", code=13, text="lost")', "sys.exit()":

@@ -92,8 +92,12 @@ ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
     return kFailed;
   }
   client::AttemptsResult attempts;
-  for (const size_t endpoint : endpoints) {
-    call.plan = {{endpoint}, caller_->Now() + timeout_, timeout_};
+  for (size_t turn = 0;; ++turn) {
+    if (turn > 0 && turn % endpoints.size() == 0) {  // the nodes may be electing a leader
+      const Time next = caller_->Now() + Duration::Millis(50);
+      if (!attempts.reply || next >= since_ + timeout_ || !caller_->PauseUntil(next)) break;
+    }
+    call.plan = {{endpoints[turn % endpoints.size()]}, caller_->Now() + timeout_, timeout_};
     const client::CallResult result = caller_->Run(call);
     if (!result.problem.empty()) return ReportNotSent(result);
     // A refusal says more than that the next node is down.

@@ -1,9 +1,12 @@
 #include "client_cli/local/local_nodes.h"
 
 #include <algorithm>
+#include <optional>
+#include <string_view>
 #include <variant>
 
 #include "client_cli/output/render.h"
+#include "cluster/envelope.h"
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
 #include "common/json/json.h"
@@ -13,6 +16,11 @@ namespace tidemark::cli {
 namespace {
 
 using json::Json;
+
+int64_t IdIn(const std::string& message, std::string_view member) {
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(message);
+  return envelope ? envelope->Integer(member).value_or(0) : 0;
+}
 
 }  // namespace
 
@@ -124,8 +132,11 @@ std::vector<client::Event> LocalNodes::TakeEvents() {
 }
 
 void LocalNodes::OnLine(const cluster::Line& line) {
-  const size_t endpoint = EndpointOf(line.node);
-  if (line.to != kClientName || !connected_[endpoint]) return;
+  if (line.to != kClientName) return;
+  // As in Maelstrom, the leader of another program may answer a forwarded request directly.
+  const auto asked = asked_.extract(IdIn(line.text, "in_reply_to"));
+  const size_t endpoint = asked ? asked.mapped() : EndpointOf(line.node);
+  if (!connected_[endpoint]) return;
   events_.emplace_back(client::LineReceived{endpoint, line.text});
 }
 
@@ -161,6 +172,7 @@ void LocalNodes::SendOne(size_t endpoint, const std::string& body) {
   line.append(body).push_back('}');
   Hear();
   transcript_->Send(world_->Now(), names_[endpoint], line);
+  asked_[IdIn(line, "msg_id")] = endpoint;
   // If the node ends now, its exit is reported soon.
   static_cast<void>(world_->Send(names_[endpoint], line));
 }

@@ -4,6 +4,7 @@
 #define TIDEMARK_CLIENT_CLI_LOCAL_LOCAL_NODES_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <utility>
@@ -75,7 +76,8 @@ class LocalNodes final : public NodeLinks {
   const Duration delay_;
   std::map<std::string, Duration> lags_;
   std::vector<std::string> names_;
-  std::vector<bool> connected_;  // by endpoint
+  std::vector<bool> connected_;      // by endpoint
+  std::map<int64_t, size_t> asked_;  // the endpoint of each unanswered request, by its msg_id
   std::vector<client::Event> events_;
   std::vector<cluster::Exit> exits_;
 };
