@@ -78,6 +78,7 @@ uint64_t History::Hash(uint64_t seed) const {
 }
 
 const TermRun* History::RunAt(LogIndex index) const {
+  if (!runs_.empty() && index > runs_.back().first) return &runs_.back();  // as for most tokens
   const auto behind =
       std::upper_bound(runs_.begin(), runs_.end(), index,
                        [](LogIndex sought, const TermRun& run) { return sought < run.first; });

@@ -343,7 +343,7 @@ Error Behind(const NodeView& node, Index need) {
           .need = need};
 }
 
-[[gnu::noinline]] Error Compacted(const Served& served, Index horizon) {
+Error Compacted(const Served& served, Index horizon) {
   const NodeId& node =
       std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
   return {

@@ -93,7 +93,7 @@ void Server::Serve(ClientRequest* request, WriteRequest& write) {
   writes_.Add(std::move(request->from), std::move(write), request->session, latest);
 }
 
-void Server::Serve(ClientRequest* request, RywReadRequest& read) {
+inline void Server::Serve(ClientRequest* request, RywReadRequest& read) {
   ryw_reads_.Add(request, AsRead(read));
 }
 
@@ -132,7 +132,7 @@ void Server::Serve(ClientRequest* request, protocol::FeedRequest& feed) {
 }
 
 // Feeds have limits of their own. If no other request is open, one is accepted whatever its size.
-bool Server::Overloads(const ClientRequest& request) const {
+[[gnu::always_inline]] inline bool Server::Overloads(const ClientRequest& request) const {
   if (std::holds_alternative<protocol::FeedRequest>(request.body)) return false;
   const size_t held = held_bytes();
   return open_requests().limited() >= options_.max_open_requests ||

@@ -285,11 +285,9 @@ protocol::FeedChange ChangeHistory::Chunk::FeedChangeOf(const Record& record, bo
   return change;
 }
 
-[[gnu::noinline]] protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch,
-                                                           protocol::LogIndex after,
-                                                           const kv::Keyspace& state,
-                                                           protocol::LogIndex applied,
-                                                           size_t* visited) const {
+protocol::ChangePage ChangeHistory::Page(const protocol::Watch& watch, protocol::LogIndex after,
+                                         const kv::Keyspace& state, protocol::LogIndex applied,
+                                         size_t* visited) const {
   TM_ASSERT(horizon() <= after && after <= applied);
   protocol::ChangePage page;
   const auto end_at = [&](protocol::LogIndex index) {

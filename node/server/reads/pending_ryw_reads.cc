@@ -76,12 +76,14 @@ void PendingRywReads::NoteBound(OpenRead* read) {
   read->ends.for_freshness = may_be_stale ? std::max(end, freshness_.outage_at()) : end;
 }
 
-RywSituation PendingRywReads::SituationOf(const OpenRead& read) const {
+[[gnu::always_inline]] inline RywSituation PendingRywReads::SituationOf(
+    const OpenRead& read) const {
   // An index alone proves nothing, because the entry there may be uncommitted.
   const bool token_says_all = read.token() && read.token()->index == read.need.value();
   const bool is_behind = read.need > node_.applied();
   const bool any_level = !read.NeedsLevel2();
-  return {.refused = VerdictOn(node_, Judged(read)) != protocol::Verdict::kHolds,
+  return {.refused = VerdictOn(node_, read.poll ? Judged(read) : read.token()) !=
+                     protocol::Verdict::kHolds,
           .leads = node_.leads(),
           .applied = node_.applied(),
           .need = read.need,
@@ -119,7 +121,7 @@ bool PendingRywReads::MayBeTooOld(const OpenRead& read) const {
 
 // Only executing the proved entries shows what they cost. If the step has no room for the answer,
 // nothing is executed, and the caller must postpone the read.
-[[gnu::flatten]] RywDecision PendingRywReads::Decide(const OpenRead& read) {
+[[gnu::always_inline]] inline RywDecision PendingRywReads::Decide(const OpenRead& read) {
   RywSituation situation = SituationOf(read);
   const RywDecision decision = DecideRyw(situation);
   if (decision != RywDecision::kServeProved || clients_.output_full()) return decision;
@@ -179,7 +181,8 @@ protocol::ServedByFollower PendingRywReads::ServedHere(const OpenRead& read) con
   return {node_.self(), node_.applied(), (node_.now() - read.arrived).ToMillis(), {}};
 }
 
-void PendingRywReads::Serve(OpenRead* read, const StoreView& state, protocol::Served&& served) {
+[[gnu::always_inline]] inline void PendingRywReads::Serve(OpenRead* read, const StoreView& state,
+                                                          protocol::Served&& served) {
   TM_ASSERT(state.applied() >= read->need);
   if (read->poll) return ServePoll(read, std::move(served));
   size_t work = 0;

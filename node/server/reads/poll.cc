@@ -73,7 +73,8 @@ Token PollStart::Position() const {
   for (const Token& token : {page_end_, token_before_writes_}) {
     if (token && token->index == index) return token;
   }
-  if (const Token own = state_.session(); own && index > 0) {
+  if (const Token own = state_.session();
+      own && index >= state_.keyspace().history().terms().front().first) {
     if (index <= own->index) return state_.keyspace().history().At(index);
     if (own->term == page_end_->term)
       return {{page_end_->cluster, index, own->term, page_end_->stamp}};

@@ -49,7 +49,7 @@ uint64_t BytesToCopy(const raft::Entry& entry, const kv::StateMachine& state) {
 
 }  // namespace
 
-[[gnu::noinline]] bool Proves(const NodeView& node, const protocol::Session& session) {
+bool Proves(const NodeView& node, const protocol::Session& session) {
   const raft::Log& log = node.log();
   const Index index(session.index);
   if (index < node.applied() || index > log.last_index()) return false;
@@ -72,7 +72,7 @@ bool ProvedState::MayExecuteMore() const {
   return limit == 0 || executed_bytes_ < limit;
 }
 
-[[gnu::noinline]] bool ProvedState::Reach(const protocol::Session& session) {
+bool ProvedState::Reach(const protocol::Session& session) {
   const raft::Log& log = node_.log();
   const Index end(session.index);
   TM_ASSERT(node_.applied() <= end);
