@@ -594,6 +594,17 @@ TEST_F(SnapshotFiles, AnAbandonedTransferLeavesNothingAndCanBeginAgain) {
   EXPECT_EQ(ReceiveAndInstall(snapshots, file).status(), absl::OkStatus());
 }
 
+TEST_F(SnapshotFiles, OneThatIsKeptForABackupDoesNotMakeTheNextFail) {
+  const absl::StatusOr<raft::Snapshot> kept = Take(store(), SampleUpTo(50, 2'000));
+  ASSERT_TRUE(kept.ok());
+  store()->Keep({*kept});
+  files_.set_capacity(files_.used_bytes() + kept->bytes * 3 / 2);
+  ASSERT_EQ(Take(store(), SampleUpTo(51, 2'000)).status(), absl::OkStatus());
+  EXPECT_TRUE(store()->Read({*kept, 0, 1}).ok());
+  ASSERT_EQ(store()->Begin(SampleUpTo(52).snapshot), absl::OkStatus());
+  EXPECT_TRUE(absl::IsNotFound(store()->Read({*kept, 0, 1}).status()));
+}
+
 TEST_F(SnapshotFiles, TheFormerOneIsGivenUpIfTheNextNeedsItsRoom) {
   SnapshotStore* const snapshots = opened_.store.get();
   const absl::StatusOr<raft::Snapshot> former = Take(snapshots, SampleUpTo(50, 2'000));

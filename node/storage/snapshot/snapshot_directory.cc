@@ -91,7 +91,10 @@ absl::Status SnapshotDirectory::Drop(const char* draft, const absl::Status& why)
 
 absl::Status SnapshotDirectory::Begin(const raft::Snapshot& snapshot) {
   taking_.reset();
-  MakeRoomFor(*installed_bytes_);
+  const uint64_t bytes = *installed_bytes_;
+  MakeRoomFor(bytes);
+  // Otherwise only a failure would free these files, and the log could then take their room.
+  if (!kept_.empty() && file_system_->FreeBytes(directory_) < bytes + bytes / 8) kept_.clear();
   absl::StatusOr<SnapshotWriter> writer =
       SnapshotWriter::Create(file_system_, PathOf(kTakingName), snapshot);
   if (!writer.ok()) return DropTaking(writer.status());
