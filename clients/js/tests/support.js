@@ -93,7 +93,8 @@ async function fixture(t) {
   };
   proxy.endpoint = await listen(t, async (incoming, response) => {
     const { method, url, headers, socket } = incoming;
-    const request = { method, url, headers, port: socket.remotePort, body: await whole(incoming) };
+    const request = { method, url, headers, port: socket.remotePort, body: await whole(incoming).catch(() => {}) };
+    if (request.body === undefined) return; // the client has given up
     request.forward = () => send(nodes.endpoints[0], request);
     proxy.seen.push(request);
     const answer = await proxy.meddle(request);
