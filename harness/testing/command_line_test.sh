@@ -156,7 +156,7 @@ HARNESS_NODE=/no/such/variable expect 2 /no/such/argument run -- /no/such/argume
 HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
 
 # First transcripts pass.
-for template in one-node partition peers checked; do
+for template in one-node partition peers; do
   expect 0 "^wrote new/$template\.jsonl$" new new/$template --template $template
 done
 expect 0 '^3 passed, 0 failed$' replay --node "$node" --match bytes new

@@ -74,6 +74,10 @@ TEST_F(ReplicaCopy, IsNotChangedByAPageThatNoCorrectUpstreamSends) {
       [](FeedOk* page) { page->changes[1].ttl_ms = protocol::kMaxTtlMs + 1; },
       [](FeedOk* page) { page->changes[1].deadline_ms = UINT64_MAX; },
       [](FeedOk* page) { page->ticks.push_back({103}); },
+      [](FeedOk* page) { page->ticks.push_back({100}); },
+      [](FeedOk* page) {
+        page->ticks = {{102}, {101}};
+      },
       [](FeedOk* page) { page->keys = page->changes; },
       [](FeedOk* page) { page->header = {.terms = {InFirstTerm(1)}, .limits = {.line = 1}}; },
       [](FeedOk* page) { page->header = {.terms = {InFirstTerm(1)}, .clock_ms = UINT64_MAX}; },

@@ -34,6 +34,16 @@ TEST_F(LazyReplica, IsNotAdvancedByWritesWatchesProbesOrLinearizableReads) {
   EXPECT_EQ(ValueOfX(before), "0");
 }
 
+TEST_F(LazyReplica, ReportsAScanOnlyIfItsDirectionCoversTheMissedWrite) {
+  const LazyReport& report = *const_cast<Replica&>(fleet_.replica("r1")).lazy_report();
+  Set("x", "1");
+  fleet_.Advance(100);
+  Ask("r1", protocol::ScanRequest{protocol::Scan{.after = R"("y")"}});
+  EXPECT_EQ(report.outdated, 0u);
+  Ask("r1", protocol::ScanRequest{protocol::Scan{.after = R"("y")", .reverse = true}});
+  EXPECT_EQ(report.outdated, 1u);
+}
+
 TEST_F(LazyReplica, KeepsAStalenessBound) {
   Set("x", "1");
   fleet_.Advance(1'100);

@@ -565,8 +565,11 @@ TEST_F(SnapshotFiles, AFullDiskEndsTheSendingOfFormerOnes) {
     store()->Keep({reads[0].snapshot});
   }
   for (const raft::SnapshotRead& read : reads) EXPECT_TRUE(store()->Read(read).ok());
+  const Sample next = SampleUpTo(50, 2'000);
+  ASSERT_EQ(store()->Begin(next.snapshot), absl::OkStatus());
   files_.set_capacity(0);
-  EXPECT_TRUE(absl::IsResourceExhausted(Take(store(), SampleUpTo(50)).status()));
+  store()->Add(next.state).IgnoreError();  // it may only be buffered
+  EXPECT_TRUE(absl::IsResourceExhausted(store()->Finish().status()));
   EXPECT_TRUE(absl::IsNotFound(store()->Read(reads[0]).status()));
   EXPECT_TRUE(absl::IsNotFound(store()->Read(reads[1]).status()));
   EXPECT_TRUE(store()->Read(reads[2]).ok());
@@ -601,6 +604,8 @@ TEST_F(SnapshotFiles, OneThatIsKeptForABackupDoesNotMakeTheNextFail) {
   files_.set_capacity(files_.used_bytes() + kept->bytes * 3 / 2);
   ASSERT_EQ(Take(store(), SampleUpTo(51, 2'000)).status(), absl::OkStatus());
   EXPECT_TRUE(store()->Read({*kept, 0, 1}).ok());
+  // A real disk would count the open file, but the simulated one counts only files with names.
+  files_.set_capacity(files_.used_bytes() + kept->bytes / 2);
   ASSERT_EQ(store()->Begin(SampleUpTo(52).snapshot), absl::OkStatus());
   EXPECT_TRUE(absl::IsNotFound(store()->Read({*kept, 0, 1}).status()));
 }

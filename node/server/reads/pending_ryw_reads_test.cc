@@ -121,6 +121,20 @@ TEST_F(ReadPath, EachQuestionIsRepeatedWhenItIsDue) {
   expect_three(GetWith({{}, IfBehind::kWait}, 999));
 }
 
+TEST_F(ReadPath, ASharedCatchUpRequestHasTheLargestIndex) {
+  std::vector<uint64_t> needs;
+  cluster_.lose = [&](const PeerMessage& message) {
+    if (!Asks<CatchUpRequest>(message)) return false;
+    needs.push_back(std::get<CatchUpRequest>(std::get<Question>(message.body).ask).need.value());
+    return true;
+  };
+  for (const uint64_t index : {500, 999, 700})
+    cluster_.Send("n2", GetWith({{}, IfBehind::kWait}, index));
+  cluster_.Advance(600);
+  ASSERT_GE(needs.size(), 2u);
+  EXPECT_EQ(needs[1], 999u);
+}
+
 TEST_F(ReadPath, ANewLeaderIsAskedAtOnce) {
   Lose<ForwardRead>();
   const int64_t read = cluster_.Send("n2", GetOwn(0, /*prefer_follower=*/false));

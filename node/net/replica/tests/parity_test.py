@@ -85,7 +85,7 @@ class Parity(FleetTest):
         known = self.follower.ask(type="nothing")["text"].partition("known: ")[2].split(", ")
         tried = [*requests(self.since, self.session), *WRITES, *REFUSED_REQUESTS, *(one for one, _ in DESCRIBING_REQUESTS)]
         self.assertEqual({request["type"] for request in tried}, {*known, "nothing"})
-        listed = subprocess.check_output([CLIENT, "--help"], text=True).partition("Commands:")[2].partition("\n\n")[0]
+        listed = subprocess.check_output([CLIENT, "--help"], text=True).partition("Everyday commands:")[2]
         commands = COMMANDS + WRITING_COMMANDS + REFUSED_COMMANDS + DESCRIBING_COMMANDS
         self.assertEqual({command.split()[0] for command in commands}, set(re.findall(r"^  (\S+)", listed, re.MULTILINE)))
 
