@@ -2,8 +2,8 @@
 
     bazel run //clients:logins [-- --logins 200]
 
-Each framework runs twice: with the users' tokens, when no login may be lost, and with `new` in their place, when some
-must be. A second after each logout, a copy of the user's cookies must be worthless at both workers.
+Each framework runs twice: with the users' tokens, and with `new` in their place. No login may be lost either way.
+A second after each logout, a copy of the user's cookies must be worthless at both workers.
 """
 
 import argparse
@@ -124,7 +124,7 @@ def main():
             print(f"{framework:8}{'new' if forgets else 'token':6}{logins} logins, {kills} nodes killed:",
                   ", ".join(f"{counts[what]} {what}" for what in ("lost", "logouts that did not hold", "errors")),
                   flush=True)
-            is_as_promised &= counts["lost"] > 0 if forgets else counts["kept"] == logins
+            is_as_promised &= counts["lost"] == 0 if forgets else counts["kept"] == logins
     sys.exit(0 if is_as_promised else 1)
 
 

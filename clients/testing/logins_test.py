@@ -13,7 +13,7 @@ class Logins(unittest.TestCase):
         self.cluster = Cluster(self.stack, os.environ["NODE_PROGRAM"], delay=0.010)
         self.cluster.settle()
 
-    def test_a_follower_without_the_login_loses_it_only_without_the_token(self):
+    def test_a_follower_without_the_login_does_not_lose_it_even_without_the_token(self):
         for framework in APPS:
             with self.subTest(framework):
                 site = Site(self.stack, self.cluster, framework, bound_ms=3_600_000)
@@ -32,7 +32,7 @@ class Logins(unittest.TestCase):
                     self.assertEqual(user.ask(site.port, "POST", "/login/1"), "moved")
                     seen.append(user.ask(site.port, "GET", "/me"))
                 self.cluster.link.flows.set()
-                self.assertEqual(seen, ["nobody", "1"])
+                self.assertEqual(seen, ["1", "1"])
 
     def test_no_login_is_lost_and_logouts_hold_while_nodes_are_killed(self):
         for framework in APPS:

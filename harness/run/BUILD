@@ -77,6 +77,7 @@ bundled_library(
     args = [case],
     data = [
         "raft_mistakes.py",
+        ":scenarios",
         "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",

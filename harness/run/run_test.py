@@ -389,7 +389,8 @@ class Regression(Case):
         self.leaves_a_test(self.raft("leader_ignores_the_index"), "--nemesis=lag")
 
     def test_both_rival_updates_are_shown(self) -> None:
-        said = self.leaves_a_test(self.raft("compares_before_appending"), "--workload=lin-kv", "--nemesis=lag")
+        (scenario,) = pathlib.Path("harness/run/scenarios").absolute().glob("*_rival_updates.jsonl")
+        said = self.harness(1, "replay", "--clock=real", "--node", self.raft("compares_before_appending"), str(scenario))
         self.assertGreaterEqual(said.count("cas_ok"), 2)
 
     def test_keys_are_read_back_after_a_slow_election(self) -> None:

@@ -101,9 +101,10 @@ Reached Schedule::SurveyWrites() {
   trial_.Note(dialect_.has_tokens
                   ? "Session tokens and monotonic reads were tested too."
                   : "The node offers no session tokens, so monotonic reads were not demanded.");
-  if (!dialect_.try_tokens)
+  if (!dialect_.try_tokens) {
     trial_.Note(
         "The node crashed or misbehaved during a request with `session`, so no more were sent.");
+  }
   return Reached::kTested;
 }
 

@@ -281,7 +281,7 @@ class OtherNodes(InFolder):
     def test_each_workload_of_a_run_is_a_test(self) -> None:
         for _ in range(2):
             subprocess.run([HARNESS, "run", "-w", "lin-kv", "--nemesis", "none", "--time-limit", "0.1", "--bin",
-                            f"{HARNESS} record --out {os.getcwd()}/out/ -- {GOSSIP}"], capture_output=True, check=False)
+                            f"{HARNESS} record --out {os.getcwd()}/out/ -- {NODE}"], capture_output=True, check=True)
         lines = self.merge("out/")
         self.assertEqual(faults(lines), [])
         self.assertIn({"note": "test 2 of 2 begins"}, lines)
