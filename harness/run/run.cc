@@ -127,6 +127,8 @@ class Runner {
       return Status::kKept;
     }
     if (test.GoesOn() && !test.unplayed.empty()) {
+      // The node can start, so from now on a slow start means only that the machine is busy.
+      options_.init_limit = options_.RecoveryLimit();
       PlayScenarios(&test, &runner);
       if (test.GoesOn()) {
         Schedule schedule = NewSchedule(&test);
@@ -264,7 +266,7 @@ class Runner {
     return folder;
   }
 
-  const Options& options_;
+  Options options_;
   const std::vector<Scenario> scenarios_;
   const std::string scratch_;
   const fs::file_time_type began_ = fs::file_time_type::clock::now();

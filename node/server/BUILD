@@ -187,6 +187,7 @@ moved(programs = {
 bundled_tests(
     name = "tests",
     size = "small",
+    shard_count = 2,
     visibility = ["//verification/mutants:__pkg__"],
     deps = [
         ":interface",
