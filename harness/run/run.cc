@@ -114,9 +114,10 @@ class Runner {
 
   Status Test(Workload workload) {
     WorkloadRun test = {workload, StatusLine(NameOf(workload)), scenarios_};
-    if (workload == Workload::kRyw)
+    if (workload == Workload::kRyw) {
       std::erase_if(test.unplayed,
                     [](const Scenario& one) { return one.workload != Workload::kRyw; });
+    }
     ScenarioRunner runner(
         options_, workload, dialect_, conditions_, [this] { return NewFolder(); }, &test.status);
     const Reached reached = Survey(&test);

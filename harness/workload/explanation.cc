@@ -15,9 +15,10 @@ namespace tidemark::workload {
 namespace {
 
 std::string ValueOf(const Call& call) {
-  if (!call.IsRead())
+  if (!call.IsRead()) {
     return OneLine(
         call.request.Find(call.function == check::Function::kCas ? "to" : "value")->Spaced(), 60);
+  }
   return call.found ? OneLine(call.reply->Find("value")->Spaced(), 60) : "nothing";
 }
 
@@ -55,9 +56,10 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                   "A node that is behind must go on waiting, ask the leader, or answer an error.");
   }
   const std::optional<int64_t> applied = read.Integer("follower_applied_index");
-  if (!applied)
+  if (!applied) {
     return Concat(read.node, " answered after ", ms,
                   " ms, and did not say which index it had applied.");
+  }
   if (applied < write.Integer("commit_index")) {
     return Concat(read.node, " had applied only index ", *applied, ", and answered anyway after ",
                   ms, " ms.");

@@ -96,9 +96,10 @@ ReadBackResult ReadBack(Trial* trial, Probes* probes, const std::vector<std::str
       if (world.Running(node) && !world.Paused(node)) ReadAt(trial, node, timeout, &keys);
     }
     trial->Judge();
-    if (leader.empty())
+    if (leader.empty()) {
       return {Kind::kNoLeader,
               Concat("no node acknowledged a write within ", Seconds(leader_limit))};
+    }
     std::erase_if(keys, [](const WrittenKey& key) { return key.served; });
     if (keys.empty() || trial->over()) return {Kind::kRead, "", leader};
     const Call* const read = keys.front().last_read;

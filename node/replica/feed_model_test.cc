@@ -100,9 +100,10 @@ class FeedModel {
 
   static std::vector<protocol::PageItem> ItemsOf(const kv::Keyspace& keyspace) {
     std::vector<protocol::PageItem> items;
-    for (const kv::Item* const item : keyspace.data().Select({}, 99))
+    for (const kv::Item* const item : keyspace.data().Select({}, 99)) {
       items.push_back(
           {std::string(item->key()), std::string(item->text()), keyspace.MetaOf(*item)});
+    }
     return items;
   }
 

@@ -141,9 +141,10 @@ void Forwards::Send(Forward* forward) {
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
   // A poll gets its position first. Otherwise "now" would be later at the next upstream.
-  if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body))
+  if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     poll->max_wait =
         forward->LacksPosition() ? Duration() : std::min(poll->max_wait, kLongestForwardedWait);
+  }
   const std::optional<server::Read> read = server::ReadIn(onward.body);
   Lane lane = read && IsProbe(read->query) ? Lane::kControl : upstream.Usable(Lane::kReads);
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {

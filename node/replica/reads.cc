@@ -137,13 +137,15 @@ server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
   }
   Time stale_at = open.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
                   freshness_.round_trip() * 2;
-  if (!demand.max_wait && !bounds.if_behind)
+  if (!demand.max_wait && !bounds.if_behind) {
     stale_at =
         std::max(stale_at, std::min(freshness_.unrenewed_since(), open.arrived) + kFailoverTime);
+  }
   // An outage counts from a question, which may have left after the read has arrived.
-  if (bounds.stale_if_error)
+  if (bounds.stale_if_error) {
     stale_at = std::max(stale_at,
                         std::min(freshness_.outage_at(), open.arrived + options_.outage_after * 2));
+  }
   return {std::min(open.arrived + wait, open.expires),
           demand.max_wait ? std::min(open.arrived + *demand.max_wait, open.expires) : open.expires,
           std::min(stale_at, open.expires)};
@@ -416,9 +418,10 @@ void Reads::EndWatchesOf(const std::string& client) {
     const int64_t number = open->number;
     open->poll->wait_for_change_ends = store_.now();
     DecideAgain(open);
-    if (OpenRequest* const waits = waiting_.Find(number))
+    if (OpenRequest* const waits = waiting_.Find(number)) {
       Refuse(Remove(waits).get(), Reason::kCancelled,
              "has ended the wait of a client that has left");
+    }
   }
 }
 

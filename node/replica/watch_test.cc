@@ -159,9 +159,10 @@ TEST_F(ReplicaWatch, AWatcherGetsItsProgressInsteadOfAnErrorOnlyIfItsPositionIsA
   fleet_.Advance(600);
   fleet_.Give("stops", Stopping{});
   EXPECT_EQ(AsError(Await(safe).body).reason, protocol::Reason::kStale);
-  for (const int64_t one : at_risk)
+  for (const int64_t one : at_risk) {
     EXPECT_EQ(ChangesIn(Await(one, 60'000).body),
               (protocol::ChangePage{.since = quiet, .complete = false}));
+  }
   EXPECT_EQ(AsError(Ask("forwards", ChangesOf("x", quiet)).body).code,
             protocol::ErrorCode::kUnavailable);
 }

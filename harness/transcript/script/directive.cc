@@ -124,7 +124,7 @@ absl::StatusOr<Step> ParseCheck(Fields& fields) {
 }
 
 absl::StatusOr<Step> ParseBurst(Fields& fields) {
-  const Burst burst = {fields.Natural("burst"), fields.String("to")};
+  Burst burst = {fields.Natural("burst"), fields.String("to")};
   if (burst.count >= 1 && burst.count <= 1000) return burst;
   return absl::InvalidArgumentError(R"("burst" must be a number from 1 to 1000)");
 }
@@ -135,7 +135,7 @@ absl::StatusOr<Step> ParseIfServed(Fields& fields) {
 
 absl::StatusOr<Step> ParseReadBack(Fields& fields) {
   if (IsTrue(fields, "read_back")) return ReadBack{};
-  const ReadBack read_back = {fields.Strings("read_back")};
+  ReadBack read_back = {fields.Strings("read_back")};
   if (!read_back.nodes.empty()) return read_back;
   return absl::InvalidArgumentError(R"("read_back" must be true, or a list of nodes)");
 }

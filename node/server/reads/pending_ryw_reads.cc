@@ -34,9 +34,10 @@ void PendingRywReads::Add(protocol::ClientRequest* request, const Read& what,
   read.arrived = node_.now();
   const Demand& demand = read.demand;
   read.need = NeedOf(demand.last_write_index, read.token(), request->from.in_session);
-  if (read.NeedsLevel2())
+  if (read.NeedsLevel2()) {
     read.need =
         NeedOf(read.need, read.poll ? read.changes().watch.since : Token(), read.NeedsCluster());
+  }
   const Time wait_ends = node_.now() + demand.max_wait.value_or(node_.options().follower_wait);
   read.ends = {wait_ends, demand.max_wait ? wait_ends : Time::Never(), Time::Never()};
   if (read.bound()) NoteBound(&read);

@@ -13,6 +13,7 @@ RywDecision Redirect(const RywSituation& s);
 // Read-your-writes at a follower. It serves the read only if it has the client's last write.
 // Otherwise it waits for that entry, unless the leader would answer sooner or the wait has ended.
 // Then it redirects: it asks the leader, and passes the answer on to the client.
+// A read replica has no log, and so a rule of its own: node/replica/read_decision.cc.
 RywDecision ServeWaitOrRedirect(const RywSituation& s) {
   if (s.applied >= s.need) return RywDecision::kServeAsFollower;
   if (CanProve(s)) return RywDecision::kServeProved;
@@ -25,6 +26,7 @@ bool CanProve(const RywSituation& s) {
   return s.proved && s.reads_one_key && s.state_has_level && !s.proof_too_costly;
 }
 
+// A level is the version of the cluster's features. An older leader would not understand a scan.
 bool CanAskLeader(const RywSituation& s) { return s.leader_known && s.log_has_level; }
 
 RywDecision Redirect(const RywSituation& s) {
