@@ -92,6 +92,7 @@ struct Flags {
   int64_t bootstrap_delay_ms = 50;
   bool stock_replies = false;
   bool maelstrom = false;
+  bool fast_reads = false;
 };
 
 void Describe(CLI::App* app, Flags* flags) {
@@ -114,6 +115,8 @@ void Describe(CLI::App* app, Flags* flags) {
   flags::DescribeStorage(app, &flags->node);
   flags::DescribeMembers(app, &flags->node);
   flags::DescribeTimes(app, &flags->node);
+  app->add_flag("--fast-reads", flags->fast_reads,
+                "confirm linearizable reads in one round trip where that is safe, as `serve` does");
   app->add_option("--bootstrap-delay-ms", flags->bootstrap_delay_ms,
                   "how long the first request that needs a leader waits before a new cluster is "
                   "bootstrapped")
@@ -185,6 +188,7 @@ stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
   stdio::StdioOptions options;
   options.server = flags::ServerOptionsOf(flags.node);
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
+  options.server.raft.fast_reads = flags.fast_reads;
   if (flags.maelstrom) {
     options.server.bootstrap_after = options.server.bootstrap_delay;
     options.server.raft.silent_until_contacted = true;

@@ -47,6 +47,10 @@ Launch LaunchOf(const server::Options& options, bool stock_replies) {
   if (!raft.learners.empty()) {
     args.insert(args.end(), {"--learners", absl::StrJoin(raft.learners, ",")});
   }
+  if (raft.fast_reads) args.emplace_back("--fast-reads");
+  if (!raft.preferred_leaders.empty()) {
+    args.insert(args.end(), {"--prefer-leader", absl::StrJoin(raft.preferred_leaders, ",")});
+  }
   const server::Options usual;
   number("--max-open-bytes", options.max_open_bytes, usual.max_open_bytes);
   number("--max-waiting-reads", options.max_waiting_reads, usual.max_waiting_reads);

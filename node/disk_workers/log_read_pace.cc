@@ -13,6 +13,13 @@ void LogReadPace::Answered(const server::LogEntries& found) {
   debts_[found.entries.back()->at.index] = {static_cast<double>(bytes)};
 }
 
+void LogReadPace::Sent(Index last, uint64_t plain, uint64_t sent) {
+  const auto debt = debts_.lower_bound(last);
+  if (debt == debts_.end()) return;
+  debt->second.plain += static_cast<double>(plain);
+  debt->second.sent += static_cast<double>(sent);
+}
+
 void LogReadPace::Apply(Time now, server::Output* out) {
   uint64_t written = 0;
   for (const server::Record& record : out->records) {
@@ -20,7 +27,8 @@ void LogReadPace::Apply(Time now, server::Output* out) {
   }
   for (auto& [last, debt] : debts_) {
     const double seconds = static_cast<double>((now - std::min(debt.as_of, now)).us) / 1e6;
-    debt.bytes -= static_cast<double>(written) + seconds * static_cast<double>(bytes_per_s_);
+    const double rate = static_cast<double>(bytes_per_s_) * debt.plain / debt.sent;
+    debt.bytes -= static_cast<double>(written) + seconds * rate;
     debt.as_of = now;
   }
   std::erase_if(debts_, [](const auto& debt) { return debt.second.bytes <= 0; });

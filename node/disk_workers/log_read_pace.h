@@ -18,6 +18,9 @@ class LogReadPace {
   explicit LogReadPace(uint64_t bytes_per_s) : bytes_per_s_(bytes_per_s) {}
 
   void Answered(const server::LogEntries& found);
+  // Entries up to `last` were compressed from `plain` to `sent` bytes. The rate is that on the
+  // wire.
+  void Sent(Index last, uint64_t plain, uint64_t sent);
   // Whether Apply has anything to do.
   bool active() const { return !debts_.empty(); }
   // Takes the reads that have to wait out of `out`, and adds those that have waited long enough.
@@ -28,6 +31,9 @@ class LogReadPace {
   struct Debt {
     double bytes = 0;
     Time as_of = Time::Never();
+    // Their quotient says how well these entries have compressed so far.
+    double plain = 1;
+    double sent = 1;
   };
 
   const uint64_t bytes_per_s_;

@@ -28,6 +28,14 @@ TEST_F(PacedLogReads, WaitUntilTheRateAllowsThem) {
   EXPECT_EQ(out_.log_reads.size(), 1u);
 }
 
+TEST_F(PacedLogReads, CountTheBytesAfterCompression) {
+  pace_.Sent(Index(7), 10'000, 1'000);
+  pace_.Apply(Time{90'000}, &out_);
+  EXPECT_TRUE(out_.log_reads.empty());
+  pace_.Apply(Time{110'000}, &out_);
+  EXPECT_EQ(out_.log_reads.size(), 1u);
+}
+
 TEST_F(PacedLogReads, KeepUpWithWritesThatAreFasterThanTheRate) {
   out_.records = {entry_};
   pace_.Apply(Time{1}, &out_);

@@ -60,6 +60,7 @@ class Workers {
   // Whether Submit has done work within the call whose results must be collected before anything
   // else happens.
   bool settling() const;
+  LogReadPace& pace() { return pace_; }
 
   // Not OK if the disk has failed. The node must stop then, and must not send anything that waits
   // for a Persisted that was not collected before.

@@ -121,6 +121,12 @@ void DescribeMembers(CLI::App* app, NodeFlags* flags) {
                   "promoted and demoted")
       ->delimiter(',')
       ->type_name("NAME,…");
+  app->add_option("--prefer-leader", flags->prefer_leader,
+                  "the voters that should lead, such as those near the clients. A leader that is "
+                  "not among them hands over to the first one that has kept up for 10 s. Give all "
+                  "nodes the same value")
+      ->delimiter(',')
+      ->type_name("NAME,…");
 }
 
 void DescribeTimes(CLI::App* app, NodeFlags* flags) {
@@ -253,6 +259,9 @@ server::Options ServerOptionsOf(const NodeFlags& flags) {
   for (NodeId& learner : learners) learner = std::string(Trimmed(learner));
   std::sort(learners.begin(), learners.end());
   learners.erase(std::unique(learners.begin(), learners.end()), learners.end());
+  for (const std::string& name : flags.prefer_leader) {
+    if (!Trimmed(name).empty()) options.raft.preferred_leaders.emplace_back(Trimmed(name));
+  }
   options.follower_wait = Duration::Millis(flags.follower_wait_ms);
   options.request_timeout = Duration::Millis(flags.request_timeout_ms);
   options.max_open_bytes = flags.max_open_bytes;

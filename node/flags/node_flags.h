@@ -30,6 +30,7 @@ struct NodeFlags {
   std::string join;  // a cluster id, or empty
   std::string readmit = "auto";
   std::vector<std::string> learners;
+  std::vector<std::string> prefer_leader;
   int64_t heartbeat_ms = 50;
   std::vector<int64_t> election_timeout_ms = {250, 500};
   int64_t follower_wait_ms = 100;

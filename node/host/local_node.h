@@ -84,13 +84,14 @@ class LocalNode final : private Ports {
   Time deadline() const { return host_->deadline(); }
 
   // Whether the disk has done something that TakeFromDisk should pass to the node. Check this
-  // before waiting for wake_fd() to become readable. REQUIRES, also for the next three: status() is
+  // before waiting for wake_fd() to become readable. REQUIRES, also for the next four: status() is
   // OK.
   bool disk_ready() const { return workers_->ready(); }
   int wake_fd() const { return workers_->wake_fd(); }
   void TakeFromDisk(Time now);
   // Whether records are on their way to the disk.
   bool disk_busy() const { return workers_->busy(); }
+  disk_workers::LogReadPace& log_read_pace() { return workers_->pace(); }
 
  private:
   void Make(storage::NodeStorage storage, Time now);

@@ -37,6 +37,11 @@ struct ServerNotices {
                          " could not write a snapshot of its state: the disk is full. The log "
                          "grows until there is room; free some space")};
   }
+  Notice operator()(const server::PreferredLeaderIsNoVoter& e) const {
+    return {Level::kWarning, absl::StrCat("--prefer-leader names ", e.name,
+                                          ", which is not a voter of this cluster. ", me,
+                                          " ignores that name until it is one")};
+  }
   Notice operator()(const server::OwnLogUnreadable& e) const {
     return {Level::kError, absl::StrCat(me, " cannot read its log from entry ", e.first.value(),
                                         " on, and sends a new snapshot instead: ", e.problem)};

@@ -135,6 +135,8 @@ std::vector<Case> MakeCases() {
   add(server::SnapshotNotWritten{}, Level::kWarning, "n1 could not write a snapshot of its state");
   add(server::SnapshotDamaged{Index(9), "too short"}, Level::kError,
       "the snapshot at index 9 that n1 was sent is damaged (too short)");
+  add(server::PreferredLeaderIsNoVoter{"n9"}, Level::kWarning,
+      "--prefer-leader names n9, which is not a voter");
   add(server::OwnLogUnreadable{Index(9), "it is damaged"}, Level::kError,
       "n1 cannot read its log from entry 9 on, and sends a new snapshot instead: it is damaged");
   add(server::OwnSnapshotDamaged{Index(9)}, Level::kError,

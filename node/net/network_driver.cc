@@ -140,6 +140,9 @@ void NetworkDriver::Serve(const Ports& ports) {
   context.on_note = [this](const NodeId& from, const std::string& text) {
     monitor_->HandleNote(from, text);
   };
+  context.on_catch_up = [this](Index last, size_t plain, size_t sent) {
+    if (node_->status().ok()) node_->log_read_pace().Sent(last, plain, sent);
+  };
   security_->Configure(&context);
   peers_ = std::make_unique<PeerPort>(PeerThreads{threads, threads_.back().get()},
                                       ports.peers.front().fd, std::move(context),

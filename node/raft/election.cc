@@ -108,7 +108,9 @@ void Raft::CountVotes(Time now) {
   const bool may_go_on = candidate.ballot != Ballot::kPreVote || MayCampaign();
   if (!may_go_on || !HasRoomToLead()) return StartElection(now);
   if (candidate.ballot == Ballot::kPreVote) return Campaign(now, Ballot::kElection);
+  const bool took_over = candidate.ballot == Ballot::kTransfer;
   BecomeLeader(now);
+  std::get<Leader>(role_).took_over = took_over;
 }
 
 void Raft::HandleRequestVote(Time now, const Header& header, const RequestVote& request) {
@@ -192,11 +194,13 @@ void Raft::CastVote(const Member& candidate) {
 
 // An election takes a round trip and two syncs. A vote says so even if it comes too late to count.
 void Raft::MeasureElection(Time now, const Vote& vote) {
-  const bool was_written = vote.ballot == Ballot::kElection || vote.ballot == Ballot::kTransfer;
+  const bool was_written = vote.ballot != Ballot::kPreVote;
   const bool is_own = own_election_.term && vote.asked_term == own_election_.term;
   if (!was_written || !is_own || own_election_.asked > now || !leader().empty()) return;
   const Duration sync = own_election_.asked - own_election_.began;
   timeouts_.RoundTripTook(now, now - sync - own_election_.asked);
+  // Later votes may come from nodes that were started later.
+  if (vote.ballot == Ballot::kBootstrap) own_election_ = {};
 }
 
 void Raft::HandleVote(Time now, const Header& header, const Vote& vote) {

@@ -82,6 +82,16 @@ struct RoundEcho {
   bool operator==(const RoundEcho&) const = default;
 };
 
+// A follower's state at the moment when it sent a question. With it, the leader may be able to
+// confirm a read without a round (docs/internals/consensus.md, a read index without a round).
+struct FollowerState {
+  Term term;
+  BootId leader_boot_id;
+  LogPosition last;
+  HistoryHash last_hash;
+  bool operator==(const FollowerState&) const = default;
+};
+
 struct Appended {
   Index match_index;  // up to here the follower has the leader's log on disk
   bool operator==(const Appended&) const = default;

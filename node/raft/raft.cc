@@ -161,6 +161,10 @@ void Raft::Receive(Time now, const Header& header, Body body) {
 }
 
 void Raft::PassDeadlines(Time now) {
+  if (leads() && ReadRoundDeadline() <= now) {
+    ConfirmReads(now);
+    if (deadline() > now) return;
+  }
   if (leads()) return PassLeaderDeadlines(now);
   if (deadline() <= now) PassElectionDeadline(now);
 }

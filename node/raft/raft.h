@@ -51,7 +51,8 @@ enum class Behavior : uint8_t {
   // peer's state is compared after it has connected.
   kRelease05,
   // A poll begins before the writes that arrive after it, and reports its progress before it fails.
-  // After a full disk, the freed space stays reserved for snapshots.
+  // After a full disk, the freed space stays reserved for snapshots. A founder that is
+  // silent_until_contacted measures the round trip.
   kRelease06,
   kNewest = kRelease06,
 };
@@ -102,6 +103,11 @@ struct Options {
   Behavior behavior = Behavior::kNewest;
   // Whether the entries that have left memory (Retention) are on a disk, which answers a LogRead.
   bool log_on_disk = false;
+  // Whether questions carry a FollowerState, and rounds for reads overlap. Both change the timing,
+  // which shows in users' transcripts.
+  bool fast_reads = false;
+  // The voters that should lead, the best one first. Empty if any voter will do.
+  std::vector<NodeId> preferred_leaders;
 };
 
 // For an owner whose snapshots are so far apart that the log between two does not stay in memory
@@ -209,6 +215,9 @@ class Raft {
   // Starts a linearizable read (ReadIndex, dissertation §6.4) and returns its id. A later
   // CollectReady names the id among the confirmed or the lost reads. Requires leads().
   uint64_t StartRead(Time now);
+  // The same for a question of `peer`, which Admit has just admitted. The confirmation holds only
+  // for reads that had arrived at the peer when it was in `state`.
+  uint64_t StartReadFor(Time now, const NodeId& peer, const FollowerState& state);
   // The read will be neither confirmed nor lost.
   void AbandonRead(uint64_t id);
   // Sends `peer` the entries that it lacks and the commit index, without waiting for a heartbeat.
@@ -323,6 +332,10 @@ class Raft {
   // Whether this node leads and hands its leadership over. It proposes nothing meanwhile, or the
   // next leader's log would never be complete.
   bool transfers() const;
+  // Whether this node leads because the previous leader handed over to it. Requires leads().
+  bool took_over() const { return std::get<Leader>(role_).took_over; }
+  // What a question to the leader may say about this node, if it is sent in this step.
+  std::optional<FollowerState> follower_state() const;
   // Whether this term's first entry is committed, and with it all entries of earlier terms. Until
   // then the leader does not know which of them are committed. Requires leads().
   bool term_has_begun() const { return commit_index_ >= std::get<Leader>(role_).no_op_index; }
@@ -545,6 +558,8 @@ class Raft {
   // reads.cc
   uint64_t ConfirmedRound() const;
   void BeginReadRound(Time now);
+  Time ReadRoundDeadline() const;
+  bool ConfirmsLeadership(const Member& sender, const FollowerState& state) const;
   void ConfirmReads(Time now);
 
   // transfer.cc
@@ -674,6 +689,7 @@ class Raft {
   // A candidate counts on this node's vote and cannot get it. Until there is a leader.
   bool blocks_election_ = false;
 
+  BootId leader_boot_id_;  // of the last AppendEntries; zero without Options::fast_reads
   uint64_t next_read_id_ = 1;
   std::vector<NodeId> catch_up_requests_;  // see SendCatchUp
   Ready ready_;

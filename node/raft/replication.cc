@@ -33,6 +33,7 @@ void Raft::HandleAppendEntries(Time now, const Header& header, AppendEntries& ap
     return;
   }
   if (!AcceptLeader(now, header, append.term)) return;
+  if (options_.fast_reads) leader_boot_id_ = append.boot_id;
   SkipCompacted(&append);
   const bool compacted = append.prev.index < log_.base().index;
   if (ContradictsCommitted(append.prev, append.prev_hash)) {

@@ -85,6 +85,8 @@ struct Leader {
   std::optional<Membership> wanted;
   std::deque<Index> last_at_heartbeats;  // the last index at each heartbeat of an election timeout
   std::map<NodeId, Time> readmitted;     // when each name was last given to another incarnation
+  Time may_overlap_at;  // from then on, a round for reads need not wait for the one before it
+  bool took_over = false;
 };
 
 }  // namespace tidemark::raft

@@ -130,7 +130,7 @@ Time Raft::deadline() const {
                  [](const Candidate& candidate) { return candidate.deadline; },
                  [this](const Leader& leader) {
                    return std::min(
-                       {leader.heartbeat_deadline,
+                       {leader.heartbeat_deadline, ReadRoundDeadline(),
                         leader.quorum_deadline ? *leader.quorum_deadline : QuorumDeadline(),
                         leader.transfer ? leader.transfer->deadline : Time::Never()});
                  }},

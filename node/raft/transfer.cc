@@ -28,13 +28,15 @@ bool Raft::TransferLeadership(Time now, const NodeId& to) {
 }
 
 // Returns the voter that has the most of this log, among those that follow this leader; only `to`
-// can be chosen if that is not empty. The one that has not taken over the last time is the last
-// choice: its state may differ from the others', or its disk may be full. Returns null if there is
-// none.
+// can be chosen if that is not empty. A preferred leader that keeps up comes first. The one that
+// has not taken over the last time is the last choice: its state may differ from the others', or
+// its disk may be full. Returns null if there is none.
 const Progress* Raft::ChooseSuccessor(Time now, const NodeId& to) const {
   const auto& leader = std::get<Leader>(role_);
   const auto rank = [&](const Progress& peer) {
-    return std::tuple(peer.peer() != leader.did_not_take_over, peer.match_index(),
+    const bool is_preferred =
+        std::ranges::count(options_.preferred_leaders, peer.peer().id) > 0 && HasCaughtUp(peer);
+    return std::tuple(peer.peer() != leader.did_not_take_over, is_preferred, peer.match_index(),
                       peer.last_followed());
   };
   const Progress* best = nullptr;

@@ -14,8 +14,8 @@
 namespace tidemark::recorder {
 
 // Returns the version of the messages in recordings of this format. The other fields that came with
-// a format go by that version, too.
-constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : (format == 4 ? 2 : 3); }
+// a format go by that version, too. A message of version 3 is one of version 4 as well.
+constexpr uint8_t PeerVersionOf(uint32_t format) { return format <= 3 ? 1 : (format == 4 ? 2 : 4); }
 
 class FieldWriter : public wire::MessageByteWriter<ByteEnd> {
  public:

@@ -88,10 +88,16 @@ struct ImpossibleOutcome {
   bool operator==(const ImpossibleOutcome&) const = default;
 };
 
-using Event =
-    std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten, SnapshotDamaged,
-                 OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
-                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged, OwnLogUnreadable>;
+// A name among the preferred leaders is not that of a voter.
+struct PreferredLeaderIsNoVoter {
+  NodeId name;
+  bool operator==(const PreferredLeaderIsNoVoter&) const = default;
+};
+
+using Event = std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten,
+                           SnapshotDamaged, OpeningForgotten, PeerStateDiffers, StateDiffers,
+                           NoMajorityOfStates, MajorityOfStates, ImpossibleOutcome,
+                           OwnSnapshotDamaged, OwnLogUnreadable, PreferredLeaderIsNoVoter>;
 
 }  // namespace tidemark::server
 

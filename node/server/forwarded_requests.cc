@@ -221,7 +221,8 @@ void ForwardedRequests::StartRead(const Requester& requester, ReadAsk ask) {
   TM_ASSERT(node_.leads());
   ForgetGivenUp();
   waiting_.insert(requester);
-  reads_.Add(read_index_.Start(), node_.NewExpiry(), Unconfirmed{{}, requester, std::move(ask)});
+  const uint64_t read_id = read_index_.StartFor(requester.node, ask);
+  reads_.Add(read_id, node_.NewExpiry(), Unconfirmed{{}, requester, std::move(ask)});
 }
 
 // A leader that cannot commit the first entry of its term answers nothing. It must not keep

@@ -36,6 +36,7 @@ struct ForwardRead {
   // One of these may stand in the place of the key. The leader does not wait for a change.
   std::optional<protocol::Selection> scan;
   std::optional<protocol::Watch> watch;
+  std::optional<raft::FollowerState> follower;  // set by PeerPort
 
   bool needs_level_2() const { return meta || max_staleness || scan || watch; }
   bool operator==(const ForwardRead&) const = default;
@@ -43,6 +44,7 @@ struct ForwardRead {
 // Asks the leader to confirm that it leads, and for its commit index (ReadIndex, dissertation
 // §6.4).
 struct ReadIndexRequest {
+  std::optional<raft::FollowerState> follower;  // set by PeerPort
   bool operator==(const ReadIndexRequest&) const = default;
 };
 // Asks the leader to send missing entries, because reads wait for them; the highest index that they

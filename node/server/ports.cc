@@ -46,6 +46,14 @@ void ReplyPort::Reply(ClientRef&& to, ReplyBody&& body,
 
 void PeerPort::Send(const NodeId& peer, StateHash hash) { SendBody(peer, hash); }
 void PeerPort::Send(const NodeId& peer, Question&& question) {
+  if (auto* const request = std::get_if<ReadIndexRequest>(&question.ask)) {
+    request->follower = raft_->follower_state();
+  }
+  // The bound of a watch counts back from its reply, not from the moment when it was asked.
+  auto* const read = std::get_if<ForwardRead>(&question.ask);
+  if (read != nullptr && read->max_staleness && !read->watch) {
+    read->follower = raft_->follower_state();
+  }
   SendBody(peer, std::move(question));
 }
 void PeerPort::Send(const NodeId& peer, server::Answer&& answer) {

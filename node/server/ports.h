@@ -121,6 +121,14 @@ class ReadIndexPort {
   // Starts a read and returns its id. The server later learns that the read with this id was
   // confirmed or lost.
   uint64_t Start() { return consensus_->Change()->StartRead(node_->now()); }
+  // The same for the question of `peer` that is being handled.
+  template <typename... Asks>
+  uint64_t StartFor(const NodeId& peer, const std::variant<Asks...>& ask) {
+    std::optional<raft::FollowerState> state;
+    if (const auto* const request = std::get_if<ReadIndexRequest>(&ask)) state = request->follower;
+    if (const auto* const read = std::get_if<ForwardRead>(&ask)) state = read->follower;
+    return state ? consensus_->Change()->StartReadFor(node_->now(), peer, *state) : Start();
+  }
   // Forgets the read, because nobody waits for it any more.
   void Abandon(uint64_t id) { consensus_->Change()->AbandonRead(id); }
 

@@ -184,6 +184,7 @@ void Server::PassDeadlines() {
   if (ryw_reads_.deadline() <= now) ryw_reads_.PassDeadlines();
   if (freshness_.deadline() <= now) freshness_.PassDeadlines();
   if (transfers_.deadline() <= now) transfers_.PassDeadlines();
+  if (preferred_leader_.deadline() <= now) preferred_leader_.PassDeadlines();
   if (backups_.deadline() <= now) backups_.Expire(now);
   if (gate_.deadline() <= now) gate_.Expire(now);
   if (state_check_.deadline() <= now) state_check_.PassDeadlines();
@@ -297,6 +298,7 @@ bool Server::UpdateLeadership() {
   freshness_.LeaderChanged();
   ryw_reads_.LeaderChanged();
   transfers_.LeaderChanged();
+  preferred_leader_.LeaderChanged();
   return true;
 }
 
@@ -346,7 +348,8 @@ Time Server::Deadline() const {
   return Earliest(raft_.deadline(), writes_.deadline(), reads_.deadline(), ryw_reads_.deadline(),
                   freshness_.deadline(), transfers_.deadline(), backups_.deadline(),
                   gate_.deadline(), state_check_.deadline(), ticker_.deadline(),
-                  snapshots_.deadline(), feeds_.deadline(), bootstrap_at_);
+                  snapshots_.deadline(), feeds_.deadline(), preferred_leader_.deadline(),
+                  bootstrap_at_);
 }
 
 }  // namespace tidemark::server

@@ -20,6 +20,7 @@
 #include "node/server/invariants.h"
 #include "node/server/io.h"
 #include "node/server/members/pending_transfers.h"
+#include "node/server/members/preferred_leader.h"
 #include "node/server/node_view.h"
 #include "node/server/options.h"
 #include "node/server/ports.h"
@@ -232,6 +233,7 @@ class Server {
   SnapshotTaker snapshots_;
   StateCheck state_check_;
   Ticker ticker_{&node_, &log_};
+  PreferredLeader preferred_leader_{&node_, &log_, &events_};
   PendingBackups backups_{&node_, &clients_, &freshness_, &out_};
   SessionGate gate_{&node_, &clients_, &freshness_};
   Feeds feeds_{raft_.self().id, &node_, &history_, clients_, &freshness_};

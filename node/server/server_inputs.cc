@@ -24,6 +24,7 @@ bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room&
 
 void Server::Handle(PeerConnected& connected) {
   state_check_.Connected(connected.peer.node.id);
+  preferred_leader_.Connected(connected.peer.node.id);
   consensus_.Change()->Connected(std::move(connected.peer));
 }
 

@@ -169,6 +169,9 @@ void AddExploreCommand(CLI::App* app, int* exit_status) {
       ->add_option("--batch", arguments->world.entries_per_message,
                    "The most entries in one AppendEntries message [1]")
       ->check(AtLeast(1));
+  explore->add_flag(
+      "--fast-reads", arguments->world.fast_reads,
+      "Let the read also arrive at a follower, which may be answered without a round");
   explore->add_flag("--instant-disks", arguments->world.instant_disks,
                     "Let disks finish each write within the step that begins it");
   explore->add_flag(

@@ -27,6 +27,8 @@ enum class Action : uint8_t {
               // each
   kBootstrap,
   kTransfer,  // hands its leadership over; argument: the node that is to take over
+  kAsk,       // a follower sends its leader a question for a read
+  kAnswer,    // that question arrives; argument: the number of the follower as it was then
 };
 
 struct Event {

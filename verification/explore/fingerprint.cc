@@ -60,8 +60,8 @@ void raft::StateView::Add(const Raft& raft) {
                readable_base, log_unreadable, kept_snapshots, incoming, installing, room,
                command_filter, quarantined, contradicted, lost, removed_at, was_up_to_date,
                reported_unlisted, reported_leader, bootstrap_answers, refused_terms, refused_entry,
-               refuted_term, timeouts, own_election, yielded_in, blocks_election, next_read_id,
-               catch_up_requests, ready, last_checked] = raft;
+               refuted_term, timeouts, own_election, yielded_in, blocks_election, leader_boot_id,
+               next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(retention.resident_bytes == 0 && !options.log_on_disk);
@@ -74,6 +74,7 @@ void raft::StateView::Add(const Raft& raft) {
       .Add(durable_index)
       .Add(adopted_cluster)
       .Add(next_read_id);
+  if (leader_boot_id) digest->Add(leader_boot_id);
   digest->Add(uint64_t{incarnations.size()});
   for (const auto& [id, incarnation] : incarnations) {
     digest->Add(std::string_view(id)).Add(incarnation);
@@ -134,11 +135,14 @@ void raft::StateView::Add(const Candidate& role) const {
       .Add(votes);
 }
 
-// No disk is ever full here, so it does not matter when the leader may leave a full one.
+// No disk is ever full here, so it does not matter when the leader may leave a full one. Only a
+// server asks whether it took over.
 void raft::StateView::Add(const Leader& role) const {
   const auto& [no_op_index, rounds, heartbeat_deadline, timeout, quorum_deadline, peers, reads,
                own_disk, former, transfer, did_not_take_over, may_ask_again_at,
-               may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted] = role;
+               may_leave_full_disk_at, wanted, last_at_heartbeats, readmitted, may_overlap_at,
+               took_over] = role;
+  if (may_overlap_at > now) digest->Add(Distance(now, may_overlap_at));
   if (members_change) AddChanges(role);
   digest->Add(no_op_index).Add(DistanceAhead(now, heartbeat_deadline));
   Add(rounds);

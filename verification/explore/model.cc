@@ -75,7 +75,7 @@ bool Delivers(Action action) {
 // Applies `event` to `node`, for which `options` hold. Crashes, wipes and whole elections are
 // handled elsewhere, since they are more than one step of a node.
 void Happen(Event event, const WorldOptions& options, const InternTable<KnownMessage>& messages,
-            Node* node, StepOutput* out) {
+            const InternTable<KnownNode>& nodes, Node* node, StepOutput* out) {
   switch (event.action) {
     case Action::kDeliver:
       return node->Deliver(messages[event.argument].message, out);
@@ -98,6 +98,10 @@ void Happen(Event event, const WorldOptions& options, const InternTable<KnownMes
       return node->Propose(ChangeCommand(event.argument, options.changes[event.argument]), out);
     case Action::kRead:
       return node->Read(out);
+    case Action::kAsk:
+      return;  // the question is kept in the world's past
+    case Action::kAnswer:
+      return node->ReadFor(*nodes[event.argument].node, out);
     case Action::kCampaign:
       return node->Campaign(out);
     case Action::kBootstrap:
@@ -165,7 +169,7 @@ Step Model::Run(const Node& before, Event event) {
     after->Start(&out);
   } else {
     after = std::make_unique<Node>(before);
-    Happen(event, options_, messages_, after.get(), &out);
+    Happen(event, options_, messages_, nodes_, after.get(), &out);
   }
   Step step;
   const Happened happened{event.action, DeliveredBy(event)};

@@ -18,6 +18,7 @@ raft::Options RaftOptions(size_t number, const WorldOptions& options) {
   raft::Options out;
   out.max_entries_per_message = options.entries_per_message;
   out.may_bootstrap = number < options.Founders();
+  out.fast_reads = options.fast_reads;
   // Waiting longer would only need more steps.
   out.heartbeats_to_catch_up = 1;
   out.readmit_interval = Duration();
@@ -159,6 +160,15 @@ void Node::Propose(raft::Payload command, StepOutput* out) {
 void Node::Read(StepOutput* out) {
   Reseed();
   raft_.StartRead(now_);
+  Finish(out);
+}
+
+void Node::ReadFor(const Node& follower, StepOutput* out) {
+  Reseed();
+  const raft::Header header = follower.raft().HeaderFor(NameOf(number_));
+  if (raft_.Admit(now_, header, nullptr) == raft::Admission::kAdmitted) {
+    raft_.StartReadFor(now_, header.from.id, *follower.raft().follower_state());
+  }
   Finish(out);
 }
 

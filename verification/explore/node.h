@@ -66,10 +66,11 @@ class Node {
   // Times out, twice if the node leads, and is granted every pre-vote at once. Pre-votes promise
   // nothing, so no rule depends on who grants them.
   void Campaign(StepOutput* out);
-  // The next four require raft().leads(), and Propose that it does not hand its leadership over.
+  // The next five require raft().leads(), and Propose that it does not hand its leadership over.
   void Heartbeat(StepOutput* out);
   void Propose(raft::Payload command, StepOutput* out);
   void Read(StepOutput* out);
+  void ReadFor(const Node& follower, StepOutput* out);
   void Transfer(size_t to, StepOutput* out);
   // The disk finishes the oldest step that it has not stored yet. REQUIRES: pending_steps() > 0.
   void Sync(StepOutput* out);

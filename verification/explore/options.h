@@ -92,6 +92,8 @@ struct WorldOptions {
   std::vector<protocol::ChangeMember> changes = {};  // what operators may ask for
   // The names of rules that are not checked, to see what breaking them leads to.
   std::vector<std::string> unchecked = {};
+  // A read may also arrive at a follower, whose question carries its raft::FollowerState.
+  bool fast_reads = false;
 
   size_t Founders() const { return founders > 0 ? founders : nodes; }
   bool Checks(std::string_view rule) const {

@@ -136,6 +136,7 @@ Broken CheckReads(const Step& step, const Past& past) {
 uint64_t Past::Fingerprint() const {
   Digest digest;
   digest.Add(uint64_t{asked_at}).Add(uint64_t{committed.size()});
+  if (asker) digest.Add(asker_fingerprint);
   for (const auto& [chain, term] : committed) digest.Add(chain).Add(term);
   for (const auto& [term, leader] : leaders) digest.Add(term).Add(uint64_t{leader});
   digest.Add(deciders == nullptr ? 0 : deciders->fingerprint);

@@ -38,6 +38,9 @@ struct Past {
   std::vector<Committed> committed;  // from index 1 on
   std::vector<std::pair<Term, size_t>> leaders;
   size_t asked_at = 0;  // how much was committed when the last read began
+  // While a question is on its way: the follower as it was when it asked.
+  std::optional<uint32_t> asker;
+  uint64_t asker_fingerprint = 0;
   // These point to what the model knows for ever:
   const QuorumRule* deciders = nullptr;  // who decided that the last of `committed` is
   std::vector<const KnownNode*> former;  // nodes that have lost their disks, as they were before

@@ -81,6 +81,12 @@ WorldOptions Readmitted() {
   return world;
 }
 
+WorldOptions WithFastRead(WorldOptions world) {
+  world.fast_reads = true;
+  world.budgets.Set(Budget::kReads, 1);
+  return world;
+}
+
 }  // namespace
 
 std::vector<Search> Searches() {
@@ -88,6 +94,15 @@ std::vector<Search> Searches() {
       {"stale_read", Held("reelected"), 10, {"Read index"}},
       {"restarted_leader", Held("restarted_and_reelected"), 10, {"Read index"}},
       {"put_back", PutBack(), 10, {"Read index"}},
+      {"follower_read",
+       WithFastRead(Short("bootstrapped", {{Budget::kWrites, 1}, {Budget::kElections, 1}})),
+       9,
+       {"Read index"}},
+      {"learner_read",
+       WithFastRead(Changing("asked", 4, {"promote:n4", "demote:n3"},
+                             {{Budget::kHeartbeats, 1}, {Budget::kElections, 1}})),
+       7,
+       {"Read index"}},
       {"late_answer",
        Short("heartbeats", {{Budget::kLateAnswers, 1}, {Budget::kElections, 1}}),
        8,

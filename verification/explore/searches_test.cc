@@ -40,6 +40,8 @@ void FindsNothingFrom(const char* start, const char* name) {
 TEST(Searches, StaleRead) { FindsNothing("stale_read"); }
 TEST(Searches, RestartedLeader) { FindsNothing("restarted_leader"); }
 TEST(Searches, PutBack) { FindsNothing("put_back"); }
+TEST(Searches, FollowerRead) { FindsNothing("follower_read"); }
+TEST(Searches, LearnerRead) { FindsNothing("learner_read"); }
 TEST(Searches, LateAnswer) { FindsNothing("late_answer"); }
 TEST(Searches, HalfBootstrapped) { FindsNothing("half_bootstrapped"); }
 TEST(Searches, Stranger) { FindsNothing("stranger"); }

@@ -79,7 +79,19 @@ class Branching {
     }
     if (!Spend(n, Budget::kWipes, {Action::kWipe})) return false;
     if (node.log.empty() && !Spend(n, Budget::kRequests, {Action::kBootstrap})) return false;
-    return !node.leads || Lead(n);
+    return node.leads ? Lead(n) && Answer(n) : Ask(n);
+  }
+
+  bool Ask(size_t n) {
+    if (!world_store_.model_.options().fast_reads) return true;
+    const raft::Raft& raft = world_store_.model_.node(world_.nodes[n]).node->raft();
+    return !raft.follower_state() || Spend(n, Budget::kReads, {Action::kAsk});
+  }
+
+  bool Answer(size_t n) {
+    const std::optional<uint32_t> asker = world_store_.pasts_[world_.past].past.asker;
+    if (!asker || world_store_.model_.node(*asker).node->raft().leader() != NameOf(n)) return true;
+    return Free(n, {Action::kAnswer, *asker});
   }
 
   bool Lead(size_t n) {

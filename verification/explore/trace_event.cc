@@ -50,6 +50,10 @@ std::string WorldStore::TextOf(const TraceEvent& trace_event) const {
                     explore::TextOf(model_.options().changes[trace_event.event.argument]), then);
     case Action::kRead:
       return Concat(name, " is asked for a read index", then);
+    case Action::kAsk:
+      return Concat(name, " gets a read, and asks its leader", then);
+    case Action::kAnswer:
+      return Concat(name, " gets that question", then);
     case Action::kCrash:
       return Concat(name, " crashes and restarts; of the records that its disk was storing, ",
                     trace_event.event.argument, " survive", then);

@@ -34,7 +34,13 @@ void WorldStore::TakeStep(size_t node, Event event, Successor* next) {
     next->violation = *step.violation;
     return;
   }
-  const bool asks = event.action == Action::kRead;
+  if (event.action == Action::kAsk || event.action == Action::kAnswer) {
+    Past past = pasts_[world.past].past;
+    past.asker = event.action == Action::kAsk ? std::optional(before) : std::nullopt;
+    past.asker_fingerprint = model_.node(before).fingerprint;
+    world.past = Add(std::move(past));
+  }
+  const bool asks = event.action == Action::kRead || event.action == Action::kAsk;
   if (asks || Matters(model_.node(before), model_.node(step.node), step)) {
     Settle(node, model_.node(before), step, asks, &world, &next->violation);
   }

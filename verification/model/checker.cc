@@ -41,6 +41,7 @@ uint64_t HashOf(const State& state, bool swap) {
   }
   Question question = state.question;
   question.leader = name(question.leader);
+  question.from = name(question.from);
   hash = HashOf(hash, question);
   hash = Mix(hash,
              state.writes | state.restarts << 8 | state.acknowledged << 16 | state.committed << 24);

@@ -74,6 +74,34 @@ class Rules {
     Answer(leader);
   }
 
+  void SendQuestion(size_t follower) {
+    const Node& node = state_.nodes[follower];
+    state_.question = {.state = Question::kInFlight,
+                       .acknowledged = state_.acknowledged,
+                       .token = state_.committed,
+                       .from = static_cast<uint8_t>(follower),
+                       .term = node.term,
+                       .log = node.log};
+  }
+
+  // The leader and the follower are a quorum. Returns false if the question needs a round.
+  bool AnswerAtOnce(size_t leader) {
+    const Node& node = state_.nodes[leader];
+    Question question = state_.question;
+    if (question.from == leader) return false;
+    const bool follows = question.term == node.term && node.log.BeginsWith(question.log);
+    if (!follows && without_ != Without::kSendersState) return false;
+    const bool lost_entries = question.log.size < node.match[question.from];
+    if (lost_entries && without_ != Without::kAcknowledged) return false;
+    if (node.commit < node.no_op_index && without_ != Without::kNoOp) return false;
+    if (without_ == Without::kNewQuestion) {
+      question.acknowledged = state_.acknowledged;
+      question.token = state_.committed;
+    }
+    Judge(node, question);
+    return true;
+  }
+
   void Restart(size_t n) {
     Node& node = state_.nodes[n];
     StopLeading(n);
@@ -208,6 +236,11 @@ class Rules {
         static_cast<size_t>(std::count_if(node.acked_round.begin(), node.acked_round.end(),
                                           [&](uint8_t round) { return round >= question.round; }));
     if (followed + 1 < kQuorum || node.commit < question.read_index) return;
+    Judge(node, question);
+  }
+
+  // Ends the question with an answer from the commit index of `node`.
+  void Judge(const Node& node, const Question& question) {
     state_.question = {.state = Question::kOver};
     const uint8_t write = question.acknowledged;
     if (asks_ == Asks::kToken && node.commit < question.token) {
@@ -307,6 +340,21 @@ State PutBack() {
   return state;
 }
 
+State FollowerRolledBack() {
+  State state = Bootstrapped();
+  Node& n1 = state.nodes[0];
+  Append(&n1.log, {1, 0});
+  n1.commit = 2;
+  n1.match = {0, 2, 2};
+  Node& n2 = state.nodes[1];
+  n2 = {.term = 2, .voted_for = 2, .commit = 4, .log = n1.log};
+  Append(&n2.log, {2, 0});
+  Append(&n2.log, {2, 1});
+  state.writes = 1;
+  state.acknowledged = state.committed = 4;
+  return state;
+}
+
 void ForEachStep(const State& state, const Bounds& bounds, Without without, const Visit& visit) {
   // The search need not go on after the question is answered: whatever happens then also happens in
   // executions without the question.
@@ -335,7 +383,13 @@ void ForEachStep(const State& state, const Bounds& bounds, Without without, cons
       if (voter == n || !MayLead(state, n, bounds)) continue;
       take({Step::kElect, n, voter}, [&](Rules* r) { return r->Elect(n, voter); });
     }
+    if (node.leads == 0 && bounds.at_follower && state.question.state == Question::kNotAsked) {
+      take({Step::kSendQuestion, n}, always([&](Rules* r) { r->SendQuestion(n); }));
+    }
     if (node.leads == 0) continue;
+    if (state.question.state == Question::kInFlight) {
+      take({Step::kAsk, n}, [&](Rules* r) { return r->AnswerAtOnce(n); });
+    }
     if (state.restarts < bounds.restarts) {
       take({Step::kRestart, n}, always([&](Rules* r) { r->Restart(n); }));
     }
@@ -346,7 +400,7 @@ void ForEachStep(const State& state, const Bounds& bounds, Without without, cons
       take({Step::kWrite, n}, always([&](Rules* r) { r->Write(n); }));
     }
     const bool may_ask = without == Without::kNewRound || node.round < bounds.rounds;
-    if (state.question.state == Question::kNotAsked && may_ask) {
+    if (state.question.state == Question::kNotAsked && may_ask && !bounds.at_follower) {
       take({Step::kAsk, n}, always([&](Rules* r) { r->Ask(n); }));
     }
   }

@@ -31,6 +31,10 @@ enum class Without {
   kAnswererTerm,  // … for any term of the node that answers
   kNewRound,      // the round that is already under way confirms a question too
   kNoOp,          // a question is answered by the commit index, even below the term's first entry
+  // The next three are rules for a follower's question, which is answered without a round.
+  kNewQuestion,   // the answer also counts for a read that arrived after the question was sent
+  kSendersState,  // neither the sender's term nor its log is compared with the leader's
+  kAcknowledged,  // the sender may lack entries that it has acknowledged
 };
 
 // The question that is asked, once in an execution: a read, or whether the index of a token exists.
@@ -44,6 +48,9 @@ struct Bounds {
   uint8_t rounds = 2;  // in each term
   uint8_t writes = 1;
   uint8_t restarts = 1;
+  // A follower asks, and gets an answer without a round or none. A round would only do what it does
+  // for a question that is asked at the leader at that later moment.
+  bool at_follower = false;
 };
 
 struct Entry {
@@ -98,13 +105,17 @@ struct Message {
 // A client's read at a leader, or a follower's question about a token. Both wait for the same
 // conditions.
 struct Question {
-  enum : uint8_t { kNotAsked, kWaits, kOver } state = kNotAsked;
+  enum : uint8_t { kNotAsked, kWaits, kOver, kInFlight } state = kNotAsked;
   uint8_t leader = 0;
   uint8_t round = 0;
   uint8_t read_index = 0;
   // The index of the write if it had been acknowledged when this was asked; else 0.
   uint8_t acknowledged = 0;
   uint8_t token = 0;
+  // While a follower's question is in flight: that node, and its state when it asked.
+  uint8_t from = 0;
+  uint8_t term = 0;
+  Log log;
 };
 
 struct State {
@@ -119,12 +130,13 @@ struct State {
 
 struct Step {
   enum Kind {
-    kElect,      // node a is elected by node b
-    kHeartbeat,  // leader a begins a round
-    kWrite,      // at leader a
-    kAsk,        // at leader a
-    kRestart,    // node a
-    kDeliver,    // the message at position a of `in_flight`
+    kElect,         // node a is elected by node b
+    kHeartbeat,     // leader a begins a round
+    kWrite,         // at leader a
+    kAsk,           // at leader a
+    kRestart,       // node a
+    kDeliver,       // the message at position a of `in_flight`
+    kSendQuestion,  // follower a
   } kind = kElect;
   size_t a = 0;
   size_t b = 0;
@@ -139,6 +151,9 @@ State Bootstrapped();
 // term 1. The others had elected it, and its heartbeats to them are under way, but its entry of
 // term 2 reached no other node.
 State PutBack();
+// Returns a state in which n3 has elected n2, they have committed the write, and n3's disk was then
+// rolled back to before its last acknowledgement to n1. n1 still leads in term 1.
+State FollowerRolledBack();
 
 // Calls `visit` for every step that is possible next. `broken` is the part of the theorem that the
 // step breaks, or null.

@@ -75,5 +75,24 @@ TEST(Rules, WhatTheTermBeginsWith) {
   EXPECT_EQ(StepsToBreak(Bootstrapped(), WithTerms(kReads, 2), Without::kNoOp), 6u);
 }
 
+constexpr Bounds kFollowerReads{.terms = 2, .rounds = 1, .at_follower = true};
+constexpr Bounds kFollowerTokens{
+    .asks = Asks::kToken, .rounds = 1, .writes = 0, .at_follower = true};
+
+TEST(AnswersWithoutARound, AreTrueAndNeedEachRule) {
+  for (const Bounds& bounds : {kFollowerReads, kFollowerTokens}) {
+    EXPECT_EQ(StepsToBreak(Bootstrapped(), bounds, Without::kNothing), 0u);
+    for (const Without rule : {Without::kNewQuestion, Without::kSendersState, Without::kNoOp}) {
+      EXPECT_GT(StepsToBreak(Bootstrapped(), bounds, rule), 0u) << static_cast<int>(rule);
+    }
+  }
+}
+
+TEST(AnswersWithoutARound, NeedASenderThatHasWhatItAcknowledged) {
+  const Bounds bounds{.terms = 1, .at_follower = true};
+  EXPECT_EQ(StepsToBreak(FollowerRolledBack(), bounds, Without::kNothing), 0u);
+  EXPECT_EQ(StepsToBreak(FollowerRolledBack(), bounds, Without::kAcknowledged), 2u);
+}
+
 }  // namespace
 }  // namespace tidemark::model

@@ -30,6 +30,8 @@ std::string TextOf(const State& before, const Step& step) {
       return Name(step.a) + " gets the write";
     case Step::kAsk:
       return Name(step.a) + " gets the question";
+    case Step::kSendQuestion:
+      return Name(step.a) + " sends the question";
     case Step::kRestart:
       return Name(step.a) + " restarts";
     case Step::kDeliver:

@@ -137,6 +137,7 @@ switched_sources(
         "//node/server:reads/pending_reads.cc",
         "//node/server:reads/pending_ryw_reads.cc",
         "//node/server:members/pending_transfers.cc",
+        "//node/server:members/preferred_leader.cc",
         "//node/server:writes/pending_writes.cc",
         "//node/server:ports.cc",
         "//node/server:reads/proof.cc",

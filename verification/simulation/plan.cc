@@ -217,6 +217,8 @@ Plan DrawPlan(const Settings& settings) {
   DrawStore(settings, &plan);
   DrawGreedyReaders(settings, &plan);
   DrawReplicas(settings, &plan);
+  // `serve` always has them, and a node on stdin only with a flag.
+  plan.options.raft.fast_reads = ChancePercent(&random, 80);
   plan.options.raft.limits.line = storage::MaxLineBytesFor({plan.segment_bytes});
   return plan;
 }

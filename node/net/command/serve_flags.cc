@@ -294,8 +294,10 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
+  options->server.raft.fast_reads = true;
   options->server.keep_fresh = kAlwaysKeptFresh;
-  if (options->http.stale_if_error && options->http.max_staleness > Duration()) {
+  // Otherwise the first token read after a quiet time would wait for the leader.
+  if (options->http.max_staleness > Duration()) {
     options->server.keep_fresh = std::min(kAlwaysKeptFresh, options->http.max_staleness);
   }
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;

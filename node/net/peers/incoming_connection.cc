@@ -43,7 +43,7 @@ void IncomingConnection::OnBytes(std::string_view bytes) {
   const size_t received = bytes.size();
   if (!peer_ && !bytes.empty()) ReadHello(&bytes);
   while (id_ && !bytes.empty() && ReadFrame(&bytes)) continue;
-  const size_t decoded = received - bytes.size();
+  const size_t decoded = received - bytes.size() + std::exchange(decompressed_bytes_, 0);
   if (bytes.empty()) {
     std::string().swap(partial_);
   } else if (continues) {
@@ -111,7 +111,7 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
     bytes->remove_prefix(*length);
     return true;
   }
-  absl::StatusOr<server::PeerMessage> message = context_->frames.decode(bytes->substr(0, *length));
+  absl::StatusOr<server::PeerMessage> message = Decode(bytes->substr(0, *length));
   bytes->remove_prefix(*length);
   if (!message.ok()) {
     Close(std::string(message.status().message()));
@@ -124,6 +124,15 @@ bool IncomingConnection::ReadFrame(std::string_view* bytes) {
   }
   messages_.emplace_back(*std::move(message));
   return true;
+}
+
+absl::StatusOr<server::PeerMessage> IncomingConnection::Decode(std::string_view frame) {
+  if (!wire::IsCompressed(frame)) return context_->frames.decode(frame);
+  const absl::StatusOr<std::string> inner =
+      wire::DecompressFrame(frame, context_->limits->max_frame_bytes());
+  if (!inner.ok()) return inner.status();
+  decompressed_bytes_ += inner->size();
+  return context_->frames.decode(*inner);
 }
 
 // The mailbox has no limit for tasks, and a note may be lost.

@@ -45,6 +45,7 @@ class IncomingConnection final : public Connection {
   // could read nothing, because the frame is not complete yet or the connection is closed.
   void ReadHello(std::string_view* bytes);
   bool ReadFrame(std::string_view* bytes);
+  absl::StatusOr<server::PeerMessage> Decode(std::string_view frame);
   void PassOn(std::string_view note);
 
   const PeerContext* const context_;
@@ -55,7 +56,8 @@ class IncomingConnection final : public Connection {
   ConnectionId id_;             // zero until that is accepted
   std::string partial_;         // the beginning of an incomplete hello or frame
   std::vector<server::Input> messages_;
-  int notes_ = 0;  // since the last CheckTimeouts
+  size_t decompressed_bytes_ = 0;  // of `messages_`
+  int notes_ = 0;                  // since the last CheckTimeouts
 };
 
 }  // namespace tidemark::net

@@ -20,6 +20,12 @@ constexpr size_t kAhead = size_t{64} << 10;
 // What the system has accepted cannot be overtaken any more.
 constexpr size_t kAheadInSystem = size_t{256} << 10;
 
+// Shorter frames gain little, and longer ones would hold up the other connections of this thread.
+constexpr size_t kMinCompressed = size_t{4} << 10;
+constexpr size_t kMaxCompressed = size_t{4} << 20;
+// So many frames are left alone after one that did not compress.
+constexpr int kFramesBetweenTries = 7;
+
 // Returns which question or answer this is; nullopt for messages that never wait.
 std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
   using Id = std::optional<ExchangeId>;
@@ -92,8 +98,29 @@ void OutgoingConnection::SendNote(std::string_view text, uint8_t version) {
 
 bool OutgoingConnection::SendNow(const server::PeerMessage& message, uint8_t version) {
   if (unsent_bytes() > context_->options.max_unsent_bytes) return false;
+  const size_t begin = out()->size();
   context_->frames.append(message, version, out());
+  const auto* const append =
+      std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
+  if (append == nullptr || out()->size() - begin < kMinCompressed) return true;
+  // No write waits for entries that are committed already, so only these are worth the time.
+  const Index last = append->prev.index.Plus(append->entries.size());
+  if (last <= append->commit_index) CompressCatchUp(begin, last, version);
   return true;
+}
+
+void OutgoingConnection::CompressCatchUp(size_t begin, Index last, uint8_t version) {
+  const size_t plain = out()->size() - begin;
+  if (frames_until_compression_ > 0) {
+    --frames_until_compression_;
+  } else if (version >= wire::kFirstVersionWithCompression && plain <= kMaxCompressed &&
+             !wire::CompressFrame(begin, out())) {
+    frames_until_compression_ = kFramesBetweenTries;
+  }
+  if (!context_->on_catch_up) return;
+  context_->core->Put([context = context_, last, plain, sent = out()->size() - begin] {
+    context->on_catch_up(last, plain, sent);
+  });
 }
 
 // A node repeats a question that is not answered in time. If its first copy still waits here, or

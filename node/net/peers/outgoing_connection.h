@@ -41,6 +41,8 @@ class OutgoingConnection final : public Connection {
   // These return false if the peer has too much to read, so that the message is dropped.
   bool SendNow(const server::PeerMessage& message, uint8_t version);
   bool SendLater(const ExchangeId& id, const server::PeerMessage& message, uint8_t version);
+  // For the frame from `begin` on, whose entries up to `last` bring a peer up to date.
+  void CompressCatchUp(size_t begin, Index last, uint8_t version);
   // Sends what waits as long as the peer has little to read.
   void SendWaiting();
 
@@ -49,6 +51,7 @@ class OutgoingConnection final : public Connection {
   std::string received_;  // the beginning of the peer's hello
   bool answered_ = false;
   WaitingFrames waiting_;
+  int frames_until_compression_ = 0;
   uint64_t flushes_ = 0;  // by Send
 };
 

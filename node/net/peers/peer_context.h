@@ -89,6 +89,9 @@ struct PeerContext {
 
   // Is called by the core with each note (wire/peer/frame.h). May be null.
   std::function<void(const NodeId& from, const std::string& text)> on_note;
+  // Is called by the core when committed entries up to `last` were sent, with the size of their
+  // frame before and after compression. May be null.
+  std::function<void(Index last, size_t plain, size_t sent)> on_catch_up;
 
   // PeerPort sets these, the last two from its LinkOptions.
   PeerEvents* events = nullptr;

@@ -10,6 +10,7 @@
 #include "common/testing/await.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "node/kv/commands/command_bytes.h"
 #include "node/net/testing/next_release.h"
 #include "node/net/testing/peer_node.h"
 #include "node/wire/peer/frame.h"
@@ -69,6 +70,26 @@ TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   ASSERT_TRUE(pair.n2.Reaches(&pair.n1, kNotice));
   EXPECT_EQ(ReadSoFar(), before);
+}
+
+TEST(Releases, CompressCommittedEntriesOnlyForANodeThatCanReadThem) {
+  const protocol::Command write{{1, 1, 1},
+                                protocol::Write{"1", '"' + std::string(50'000, 'a') + '"'}};
+  const auto entry = std::make_shared<const raft::Entry>(
+      raft::Entry{{Term(1), Index(1)}, raft::Payload(kv::Encode(write))});
+  for (const uint8_t version : {3, 4}) {
+    std::atomic<size_t> bytes = 0;
+    NodeOfRelease n1("n1", kOld);
+    NodeOfRelease n2("n2", {{wire::kOldestPeerVersion, version}, {}, raft::Level(1)});
+    n1.context.on_catch_up = [&](Index, size_t, size_t sent) { bytes = sent; };
+    n1.ConnectTo(n2);
+    n2.ConnectTo(n1);
+    ASSERT_TRUE(n1.Reaches(&n2, raft::AppendEntries{Term(1), {}, {entry}, Index(1)}));
+    const auto body = std::get<raft::Body>(n2.Received<server::PeerMessage>()[0].body);
+    EXPECT_EQ(*std::get<raft::AppendEntries>(body).entries[0], *entry);
+    ASSERT_TRUE(Await([&] { return bytes > 0; }));
+    EXPECT_EQ(bytes < 1'000, version == 4);
+  }
 }
 
 TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {

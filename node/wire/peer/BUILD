@@ -34,6 +34,7 @@ bundled_library(
         "//protocol:fields",
         "//third_party:absl",
         "//third_party:xxhash",
+        "//third_party:zstd",
     ],
 )
 

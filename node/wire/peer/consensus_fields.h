@@ -328,6 +328,15 @@ void Describe(Visitor& visit, FieldRef<Visitor, AppendEntries> append) {
 }
 
 template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, FollowerState> state) {
+  auto& [term, leader_boot_id, last, last_hash] = state;
+  visit.Count("term", term);
+  visit.Bits("leader_boot_id", leader_boot_id);
+  DescribePosition(visit, "last_term", "last_index", last, term);
+  DescribeHash(visit, "last_hash", last_hash);
+}
+
+template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Appended> appended) {
   auto& [match_index] = appended;
   visit.Count("match_index", match_index);

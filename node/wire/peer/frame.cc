@@ -16,6 +16,7 @@
 #include "node/wire/peer/message_bytes.h"
 #include "node/wire/peer/messages.h"
 #include "xxhash.h"
+#include "zstd.h"
 
 namespace tidemark::wire {
 namespace {
@@ -23,6 +24,7 @@ namespace {
 constexpr size_t kLengthBytes = 4;
 constexpr size_t kChecksumAt = kLengthBytes + 2;  // after the kind and the version
 constexpr size_t kBodyAt = kChecksumAt + 8;
+constexpr uint8_t kKindOfCompressed = 254;
 constexpr uint8_t kKindOfNotes = 255;
 
 bool IsSpoken(uint8_t version) {
@@ -134,6 +136,39 @@ std::optional<std::string_view> NoteIn(std::string_view frame) {
       static_cast<uint8_t>(frame[kLengthBytes + 1]) >= kFirstVersionWithNotes &&
       LittleEndian(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) == ChecksumOf(frame);
   return is_note ? std::optional(frame.substr(kBodyAt)) : std::nullopt;
+}
+
+bool CompressFrame(size_t begin, std::string* out) {
+  // Random text, such as base64, keeps three quarters of its size.
+  constexpr size_t kWorthPercent = 70;
+  const std::string_view frame = std::string_view(*out).substr(begin);
+  const auto version = static_cast<uint8_t>(frame[kLengthBytes + 1]);
+  TM_ASSERT(version >= kFirstVersionWithCompression);
+  std::string body(frame.size() * kWorthPercent / 100, '\0');
+  const size_t size = ZSTD_compress(body.data(), body.size(), frame.data(), frame.size(), 1);
+  if (ZSTD_isError(size)) return false;
+  out->resize(begin + kBodyAt);
+  out->append(body, 0, size);
+  Seal(begin, kKindOfCompressed, version, out);
+  return true;
+}
+
+bool IsCompressed(std::string_view frame) {
+  return frame.size() >= kBodyAt && static_cast<uint8_t>(frame[kLengthBytes]) == kKindOfCompressed;
+}
+
+absl::StatusOr<std::string> DecompressFrame(std::string_view frame, size_t max_bytes) {
+  if (LittleEndian(frame.substr(kChecksumAt, kBodyAt - kChecksumAt)) != ChecksumOf(frame)) {
+    return absl::DataLossError("checksum: it is wrong in a compressed frame");
+  }
+  const std::string_view body = frame.substr(kBodyAt);
+  // The numbers for an unknown size and for an error are above any limit.
+  const uint64_t length = ZSTD_getFrameContentSize(body.data(), body.size());
+  if (length > max_bytes) return Wrong("length", Concat("at most ", max_bytes, " bytes"), length);
+  std::string inner(length, '\0');
+  const size_t size = ZSTD_decompress(inner.data(), inner.size(), body.data(), body.size());
+  if (size == length) return inner;
+  return absl::InvalidArgumentError(Concat("compressed frame: ", ZSTD_getErrorName(size)));
 }
 
 absl::StatusOr<size_t> FrameLength(std::string_view bytes, size_t max_bytes) {

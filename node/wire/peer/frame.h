@@ -25,7 +25,7 @@
 namespace tidemark::wire {
 
 inline constexpr uint8_t kOldestPeerVersion = 1;
-inline constexpr uint8_t kNewestPeerVersion = 3;
+inline constexpr uint8_t kNewestPeerVersion = 4;
 
 // Returns the version from which on there is this kind of message, with the fields that it cannot
 // do without. Where a connection has an older one, the message is not sent.
@@ -51,6 +51,16 @@ inline constexpr uint8_t kFirstVersionWithNotes = 3;
 void AppendNote(std::string_view text, uint8_t version, std::string* out);
 // Returns nullopt unless `frame` is an intact note. DecodeFrame refuses all notes.
 std::optional<std::string_view> NoteIn(std::string_view frame);
+
+// A compressed frame has kind 254. Its body is another whole frame, compressed with zstd.
+inline constexpr uint8_t kFirstVersionWithCompression = 4;
+// Replaces the frame from `begin` to the end of `out`. Returns false, and changes nothing, if that
+// would save little.
+bool CompressFrame(size_t begin, std::string* out);
+bool IsCompressed(std::string_view frame);
+// Returns the inner frame, or an error if that has more than `max_bytes`. REQUIRES:
+// IsCompressed(frame).
+absl::StatusOr<std::string> DecompressFrame(std::string_view frame, size_t max_bytes);
 
 }  // namespace tidemark::wire
 

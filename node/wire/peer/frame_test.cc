@@ -250,7 +250,7 @@ TEST(Frame, IsRefusedForTheFieldThatIsWrong) {
 TEST(Frame, OfAnUnknownVersionOrKindIsRefusedByItsNumber) {
   std::string frame = FrameOf({kHeader, raft::Body(raft::NewerTerm{Term(4)})});
   frame[5] = 9;
-  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 3, got 9");
+  EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "version: expected 1 to 4, got 9");
   frame[5] = 1;
   frame[4] = 0;
   EXPECT_EQ(ErrorOf(DecodeFrame(Sealed(frame))), "kind: expected one of version 1, got 0");

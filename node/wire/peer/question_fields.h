@@ -31,7 +31,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardWrite> write) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
-  auto& [key, need, session, meta, max_staleness, scan, watch] = read;
+  auto& [key, need, session, meta, max_staleness, scan, watch, follower] = read;
   if (HasVersion(visit, 3)) {
     DescribeAdded(visit, "scan", scan, AsObject{});
     if (!scan) DescribeAdded(visit, "changes", watch, AsObject{});
@@ -50,10 +50,14 @@ void Describe(Visitor& visit, FieldRef<Visitor, ForwardRead> read) {
                   fields.Count(name, us, 0, uint64_t{AsMillis().high} * 1000);
                   if constexpr (Visitor::kFills) bound.us = static_cast<int64_t>(us);
                 });
+  if (HasVersion(visit, 4)) DescribeAdded(visit, "follower", follower, AsObject{});
 }
 
 template <typename Visitor>
-void Describe(Visitor& /*visit*/, FieldRef<Visitor, ReadIndexRequest> /*no fields*/) {}
+void Describe(Visitor& visit, FieldRef<Visitor, ReadIndexRequest> request) {
+  auto& [follower] = request;
+  if (HasVersion(visit, 4)) DescribeAdded(visit, "follower", follower, AsObject{});
+}
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, CatchUpRequest> request) {

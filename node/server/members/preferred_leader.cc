@@ -1,0 +1,82 @@
+#include "node/server/members/preferred_leader.h"
+
+#include <algorithm>
+
+namespace tidemark::server {
+namespace {
+
+constexpr Duration kBetweenChecks = Duration::Millis(500);
+constexpr Duration kKeepsUpFor = Duration::Millis(10'000);
+constexpr Duration kFirstHold = Duration::Millis(45'000);
+constexpr Duration kLongestBackoff = Duration::Millis(3'600'000);
+constexpr int64_t kBackoffFactor = 4;
+
+Duration BackedOff(Duration first, size_t attempts) {
+  for (; attempts > 0 && first < kLongestBackoff; --attempts) first = first * kBackoffFactor;
+  return std::min(first, kLongestBackoff);
+}
+
+}  // namespace
+
+bool PreferredLeader::IsPreferred(const NodeId& name) const {
+  return std::ranges::count(names(), name) > 0;
+}
+
+// A node cannot tell an operator's transfer from that of a leader with another list or a full disk.
+// In each case it should not give the leadership straight back.
+void PreferredLeader::LeaderChanged() {
+  if (names().empty()) return;
+  const Time now = node_.now();
+  check_at_ = now + kBetweenChecks;
+  if (!node_.leads()) return;
+  attempts_in_term_ = 0;
+  const Duration remembered = BackedOff(kFirstHold, recent_attempts_) * kBackoffFactor;
+  if (now > attempted_at_ + remembered) recent_attempts_ = 0;
+  held_until_ = node_.raft().took_over() ? now + BackedOff(kFirstHold, recent_attempts_) : now;
+}
+
+// The peer has most likely been restarted, which was the reason for the transfer.
+void PreferredLeader::Connected(const NodeId& peer) {
+  if (IsPreferred(peer)) held_until_ = Time();
+}
+
+void PreferredLeader::PassDeadlines() {
+  const Time now = node_.now();
+  check_at_ = now + kBetweenChecks;
+  ReportUnknownNames();
+  if (!node_.leads() || IsPreferred(node_.self()) || node_.raft().transfers()) return;
+  if (now < held_until_ || now < retry_at_) return;
+  const std::vector<NodeId> candidates = Candidates();
+  if (candidates.empty()) return;
+  if (!log_.HandOver(candidates[attempts_in_term_++ % candidates.size()])) return;
+  attempted_at_ = now;
+  retry_at_ = now + BackedOff(raft::kBetweenTransfers, recent_attempts_++);
+}
+
+std::vector<NodeId> PreferredLeader::Candidates() const {
+  std::vector<NodeId> candidates;
+  for (const NodeId& name : names()) {
+    for (const raft::Progress& peer : node_.raft().peers()) {
+      const bool keeps_up = node_.options().raft.heartbeat * peer.heartbeats_near() >= kKeepsUpFor;
+      if (peer.peer().id == name && keeps_up && node_.raft().Counts(peer))
+        candidates.push_back(name);
+    }
+  }
+  return candidates;
+}
+
+void PreferredLeader::ReportUnknownNames() {
+  // A node that catches up goes through old configurations.
+  const raft::Configuration* const configuration = node_.log().configuration();
+  if (configuration == nullptr || !node_.raft().was_up_to_date()) return;
+  for (const NodeId& name : names()) {
+    const raft::ConfiguredMember* const member = configuration->Find(name);
+    if (member != nullptr && member->votes()) {
+      reported_.erase(name);
+    } else if (reported_.insert(name).second) {
+      events_.Report(PreferredLeaderIsNoVoter{name});
+    }
+  }
+}
+
+}  // namespace tidemark::server

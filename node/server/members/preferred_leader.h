@@ -1,0 +1,48 @@
+// Moves the leadership to one of raft::Options::preferred_leaders (docs/internals/consensus.md, a
+// preferred leader).
+#ifndef TIDEMARK_NODE_SERVER_MEMBERS_PREFERRED_LEADER_H_
+#define TIDEMARK_NODE_SERVER_MEMBERS_PREFERRED_LEADER_H_
+
+#include <cstddef>
+#include <set>
+#include <vector>
+
+#include "common/base/time.h"
+#include "node/server/node_view.h"
+#include "node/server/ports.h"
+
+namespace tidemark::server {
+
+class PreferredLeader {
+ public:
+  PreferredLeader(const NodeView* node, LogPort* log, EventPort* events)
+      : node_(*node), log_(*log), events_(*events) {}
+
+  void LeaderChanged();
+  void Connected(const NodeId& peer);
+  void PassDeadlines();
+  Time deadline() const { return check_at_; }
+
+ private:
+  const std::vector<NodeId>& names() const { return node_.options().raft.preferred_leaders; }
+  bool IsPreferred(const NodeId& name) const;
+  void ReportUnknownNames();
+  // The preferred voters that have kept up long enough, the best one first.
+  std::vector<NodeId> Candidates() const;
+
+  const NodeView& node_;
+  LogPort& log_;
+  EventPort& events_;
+
+  Time check_at_ = Time::Never();
+  Time held_until_;  // an operator may have wanted this node to lead
+  Time retry_at_;
+  Time attempted_at_;
+  size_t recent_attempts_ = 0;
+  size_t attempts_in_term_ = 0;
+  std::set<NodeId> reported_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_MEMBERS_PREFERRED_LEADER_H_
