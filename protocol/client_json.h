@@ -76,23 +76,49 @@ class ClientJsonWriter : public json::JsonFieldWriter {
   }
   template <typename Part>
   void Rows(std::string_view name, const std::vector<Part>& parts) {
-    std::string* const out = object()->Begin(name);
-    std::string_view separator = "[";
-    for (const Part& part : parts) {
-      out->append(std::exchange(separator, ", "));
-      json::ObjectWriter row(out);
-      ClientJsonWriter fields(&row);
-      Describe(fields, part);
-      row.Close();
-    }
-    out->append(parts.empty() ? "[]" : "]");
+    RowsBy<ClientJsonWriter>(name, parts);
   }
   void Rows(std::string_view name, const std::vector<TxnOp>& ops) {
     AppendTxnOps(ops, object()->Begin(name));
   }
 
+ protected:
+  template <typename Writer, typename Part>
+  void RowsBy(std::string_view name, const std::vector<Part>& parts) {
+    std::string* const out = object()->Begin(name);
+    std::string_view separator = "[";
+    for (const Part& part : parts) {
+      out->append(std::exchange(separator, ", "));
+      json::ObjectWriter row(out);
+      Writer fields(&row);
+      Describe(fields, part);
+      row.Close();
+    }
+    out->append(parts.empty() ? "[]" : "]");
+  }
+
  private:
   bool stock_;
+};
+
+// Writes keys and values as they are stored, because inserting spaces would be most of a reply's
+// cost. It is for HTTP and the feed. Other replies on the line protocol promise these spaces.
+class VerbatimJsonWriter : public ClientJsonWriter {
+ public:
+  using ClientJsonWriter::ClientJsonWriter;
+
+  void Value(std::string_view name, std::string_view canonical) {
+    object()->Verbatim(name, canonical);
+  }
+  template <typename Part>
+  void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/,
+            size_t /*high*/) {
+    RowsBy<VerbatimJsonWriter>(name, parts);
+  }
+  using ClientJsonWriter::Rows;
+  void Rows(std::string_view name, const std::vector<TxnOp>& ops) {
+    AppendVerbatimTxnOps(ops, object()->Begin(name));
+  }
 };
 
 }  // namespace tidemark::protocol

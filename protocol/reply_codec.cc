@@ -8,6 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "common/json/object_writer.h"
 #include "protocol/client_json.h"
 #include "protocol/command.h"
@@ -39,7 +40,7 @@ void AssertValid(const StatusOk& ok) {
 }
 
 // Flattened, because a name is copied much faster where it is known.
-[[gnu::flatten, gnu::noinline]] void WriteFields(const auto& body, ClientJsonWriter* fields) {
+[[gnu::flatten, gnu::noinline]] void WriteFields(const auto& body, auto* fields) {
   AssertValid(body);
   Describe(*fields, body);
 }
@@ -87,7 +88,12 @@ void AppendReply(const NodeId& src, ReplyNumber msg_id, const Reply& reply, bool
   }
   // A client that sends a session knows all fields of the reply.
   ClientJsonWriter fields(&body, stock && !reply.to.in_session);
-  std::visit([&fields](const auto& part) { WriteFields(part, &fields); }, reply.body);
+  std::visit(Overloaded{[&body](const FeedOk& page) {
+                          VerbatimJsonWriter verbatim(&body);
+                          WriteFields(page, &verbatim);
+                        },
+                        [&fields](const auto& part) { WriteFields(part, &fields); }},
+             reply.body);
   if (const std::optional<Explanation>& why = reply.explanation) {
     TM_ASSERT(why->entry_in_log == (why->last_index >= why->need));
     fields.Object("explain", *why);

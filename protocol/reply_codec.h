@@ -39,6 +39,15 @@ void AppendAdvanceOk(std::string_view src, const ClientRef& to, int64_t now_ms,
 // not say what has happened: its type or outcome is unknown, or a value or a secret is missing.
 std::optional<Reply> ReadReply(const json::Json& body);
 
+struct ReplyLine {
+  std::optional<int64_t> in_reply_to;
+  std::optional<Reply> reply;  // as of ReadReply
+};
+
+// Reads a whole line, with or without an envelope, and builds no tree. Keys and values are
+// canonical, however the line spells them. Both members are empty if the line is not valid JSON.
+ReplyLine ReadReplyLine(std::string_view line);
+
 }  // namespace tidemark::protocol
 
 #endif  // TIDEMARK_PROTOCOL_REPLY_CODEC_H_

@@ -1,4 +1,4 @@
-// Reads replies for clients: ReadReply of reply_codec.h.
+// Reads replies for clients: ReadReply and ReadReplyLine of reply_codec.h.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include "common/json/checked.h"
 #include "common/json/fields.h"
 #include "common/json/json.h"
+#include "common/json/scan.h"
 #include "common/json/view.h"
 #include "protocol/reply_codec.h"
 #include "protocol/reply_fields.h"
@@ -142,12 +143,9 @@ bool BeginReplyOf(std::string_view type, ReplyBody* body) {
   return false;
 }
 
-}  // namespace
-
-std::optional<Reply> ReadReply(const Json& body) {
-  const JsonViews views = ViewsOf(body);
+std::optional<Reply> ReadReplyBody(const JsonView& body) {
   Problem ignored;
-  const Checked json(views.root(), &ignored);
+  const Checked json(body, &ignored);
   Reply reply;
   bool understood = BeginReplyOf(json.Field("type").Text(), &reply.body);
   if (!understood) return std::nullopt;
@@ -156,6 +154,24 @@ std::optional<Reply> ReadReply(const Json& body) {
   DescribeOptional(fields, "explain", reply.explanation, AsObject{});
   DescribeOptional(fields, "session", reply.session, AsObject{});
   return understood ? std::optional(std::move(reply)) : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Reply> ReadReply(const Json& body) {
+  const JsonViews views = ViewsOf(body);
+  return ReadReplyBody(views.root());
+}
+
+ReplyLine ReadReplyLine(std::string_view line) {
+  // A value lies this much deeper in a reply than in the request that wrote it.
+  constexpr int kMaxReplyDepth = json::ParseLimits().max_depth + 8;
+  const std::optional<json::JsonScan> scan = json::ScanJsonKeeping("value", line, kMaxReplyDepth);
+  if (!scan) return {};
+  const JsonView* const enveloped = scan->root().Find("body");
+  const JsonView& body = enveloped != nullptr ? *enveloped : scan->root();
+  const JsonView* const in_reply_to = body.Find("in_reply_to");
+  return {in_reply_to != nullptr ? in_reply_to->AsInt64() : std::nullopt, ReadReplyBody(body)};
 }
 
 }  // namespace tidemark::protocol

@@ -26,6 +26,10 @@ void ExpectReadable(const std::string& text) {
   ASSERT_TRUE(json.ok()) << text;
   std::optional<Reply> read = ReadReply(*json->Find("body"));
   ASSERT_TRUE(read) << text;
+  const ReplyLine line = ReadReplyLine(text);
+  EXPECT_EQ(line.in_reply_to, 1);
+  EXPECT_TRUE(line.reply && line.reply->body == read->body && line.reply->session == read->session)
+      << text;
   read->to = {"c0", 1, read->session.has_value()};
   std::string again;
   AppendReply("n1", 0, *read, /*stock=*/false, &again);

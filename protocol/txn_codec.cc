@@ -69,6 +69,23 @@ TxnOp DecodeOp(const Checked& op, TxnValues values) {
   return decoded;
 }
 
+void AppendOps(const std::vector<TxnOp>& ops, const auto& append_value, std::string* out) {
+  std::string_view separator = "[";
+  for (const TxnOp& op : ops) {
+    TM_ASSERT(!op.key.empty());
+    out->append(separator);
+    separator = ", ";
+    ConcatTo(out, "[\"", LabelOf(op.kind).name, "\", ");
+    append_value(op.key, out);
+    if (!op.value.empty() || !MayLackValue(op.kind)) {
+      out->append(", ");
+      append_value(op.value.empty() ? "null" : std::string_view(op.value), out);
+    }
+    out->push_back(']');
+  }
+  out->append(ops.empty() ? "[]" : "]");
+}
+
 }  // namespace
 
 std::vector<TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
@@ -82,20 +99,12 @@ std::vector<TxnOp> DecodeTxnOps(const Checked& ops, TxnValues values) {
 }
 
 void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
-  std::string_view separator = "[";
-  for (const TxnOp& op : ops) {
-    TM_ASSERT(!op.key.empty());
-    out->append(separator);
-    separator = ", ";
-    ConcatTo(out, "[\"", LabelOf(op.kind).name, "\", ");
-    AppendSpacedText(op.key, out);
-    if (!op.value.empty() || !MayLackValue(op.kind)) {
-      out->append(", ");
-      AppendSpacedText(op.value.empty() ? "null" : op.value, out);
-    }
-    out->push_back(']');
-  }
-  out->append(ops.empty() ? "[]" : "]");
+  AppendOps(ops, AppendSpacedText, out);
+}
+
+void AppendVerbatimTxnOps(const std::vector<TxnOp>& ops, std::string* out) {
+  const auto append = [](std::string_view text, std::string* to) { to->append(text); };
+  AppendOps(ops, append, out);
 }
 
 }  // namespace tidemark::protocol

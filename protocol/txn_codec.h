@@ -19,6 +19,8 @@ std::vector<TxnOp> DecodeTxnOps(const json::Checked& ops, TxnValues values);
 
 // The empty value of a read is written as null. Any other one is left out.
 void AppendTxnOps(const std::vector<TxnOp>& ops, std::string* out);
+// The same, without inserting spaces into keys and values.
+void AppendVerbatimTxnOps(const std::vector<TxnOp>& ops, std::string* out);
 
 }  // namespace tidemark::protocol
 

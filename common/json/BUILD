@@ -13,6 +13,7 @@ exports_files(
 bundled_library(
     name = "json",
     srcs = [
+        "canonical.cc",
         "checked.cc",
         "excerpt.cc",
         "fields.cc",
@@ -26,6 +27,7 @@ bundled_library(
         "view.cc",
     ],
     hdrs = [
+        "canonical.h",
         "checked.h",
         "eight_bytes.h",
         "excerpt.h",

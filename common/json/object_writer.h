@@ -61,6 +61,11 @@ class ObjectWriter {
     Key(name);
     end_.PutSpaced(canonical);
   }
+  // Writes a JSON text as it is.
+  [[gnu::always_inline]] void Verbatim(std::string_view name, std::string_view text) {
+    Key(name);
+    end_.Put(text);
+  }
   void Strings(std::string_view name, const std::vector<std::string>& texts) {
     Key(name);
     std::string_view separator = "[";

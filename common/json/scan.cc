@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/json/canonical.h"
 #include "common/json/eight_bytes.h"
 #include "common/json/view.h"
 
@@ -201,6 +202,8 @@ class Scanner {
   Scanner(std::string_view text, int max_depth, JsonScan* scan)
       : begin_(text.data()), end_(text.data() + text.size()), max_depth_(max_depth), scan_(scan) {}
 
+  // See ScanJsonKeeping.
+  void Keep(std::string_view name) { kept_name_ = name; }
   // Returns whether the text is certainly valid. If it is not, the scan has what was read.
   bool TakeAll();
   // Fills in everything but what was read.
@@ -234,6 +237,8 @@ class Scanner {
   // because the fields of most messages are nothing else.
   [[gnu::always_inline]] inline const char* TakeValue(const char* at);
   [[gnu::noinline]] const char* TakeOtherValue(const char* at);
+  bool IsKept(const char* value) const;
+  [[gnu::noinline]] const char* TakeKept(const char* at);
   template <char kClose>
   [[gnu::noinline]] const char* TakeNested(const char* at);
   template <char kClose>
@@ -256,6 +261,7 @@ class Scanner {
   const char* number_end_ = nullptr;
   const char* stopped_at_ = nullptr;
   std::string_view wrong_;
+  std::string_view kept_name_;
   const int max_depth_;
   int depth_ = 0;
   JsonScan* const scan_;
@@ -314,9 +320,9 @@ const char* Scanner::TakeValue(const char* at) {
 const char* Scanner::TakeOtherValue(const char* at) {
   switch (CharAt(at)) {
     case '[':
-      return TakeNested<']'>(at);
+      return IsKept(at) ? TakeKept(at) : TakeNested<']'>(at);
     case '{':
-      return TakeNested<'}'>(at);
+      return IsKept(at) ? TakeKept(at) : TakeNested<'}'>(at);
     case 't':
       return TakeLiteral(at, "true", JsonView::Bool(true));
     case 'f':
@@ -326,6 +332,24 @@ const char* Scanner::TakeOtherValue(const char* at) {
     default:
       return TakeNumber(at);
   }
+}
+
+bool Scanner::IsKept(const char* value) const {
+  if (kept_name_.empty() || depth_ == 0) return false;
+  while (IsBlank(value[-1])) --value;
+  return value[-1] == ':' && scan_->views.end()[-1].string_value() == kept_name_;
+}
+
+const char* Scanner::TakeKept(const char* at) {
+  if (const size_t size = CanonicalPrefix({at, end_}, max_depth_ - depth_); size != 0) {
+    scan_->views.Add(JsonView::Verbatim({at, size}));
+    return at + size;
+  }
+  // If its own members of that name were tried too, each level would read the same bytes again.
+  const std::string_view name = std::exchange(kept_name_, {});
+  at = TakeOtherValue(at);
+  kept_name_ = name;
+  return at;
 }
 
 // Reads an array or object, which ends with `kClose`.
@@ -467,5 +491,17 @@ std::optional<JsonScan> ScanJson(std::string_view text, int max_depth, BrokenSca
   if (broken != nullptr) broken->read = std::move(scan);
   return std::nullopt;
 }
+
+std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text,
+                                        int max_depth) {
+  if (text.size() > kMaxBytes) return std::nullopt;
+  std::optional<JsonScan> scan(std::in_place, text.size());
+  Scanner scanner(text, max_depth, &*scan);
+  scanner.Keep(name);
+  if (!scanner.TakeAll()) scan.reset();
+  return scan;
+}
+
+const char* SkipUnescaped(const char* at, const char* end) { return SkipText(at, end); }
 
 }  // namespace tidemark::json

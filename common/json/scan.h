@@ -44,6 +44,14 @@ struct BrokenScan {
 std::optional<JsonScan> ScanJson(std::string_view text, int max_depth,
                                  BrokenScan* broken = nullptr);
 
+// Accepts the same texts, and is faster if members called `name` have canonical arrays or objects.
+// These are checked but not taken apart (JsonView::Verbatim), and JsonScan::depth leaves them out.
+std::optional<JsonScan> ScanJsonKeeping(std::string_view name, std::string_view text,
+                                        int max_depth);
+
+// Skips the characters of a string up to a quote, a backslash, an invalid byte, or `end`.
+const char* SkipUnescaped(const char* at, const char* end);
+
 }  // namespace tidemark::json
 
 #endif  // TIDEMARK_COMMON_JSON_SCAN_H_

@@ -36,6 +36,9 @@ class JsonView {
   static JsonView Number(std::string_view spelled) {
     return JsonView(Type::kNumber, spelled.data(), spelled.size());
   }
+  // An array or object in canonical form, of which only Canonical() is wanted. It is kept as a
+  // number is, which is also nothing but its text.
+  static JsonView Verbatim(std::string_view canonical) { return Number(canonical); }
   static JsonView String(std::string_view value, Spelling canonical) {
     JsonView view(Type::kString, value.data(), value.size());
     view.plain_ = canonical == Spelling::kPlain;

@@ -189,6 +189,7 @@ switched_sources(
         "//node/storage/snapshot:snapshot_work.cc",
         "//node/storage/snapshot:snapshot_writer.cc",
         "//node/wire:gateway.cc",
+        "//common/json:canonical.cc",
         "//common/json:checked.cc",
         "//common/json:excerpt.cc",
         "//common/json:fields.cc",

@@ -1,11 +1,11 @@
-// Writes the JSON of responses. It is that of the line protocol, but session tokens are texts.
+// Writes the JSON of responses. It is that of the line protocol, but session tokens are texts, and
+// keys and values are as they are stored.
 #ifndef TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
 #define TIDEMARK_NODE_NET_HTTP_REPLY_JSON_H_
 
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "common/json/object_writer.h"
@@ -15,15 +15,15 @@
 
 namespace tidemark::http {
 
-class ReplyJson : public protocol::ClientJsonWriter {
+class ReplyJson : public protocol::VerbatimJsonWriter {
  public:
-  using ClientJsonWriter::ClientJsonWriter;
+  using VerbatimJsonWriter::VerbatimJsonWriter;
 
   // RFC 9457 has another name for the text of an error.
   void Name(std::string_view name, std::string_view text) {
     object()->String(name == "text" ? "detail" : name, text);
   }
-  using ClientJsonWriter::Object;
+  using VerbatimJsonWriter::Object;
   void Object(std::string_view name, const protocol::Session& token) {
     std::string* const out = object()->Begin(name);
     out->push_back('"');
@@ -33,16 +33,7 @@ class ReplyJson : public protocol::ClientJsonWriter {
   template <typename Part>
   void List(std::string_view name, const std::vector<Part>& parts, size_t /*low*/ = 0,
             size_t /*high*/ = 0) {
-    std::string* const out = object()->Begin(name);
-    std::string_view separator = "[";
-    for (const Part& part : parts) {
-      out->append(std::exchange(separator, ", "));
-      json::ObjectWriter row(out);
-      ReplyJson fields(&row);
-      Describe(fields, part);
-      row.Close();
-    }
-    out->append(parts.empty() ? "[]" : "]");
+    RowsBy<ReplyJson>(name, parts);
   }
 };
 

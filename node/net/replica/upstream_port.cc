@@ -22,11 +22,9 @@ namespace {
 
 constexpr Liveness kUpstreamLiveness{.idle = Duration::Millis(10'000),
                                      .unacknowledged = Duration::Millis(10'000)};
-// A page of a feed has a whole entry, whose values are written with spaces.
+// A page of a feed has a whole entry, whose values releases up to 0.5 write with spaces.
 constexpr size_t kMaxReplyBytes = 3 * kMaxLimits.answer;
 constexpr size_t kMaxUnsentUpstream = size_t{128} << 20;
-// A value lies this much deeper in a reply than in the request that wrote it.
-constexpr json::ParseLimits kReplyLimits{json::ParseLimits().max_depth + 8};
 // The replica numbers its own requests from 1.
 constexpr int64_t kAuthId = 0;
 constexpr Duration kBetweenLookUps = Duration::Millis(5'000);
@@ -112,18 +110,11 @@ class UpstreamPort::UpstreamConnection final : public Connection {
   // Returns why the connection has to end, or an empty text.
   std::string Take(const LineSplitter::Line& line, std::vector<replica::Input>* replies) {
     if (line.truncated) return "it has sent a line that is too long";
-    const absl::StatusOr<json::Json> message = json::ParseJson(line.text, kReplyLimits);
     const auto stranger = [&] {
       return Concat("it is no port for the line protocol of Tidemark, but has sent ",
                     OneLine(line.text, 200));
     };
-    if (!message.ok()) return stranger();
-    const json::Json* const enveloped = message->Find("body");
-    const json::Json& body = enveloped != nullptr ? *enveloped : *message;
-    const json::Json* const in_reply_to = body.Find("in_reply_to");
-    const std::optional<int64_t> request =
-        in_reply_to != nullptr ? in_reply_to->AsInt64() : std::nullopt;
-    std::optional<protocol::Reply> reply = protocol::ReadReply(body);
+    auto [request, reply] = protocol::ReadReplyLine(line.text);
     if (request > kAuthId) {
       if (!reply) return stranger();
       has_replied_ = true;

@@ -22,4 +22,5 @@ load("@rules_shell//shell:sh_test.bzl", "sh_test")
     "parity_test",
     "program_test",
     "serving_test",
+    "values_test",
 ]]
