@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <string_view>
 #include <vector>
 
 #include "client_cli/output/render.h"
@@ -39,6 +41,27 @@ std::vector<std::string> ReplicaCells(const protocol::ReplicaTree::Row& row) {
   return cells;
 }
 
+std::string ReplicasSummary(const protocol::ReplicaTree& tree) {
+  protocol::ReplicaReport total{.reads_per_second = tree.unlisted.reads_per_second,
+                                .forwarded_per_second = tree.unlisted.forwarded_per_second};
+  std::map<std::string_view, uint64_t> states = {{"not listed", tree.unlisted.replicas}};
+  for (const protocol::ReplicaTree::Row& row : tree.rows) {
+    ++states[protocol::ReplicaState(row.report)];
+    if (row.report.silent) continue;
+    total.reads_per_second += row.report.reads_per_second;
+    total.forwarded_per_second += row.report.forwarded_per_second;
+  }
+  const uint64_t count = tree.rows.size() + tree.unlisted.replicas;
+  std::string text = Concat(count, count == 1 ? " replica: " : " replicas: ", states["ok"], " ok");
+  for (const char* const state : {"loading", "stale", "silent", "not listed"}) {
+    if (states[state] > 0) ConcatTo(&text, ", ", states[state], " ", state);
+  }
+  ConcatTo(&text, "; ", total.reads_per_second, total.reads_per_second == 1 ? " read" : " reads",
+           " a second");
+  if (total.reads_per_second > 0) ConcatTo(&text, ", ", ForwardedShare(total), " forwarded");
+  return text;
+}
+
 }  // namespace
 
 std::string RenderReplicas(const protocol::ReplicaTree& tree) {
@@ -51,7 +74,7 @@ std::string RenderReplicas(const protocol::ReplicaTree& tree) {
     ConcatTo(&text, "\nand ", tree.unlisted.replicas, " more, with ",
              tree.unlisted.reads_per_second, " reads a second");
   }
-  return text;
+  return Concat(text, "\n", ReplicasSummary(tree));
 }
 
 }  // namespace tidemark::cli

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "common/base/byte_fields.h"
@@ -28,6 +29,16 @@ constexpr Duration kRoundTimeout = Duration::Millis(2'500);
 std::string EncodeReports(std::vector<ReplicaReport> reports) {
   std::stable_partition(reports.begin(), reports.end(), [](const ReplicaReport& one) {
     return protocol::ReplicaState(one) != "ok";
+  });
+  // Many replicas that were killed must not crowd out the living ones.
+  constexpr size_t kSilentBeforeLiving = 16;
+  std::set<Incarnation> first_silent;
+  for (const ReplicaReport& one : reports) {
+    if (one.silent && first_silent.size() < kSilentBeforeLiving)
+      first_silent.insert(one.incarnation);
+  }
+  std::stable_partition(reports.begin(), reports.end(), [&](const ReplicaReport& one) {
+    return !one.silent || first_silent.contains(one.incarnation);
   });
   // The first one gets the totals, which would not count if it were silent.
   const auto alive = std::ranges::find(reports, false, &ReplicaReport::silent);

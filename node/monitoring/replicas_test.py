@@ -57,7 +57,28 @@ class Listing(unittest.TestCase):
                                      r'a               n1        -               3    5ms      200      25%        ok',
                                      r'  b\x1b[2J\x0a  a         "\xe2\x80\xae"  0    60000ms  0        -          stale'])
         self.assertRegex(lines[3], r"^c +n1( +-){5} +silent for \d+s$")
+        self.assertEqual(lines[4:], ["3 replicas: 1 ok, 1 stale, 1 silent; 200 reads a second, 25% forwarded"])
         self.assertEqual(client(node, "health").returncode, 0)
+
+    def test_a_replica_that_stops_cleanly_leaves_the_list_in_any_tier(self):
+        cluster = self.enterContext(Cluster(["n1"]))
+        (node,) = cluster.nodes
+        west = cluster.replica(node, name="west")
+        app = cluster.replica(west, name="app")
+        wait_for(lambda: len(fleet(node)["replicas"]) == 2)
+        for replica, left in (app, [("west",)]), (west, []):
+            replica.process.terminate()
+            self.assertEqual(replica.process.wait(), 0)
+            wait_for(lambda left=left: rows(fleet(node), "name") == left)
+
+    def test_silent_replicas_leave_room_in_a_note_for_the_living(self):
+        n1, n2 = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes
+
+        def states():
+            n2.report(*({"name": f"r{i}", "number": i, "prefix": "p" * 900, "silent": i > 5} for i in range(1, 101)))
+            return rows(fleet(n1), "state")
+
+        wait_for(lambda: states().count(("ok",)) == 5)
 
     def test_a_replica_that_has_moved_or_is_in_a_cycle_appears_once(self):
         n1, n2 = self.enterContext(Cluster(["n1", "n2"], one_voter=True)).nodes

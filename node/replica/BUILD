@@ -13,6 +13,7 @@ exports_files(
 bundled_library(
     name = "replica",
     srcs = [
+        "connection_check.cc",
         "copy.cc",
         "coverage.cc",
         "credits.cc",
@@ -26,12 +27,14 @@ bundled_library(
         "reads.cc",
         "replica.cc",
         "reporter.cc",
+        "speed_trial.cc",
         "subscription.cc",
         "upstream.cc",
         "upstreams.cc",
         "upstreams_routing.cc",
     ],
     hdrs = [
+        "connection_check.h",
         "copy.h",
         "coverage.h",
         "credits.h",
@@ -41,6 +44,7 @@ bundled_library(
         "forwards.h",
         "freshness.h",
         "io.h",
+        "lag.h",
         "lazy_copy.h",
         "open_request.h",
         "options.h",
@@ -49,6 +53,7 @@ bundled_library(
         "reads.h",
         "replica.h",
         "reporter.h",
+        "speed_trial.h",
         "subscription.h",
         "upstream.h",
         "upstreams.h",

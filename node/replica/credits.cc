@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/feed.h"
-
 namespace tidemark::replica {
 namespace {
 
@@ -44,6 +42,14 @@ uint64_t Credits::TakeDue(Duration round_trip, bool urgent) {
   sent_ += due;
   unacknowledged_bytes_ = 0;
   return due;
+}
+
+protocol::FeedRequest Credits::Request(const std::string& prefix) const {
+  return {.kind = protocol::FeedRequest::Kind::kCredit,
+          .prefix = prefix,
+          .received = received_,
+          .max_age = delay(),
+          .window = window()};
 }
 
 Duration Credits::delay() const { return urgent_ ? Duration() : kRelaxedDelay; }

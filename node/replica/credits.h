@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "common/base/time.h"
+#include "protocol/feed.h"
 
 namespace tidemark::replica {
 
@@ -16,6 +18,8 @@ class Credits {
   // Returns how many credits are to be sent now, and counts them as sent. `urgent`: somebody may be
   // waiting for the next change.
   uint64_t TakeDue(Duration round_trip, bool urgent);
+  // One of those credits.
+  protocol::FeedRequest Request(const std::string& prefix) const;
 
   uint64_t received() const { return received_; }
   // For FeedRequest::window.

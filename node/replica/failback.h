@@ -1,5 +1,5 @@
 // Moves a read replica back to a better upstream, once that has been fresh for some seconds and has
-// shown that it can resume the feed.
+// shown that it can resume the feed. While the feed lags, any upstream that is fresh is better.
 #ifndef TIDEMARK_NODE_REPLICA_FAILBACK_H_
 #define TIDEMARK_NODE_REPLICA_FAILBACK_H_
 
@@ -7,6 +7,7 @@
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
+#include "node/replica/subscription.h"
 #include "node/replica/upstreams.h"
 
 namespace tidemark::replica {
@@ -14,20 +15,24 @@ namespace tidemark::replica {
 class Failback {
  public:
   // All must outlive this object.
-  Failback(const Options* options, Upstreams* upstreams, const Freshness* freshness, Random* random,
-           OutputPort* port);
+  Failback(const Options* options, Upstreams* upstreams, Subscription* subscription,
+           const Freshness* freshness, Random* random, OutputPort* port);
 
   // Returns false if the reply is not for this object.
   bool Handle(const UpstreamReply& input);
-  // `copy` is null unless the feed is for a complete copy.
-  void Advance(const Copy* copy);
+  void Advance();
 
  private:
-  void Observe(Candidate* better, const Copy& copy);
+  bool lags() const { return subscription_.lag().lasting_seconds() > 0; }
+  void Observe(Candidate* better);
+  void BeginTrial(Candidate* better);
+  void AdvanceTrial(Candidate* better, bool is_wanted);
+  void EndTrial(const protocol::ReplyBody& answer, Candidate* better);
   void TakeAnswer(const protocol::ReplyBody& answer, Probation* probation);
 
   const Options& options_;
   Upstreams& upstreams_;
+  Subscription& subscription_;
   const Freshness& freshness_;
   Random& random_;
   OutputPort& port_;

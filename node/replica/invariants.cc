@@ -41,10 +41,11 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
     forwarded -= candidate.forwarded;
     // Any other feed is the trial of Failback.
     TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == feeder() ||
-              candidate.probation.trial != 0);
+              candidate.probation.trial != 0 || candidate.probation.speed_trial);
   }
   // The other parts have been told everything.
   TM_ASSERT(!feeder_changed_);
+  TM_ASSERT(!control_changed_);
   TM_ASSERT(!route_changed_);
   TM_ASSERT(lost_.empty());
   TM_ASSERT(!reason_to_drop_);

@@ -46,13 +46,15 @@ struct Resolved {
   std::vector<std::string> addresses;
 };
 
+// The replica has been told to stop, and sends its last report.
+struct SigningOff {};
 // The replica will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 // It is about to stop. Each open request is answered as if its time had passed.
 struct Stopping {};
 
 using Input = std::variant<protocol::ClientRequest, UpstreamReply, ConnectionLost, BytesArrived,
-                           Resolved, Draining, Stopping, server::ClientLeft>;
+                           Resolved, SigningOff, Draining, Stopping, server::ClientLeft>;
 
 struct Connect {
   ConnectionId connection = 0;
@@ -72,7 +74,7 @@ struct Event {
   enum class Kind {
     kFollows,        // an upstream feeds this replica
     kLoaded,         // a copy is complete
-    kUpstreamLost,   // it was left, for a reason that may pass
+    kUpstreamLost,   // it or a connection to it was left, for a reason that may pass
     kCopyDropped,    // its history was lost, or the access token was refused
     kMisconfigured,  // an upstream is of no use until the operator acts
   };

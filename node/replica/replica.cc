@@ -73,12 +73,16 @@ Output& Replica::Step(Time now, std::span<Input> inputs) {
 
 void Replica::Advance() {
   if (reads_.size() > 0 || forwards_.size() > 0) subscription_.Hurry();
+  if (reporter_.IsDue()) {
+    subscription_.SampleLag(UpstreamIndex());
+    UpdateUpstream();
+  }
   subscription_.Advance();
   UpdateUpstream();
   upstreams_.Advance(freshness_.renews(), freshness_.late_after());
   forwards_.Expire(store_.now(), upstreams_.problem());
   UpdateUpstream();
-  failback_.Advance(subscription_.receives() && !subscription_.loads() ? copy() : nullptr);
+  failback_.Advance();
   if (reporter_.IsDue()) Report();
   data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
   reads_.Advance();
@@ -91,8 +95,9 @@ void Replica::Advance() {
 }
 
 void Replica::UpdateUpstream() {
-  if (upstreams_.TakeFeederChange()) {
-    subscription_.UpstreamChanged();
+  const bool has_other_feeder = upstreams_.TakeFeederChange();
+  if (has_other_feeder) subscription_.UpstreamChanged();
+  if (upstreams_.TakeControlChange() || has_other_feeder) {
     reporter_.UpstreamChanged();
     data_limit_.UpstreamChanged(upstreams_.feeder());
   }
@@ -150,6 +155,8 @@ void Replica::Handle(Resolved& resolved) {
   upstreams_.Handle(resolved);
   UpdateUpstream();
 }
+
+void Replica::Handle(SigningOff& /*signing_off*/) { reporter_.SignOff(); }
 
 void Replica::Handle(Draining& /*draining*/) {
   reads_.Drain();
@@ -231,15 +238,12 @@ bool Replica::HasRoomFor(const ClientRequest& request) const {
 void Replica::Pass(ClientRequest& request) {
   while (!half_closed_.empty() && !HasRoomFor(request))
     EndWatchesOf(half_closed_.extract(half_closed_.begin()).value());
-  if (!HasRoomFor(request)) {
-    const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
-    Error error{
-        .code = ErrorCode::kUnavailable,
-        .text = Concat(options_.name, " has too many open requests; nothing was done: try later"),
-        .reason = protocol::Reason::kOverloaded,
-        .retry_after_ms = options_.follower_wait.ToMillis()};
-    return clients_.Reply(std::move(request.from),
-                          server::OfThisTry(std::move(error), write != nullptr && write->once));
+  if (!HasRoomFor(request))
+    return RefuseForNow(request, protocol::Reason::kOverloaded, "has too many open requests");
+  if (std::holds_alternative<protocol::WriteRequest>(request.body) &&
+      upstreams_.CouldOvertake(request.from.client)) {
+    return RefuseForNow(request, protocol::Reason::kNoLeader,
+                        "has an earlier write of this client open at an upstream without a leader");
   }
   Time expires = store_.now() + options_.request_timeout;
   if (request.time_left > Duration() &&
@@ -250,11 +254,22 @@ void Replica::Pass(ClientRequest& request) {
   reads_.Add(std::move(open));
 }
 
+void Replica::RefuseForNow(ClientRequest& request, protocol::Reason reason, const char* why) {
+  const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
+  Error error{.code = ErrorCode::kUnavailable,
+              .text = Concat(options_.name, " ", why, "; nothing was done: try later"),
+              .reason = reason,
+              .retry_after_ms = options_.follower_wait.ToMillis()};
+  clients_.Reply(std::move(request.from),
+                 server::OfThisTry(std::move(error), write != nullptr && write->once));
+}
+
 void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
   if (feed.kind == protocol::FeedRequest::Kind::kReplicas || options_.prefix.empty() ||
       protocol::HasKeyPrefix(feed.prefix, options_.prefix)) {
     if (feed.kind == protocol::FeedRequest::Kind::kCredit && feed.max_age == Duration())
       subscription_.Hurry();
+    reporter_.TakeSignOffs(feed.reports);
     return feeds_.Add(std::move(from), std::move(feed));
   }
   clients_.Reply(
@@ -300,6 +315,11 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
     return Concat(options_.name, subscription_.receives() ? " is loading its copy" : " has no copy",
                   because);
   }
+  // With stale_if_error, the operator wants reads to be served while no leader can be reached.
+  if (upstreams_.IsRouteBroken() && !bounds.stale_if_error) {
+    return Concat(options_.name,
+                  " cannot forward requests: a connection to its upstream reaches no leader");
+  }
   const Duration bound = bounds.max_staleness.value_or(Duration());
   const bool in_outage = now >= freshness_.outage_at();
   const bool is_fresh =
@@ -316,6 +336,10 @@ std::optional<std::string> Replica::WhyNotReady(const protocol::ReadBounds& boun
   return Concat(options_.name, " cannot show that its copy is fresh", because);
 }
 
+protocol::LogIndex Replica::UpstreamIndex() const {
+  return std::max(freshness_.upstream_index(), reporter_.upstream_index());
+}
+
 Statistics Replica::statistics(Time now) const {
   Statistics all{.reads = reads_.counters(),
                  .forwarded_reads = forwards_.reads(),
@@ -328,8 +352,7 @@ Statistics Replica::statistics(Time now) const {
                  .open_requests = reads_.size() + forwards_.size(),
                  .forward_reasons = reads_.forward_reasons()};
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf()) all.age = now - *fresh_as_of;
-  const protocol::LogIndex ahead =
-      std::max(freshness_.upstream_index(), reporter_.upstream_index());
+  const protocol::LogIndex ahead = UpstreamIndex();
   all.lag = ahead - std::min(ahead, store_.applied().value());
   return all;
 }

@@ -67,13 +67,16 @@ class Replica final : private Subscription::Listener {
   // The copy that it serves, or null.
   const Copy* copy() const { return subscription_.copy(); }
   // Returns why a read with these bounds could not be answered from the copy at `now`, or nullopt
-  // if it could. A max_staleness of zero asks whether an upstream renews the freshness.
+  // if it could. A max_staleness of zero asks whether an upstream renews the freshness. Without
+  // stale_if_error, a connection for requests that is known to reach no leader is a reason too.
   std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
   Statistics statistics(Time now) const;
   // This replica and those that it feeds, directly or through others.
   std::vector<protocol::ReplicaReport> replicas(Time now) const {
     return feeds_.reports().List(now);
   }
+  // After SigningOff: whether there is no answer to wait for any more.
+  bool has_signed_off() const { return reporter_.has_signed_off(); }
   // Null unless the replica is lazy.
   LazyReport* lazy_report() { return lazy_ == nullptr ? nullptr : &lazy_->report(); }
   // Those of subscribers included.
@@ -85,12 +88,14 @@ class Replica final : private Subscription::Listener {
   void Handle(ConnectionLost& lost);
   void Handle(BytesArrived& bytes);
   void Handle(Resolved& resolved);
+  void Handle(SigningOff& signing_off);
   void Handle(Draining& draining);
   void Handle(Stopping& stopping);
   void Handle(server::ClientLeft& left);
   void EndWatchesOf(const std::string& client);
   bool HasRoomFor(const protocol::ClientRequest& request) const;
   void Pass(protocol::ClientRequest& request);
+  void RefuseForNow(protocol::ClientRequest& request, protocol::Reason reason, const char* why);
   void Subscribe(protocol::ClientRef&& from, protocol::FeedRequest&& feed);
   void RefuseAdministration(protocol::ClientRef&& from);
   protocol::StatusOk Status(bool meta) const;
@@ -98,6 +103,7 @@ class Replica final : private Subscription::Listener {
   void UpdateUpstream();
   void Advance();
   void Report();
+  protocol::LogIndex UpstreamIndex() const;
 
   // Subscription::Listener
   void CopyAdvanced(const protocol::FeedOk& page) override;
@@ -125,7 +131,7 @@ class Replica final : private Subscription::Listener {
   Reads reads_{&options_,   &store_,        &changes_, clients_,   &upstreams_,
                &freshness_, &subscription_, &polls_,   &forwards_, lazy_.get()};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
-  Failback failback_{&options_, &upstreams_, &freshness_, &random_, &port_};
+  Failback failback_{&options_, &upstreams_, &subscription_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};
   DataLimit data_limit_{&port_};
 

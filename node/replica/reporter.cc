@@ -1,8 +1,11 @@
 #include "node/replica/reporter.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <variant>
+
+#include "protocol/replica_reports.h"
 
 namespace tidemark::replica {
 
@@ -31,7 +34,8 @@ void Reporter::Record(ReplicaReport own, uint64_t reads, uint64_t forwarded) {
       std::min(rate(forwarded - std::exchange(forwarded_, forwarded)), own.reads_per_second);
   own_ = std::move(own);
   reports_.Add(port_.now(), {own_});
-  next_ = port_.now() + kBetweenReports;
+  if (signs_off_) protocol::MakeSignOff(&own_);
+  next_ = signs_off_ ? Time::Never() : port_.now() + kBetweenReports;
   port_.WakeAt(next_);
 }
 
@@ -46,15 +50,41 @@ void Reporter::Send(Upstream* upstream, uint64_t max_line_bytes) {
   std::vector<ReplicaReport> below = reports_.List(port_.now());
   std::erase_if(below,
                 [this](const ReplicaReport& one) { return one.incarnation == own_.incarnation; });
-  for (ReplicaReport& report : below) {
+  // A new replica must not take the place of one that is listed, which would then look silent.
+  std::ranges::stable_sort(below, std::greater(), [](const ReplicaReport& one) {
+    return one.uptime_ms + one.reported_ms_ago;
+  });
+  const auto add = [&](const ReplicaReport& report) {
     bytes += BytesOf(report);
-    if (bytes <= max_line_bytes && request.reports.size() < protocol::kMaxSentReports) {
-      request.reports.push_back(std::move(report));
-    } else {
-      server::CountAsUnlisted(report, &request.reports.front());
-    }
+    const bool fits = bytes <= max_line_bytes && request.reports.size() < protocol::kMaxSentReports;
+    if (fits) request.reports.push_back(report);
+    return fits;
+  };
+  for (const ReplicaReport& report : below) {
+    if (!report.silent && !add(report)) server::CountAsUnlisted(report, &request.reports.front());
+  }
+  while (!sign_offs_.empty() && add(sign_offs_.front())) sign_offs_.pop_front();
+  for (const ReplicaReport& report : below) {
+    if (report.silent) add(report);
   }
   request_ = upstream->Send(Lane::kControl, {.body = std::move(request)});
+}
+
+void Reporter::TakeSignOffs(const std::vector<ReplicaReport>& reports) {
+  for (const ReplicaReport& report : reports) {
+    if (!protocol::IsSignOff(report) || sign_offs_.size() >= protocol::kMaxKeptReports) continue;
+    sign_offs_.push_back({.name = report.name,
+                          .incarnation = report.incarnation,
+                          .uptime_ms = report.uptime_ms,
+                          .reported_ms_ago = report.reported_ms_ago,
+                          .silent = true});
+  }
+}
+
+void Reporter::SignOff() {
+  if (std::exchange(signs_off_, true)) return;
+  next_ = port_.now();
+  request_ = 0;
 }
 
 bool Reporter::Handle(const UpstreamReply& input) {

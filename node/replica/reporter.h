@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_REPLICA_REPORTER_H_
 
 #include <cstdint>
+#include <deque>
 #include <vector>
 
 #include "node/replica/io.h"
@@ -21,6 +22,12 @@ class Reporter {
   void Record(protocol::ReplicaReport own, uint64_t reads, uint64_t forwarded);
   // Sends the reports that fit into a line of `max_line_bytes`.
   void Send(Upstream* upstream, uint64_t max_line_bytes);
+  // Keeps the sign-offs among the reports of a subscriber, to pass each on once.
+  void TakeSignOffs(const std::vector<protocol::ReplicaReport>& reports);
+  // The next report is due at once, and is the last one.
+  void SignOff();
+  // Whether that has been answered, or cannot be.
+  bool has_signed_off() const { return next_ == Time::Never() && request_ == 0; }
   // Returns false if the reply is not for this object.
   bool Handle(const UpstreamReply& input);
 
@@ -32,6 +39,8 @@ class Reporter {
   server::Reports& reports_;
   OutputPort& port_;
   protocol::ReplicaReport own_;
+  std::deque<protocol::ReplicaReport> sign_offs_;
+  bool signs_off_ = false;
   Time next_;
   uint64_t reads_ = 0;  // the totals at the last report
   uint64_t forwarded_ = 0;

@@ -21,6 +21,7 @@ constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
 // One that lags but reaches a leader serves by forwarding. To leave it for a node would put one
 // more feed on the link that may be the cause.
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
+constexpr Duration kShortestLag = Duration::Millis(1'000);
 
 bool IsVerdict(const protocol::Error& error) {
   return error.reason == Reason::kTokenOtherCluster || error.reason == Reason::kTokenLostHistory ||
@@ -46,7 +47,8 @@ void Subscription::UpstreamChanged() {
   probe_ = 0;
   credits_ = {};
   too_old_ = false;
-  reached_leader_at_ = Time();
+  lag_ = {};
+  reached_leader_at_ = advanced_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   const Upstream* const feeder = upstreams_.feeder();
   // The trial of Failback has shown that it has the position.
@@ -93,7 +95,7 @@ void Subscription::Probed(const protocol::Reply& reply) {
 void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
   // Another upstream may still have the changes.
   const bool reloads = compacted_at_ && upstreams_.attempts() - *compacted_at_ >= upstreams_.size();
-  if (Target() == nullptr || reloads)
+  if (std::exchange(must_load_, false) || Target() == nullptr || reloads)
     port_.Discard(std::exchange(loading_, std::make_shared<Copy>()));
   const Copy& target = *Target();
   Upstream* const feeder = upstreams_.feeder();
@@ -148,6 +150,8 @@ void Subscription::Take(const protocol::FeedOk& page) {
     port_.Report(Event::Kind::kFollows, Concat("follows ", upstreams_.name()));
   // An upstream that is no further than the copy does not show that anybody has the changes.
   if (page.position.index > page.after || loads()) compacted_at_.reset();
+  if (page.position.index > page.after) advanced_at_ = store_.now();
+  gains_keys_ = gains_keys_ || !page.keys.empty();
   // On a slow link, the answers about freshness wait for the pages before them.
   if (!page.complete || !too_old_) progress_at_ = store_.now();
   if (loads()) return loading_->loaded() ? FinishLoad() : void();
@@ -200,6 +204,9 @@ void Subscription::Take(const protocol::Error& error) {
   const bool needs_operator = error.code == protocol::ErrorCode::kNotSupported ||
                               error.code == protocol::ErrorCode::kMalformed;
   if (compacted) upstreams_.Admitted();
+  // The writes have outrun this feed, and would outrun a load on the same link too.
+  if (compacted && receives() && (loads() || lag_.IsDueToLink()))
+    upstreams_.feeder()->MarkAsSlow(store_.now());
   // The upstream ends the subscription of a replica that was paused.
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
@@ -233,14 +240,28 @@ void Subscription::Advance() {
   if (feed_ != 0) SendCredits();
 }
 
+void Subscription::SampleLag(protocol::LogIndex upstream_index) {
+  if (std::exchange(gains_keys_, false) || !receives()) {
+    lag_ = {};
+    return;
+  }
+  Lag::Sample sample{.entries = upstream_index - std::min(upstream_index, position().index),
+                     .upstream_lags = too_old_};
+  if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
+    sample.age = store_.now() - *fresh_as_of;
+  const Duration bound =
+      std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
+  sample.age&&* sample.age <= bound ? lag_.AddFresh() : lag_.AddBehind(sample);
+  if (lag_.KeepsUp()) upstreams_.feeder()->slow = false;
+  // The only address may be that of a load balancer, with better servers behind it.
+  if (lag_.lasting_seconds() > 0 && too_old_ && upstreams_.size() == 1)
+    upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
+}
+
 void Subscription::SendCredits() {
   const bool urgent = store_.now() < urgent_until_;
   for (uint64_t due = credits_.TakeDue(freshness_.round_trip(), urgent); due > 0; --due) {
-    upstreams_.feeder()->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kCredit,
-                                                                .prefix = options_.prefix,
-                                                                .received = credits_.received(),
-                                                                .max_age = credits_.delay(),
-                                                                .window = credits_.window()}});
+    upstreams_.feeder()->Send(Lane::kFeed, {.body = credits_.Request(options_.prefix)});
   }
 }
 
@@ -254,7 +275,8 @@ Time Subscription::GiveUpAt() const {
   const Time usual =
       since + timeout + std::max(freshness_.round_trip(), upstreams_.feeder()->round_trip()) * 4;
   const bool lags = receives() && reached_leader_at_ > freshness_.unrenewed_since();
-  return lags ? std::max(usual, since + kLagTimeout) : usual;
+  // While the position advances, only a better upstream is a reason to leave (Failback).
+  return lags ? std::max(usual, std::max(since, advanced_at_) + kLagTimeout) : usual;
 }
 
 Time Subscription::deadline() const {

@@ -12,6 +12,7 @@
 #include "node/replica/credits.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"
+#include "node/replica/lag.h"
 #include "node/replica/options.h"
 #include "node/replica/upstreams.h"
 #include "node/server/reads/change_history.h"
@@ -45,6 +46,11 @@ class Subscription {
   // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
   void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
+  // Call it once a second, with the highest index that the upstream is known to have.
+  void SampleLag(protocol::LogIndex upstream_index);
+  const Lag& lag() const { return lag_; }
+  // The next feeder lacks the changes since the position, and is to send a new copy.
+  void LoadAtNextUpstream() { must_load_ = true; }
 
   // The copy that may be served, or null.
   const Copy* copy() const { return copy_.get(); }
@@ -55,6 +61,8 @@ class Subscription {
   bool receives() const { return credits_.received() > 0; }
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
+  // That of the copy which the feed is for. REQUIRES: receives().
+  const protocol::Session& position() const { return *Target()->position(); }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
   void CheckInvariants() const;
@@ -88,6 +96,7 @@ class Subscription {
   bool after_verdict_ = false;
   // Upstreams::attempts() when an upstream first lacked the changes since the position.
   std::optional<uint64_t> compacted_at_;
+  bool must_load_ = false;
   uint64_t loads_completed_ = 0;
   Time urgent_until_;
 
@@ -98,6 +107,9 @@ class Subscription {
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time progress_at_;
+  Time advanced_at_;         // the position
+  bool gains_keys_ = false;  // since the last sample
+  Lag lag_;
 };
 
 }  // namespace tidemark::replica

@@ -40,7 +40,14 @@ int64_t Upstream::Send(Lane lane, protocol::ClientRequest request) {
     port_.WakeAt(port_.now() + PingAfter(lane));
   }
   connection.largest_request = std::max(connection.largest_request, server::HeldBytes(request));
-  return port_.Send(connection.id, std::move(request));
+  const bool is_timed =
+      request.hops > 0 && !std::holds_alternative<protocol::ChangesRequest>(request.body);
+  const bool is_write = std::holds_alternative<protocol::WriteRequest>(request.body);
+  std::string client = std::move(request.from.client);
+  const int64_t number = port_.Send(connection.id, std::move(request));
+  if (is_timed) connection.check.Forwarded(number, port_.now());
+  if (is_write) connection.writes.emplace_hint(connection.writes.end(), number, std::move(client));
+  return number;
 }
 
 std::optional<Lane> Upstream::LaneOf(ConnectionId connection) const {
@@ -71,6 +78,8 @@ bool Upstream::Take(Lane lane, const protocol::Reply& reply) {
   const bool is_ping = reply.to.request == connection.ping;
   if (is_ping) connection.ping = 0;
   Heard(lane);
+  connection.writes.erase(reply.to.request);
+  if (connection.check.Take(reply, port_.now())) return true;
   if (lane != Lane::kControl) return is_ping;
   if (is_ping) timeouts_.RoundTripTook(port_.now(), port_.now() - connection.pinged_at);
   if (const auto* const status = std::get_if<protocol::StatusOk>(&reply.body);
@@ -107,7 +116,10 @@ bool Upstream::IsDead(Lane lane, int64_t patience) {
     const Time ping_at = connection.waits_since ? *connection.waits_since + PingAfter(lane)
                                                 : *connection.heard_at + kIdlePingAfter;
     if (!port_.IsDue(ping_at)) return false;
-    Ping(lane, protocol::EchoRequest{"0"});
+    // Nothing else tells an idle connection of these lanes that its server has lost the leader.
+    const bool asks_status = lane == Lane::kReads || lane == Lane::kLargeWrites;
+    asks_status ? Ping(lane, protocol::StatusRequest{.meta = true})
+                : Ping(lane, protocol::EchoRequest{"0"});
   }
   port_.WakeAt(QuietAt());
   return port_.IsDue(*connection.waits_since +
@@ -141,11 +153,12 @@ void Upstream::CheckLeader(Duration allowance) {
 void Upstream::TakeCheck(const protocol::Reply& reply) {
   const Time now = port_.now();
   check_ = 0;
+  check_took_ = now - checked_at_;
   next_check_ = now + kBetweenChecks;
   // A refusal has no session token.
   reached_ = ClusterId(reply.session ? reply.session->cluster : 0);
-  reached_until_ = next_check_ + allowance_ + std::min((now - checked_at_) * 2, kLongestAllowance);
-  suspect_at_ = reached_ ? Time::Never() : now;
+  reached_until_ = next_check_ + allowance_ + std::min(check_took_ * 2, kLongestAllowance);
+  suspect_at_ = reached_ ? Time::Never() : std::min(suspect_at_, now);
 }
 
 bool Upstream::ReachesLeaderOf(ClusterId cluster) const {
@@ -157,6 +170,63 @@ void Upstream::ForgetChecks() {
   reached_ = ClusterId();
   reached_until_ = Time();
   suspect_at_ = Time::Never();
+}
+
+bool Upstream::FailsCheck(Lane lane, ClusterId cluster) {
+  Connection& connection = At(lane);
+  if (connection.ping != 0 || !connection.check.IsRoundDue(&port_)) return false;
+  if (connection.check.HasFailed()) return true;
+  BeginRound(lane, cluster);
+  return false;
+}
+
+// In a slow cluster, a round is as long as the control connection's own check has taken.
+void Upstream::BeginRound(Lane lane, ClusterId cluster) {
+  const int64_t read = Send(lane, {{.in_session = true}, protocol::ReadRequest{kProbedKey}});
+  const Duration usual = ReachesLeaderOf(cluster) ? check_took_ : Duration();
+  At(lane).check.BeginRound(read, cluster, port_.now() + std::max(kBetweenChecks, usual));
+  if (At(lane).ping == 0) Ping(lane, protocol::EchoRequest{"0"});
+}
+
+void Upstream::Retire(Lane lane, Time until) {
+  Retired retired{std::exchange(At(lane).id, 0), until, std::move(At(lane).writes)};
+  for (const auto& [request, client] : retired.writes) retired.clients.insert(client);
+  retired_.push_back(std::move(retired));
+  Close(lane);
+}
+
+void Upstream::Replace(Lane lane, Time until, ClusterId cluster) {
+  // A feeder must have a status, so the former one stands in until the next one has come.
+  std::optional<protocol::StatusOk> status = status_;
+  Retire(lane, until);
+  status_ = std::move(status);
+  if (lane == Lane::kControl) AskStatus();
+  At(lane).check.MarkAsReplacement();
+  BeginRound(lane, cluster);
+}
+
+bool Upstream::TakeAtRetired(const UpstreamReply& input) {
+  const auto retired = std::ranges::find(retired_, input.connection, &Retired::id);
+  if (retired == retired_.end()) return false;
+  if (const auto write = retired->writes.extract(input.reply.to.request))
+    retired->clients.erase(retired->clients.find(write.mapped()));
+  return true;
+}
+
+std::vector<ConnectionId> Upstream::CloseRetired(ConnectionId lost) {
+  std::vector<ConnectionId> closed;
+  for (Retired& one : retired_) {
+    if (one.id != lost && forwarded > 0 && !one.writes.empty() && !port_.IsDue(one.until)) continue;
+    closed.push_back(one.id);
+    port_.Close(&one.id);
+  }
+  std::erase_if(retired_, [](const Retired& one) { return one.id == 0; });
+  return closed;
+}
+
+bool Upstream::HasRetiredWriteOf(const std::string& client) const {
+  return std::ranges::any_of(retired_,
+                             [&](const Retired& one) { return one.clients.contains(client); });
 }
 
 }  // namespace tidemark::replica

@@ -6,10 +6,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "node/raft/timeouts.h"
+#include "node/replica/connection_check.h"
 #include "node/replica/io.h"
 
 namespace tidemark::replica {
@@ -41,6 +45,7 @@ class Upstream {
   ConnectionId connection(Lane lane) const { return At(lane).id; }
   std::optional<Lane> LaneOf(ConnectionId connection) const;
   bool HasAnswered(Lane lane) const { return At(lane).heard_at.has_value(); }
+  bool HasOpenWrites(Lane lane) const { return !At(lane).writes.empty(); }
   void Close(Lane lane);
 
   // The upstream has refused a further connection. For a while, Usable returns kControl in place of
@@ -52,7 +57,7 @@ class Upstream {
 
   // Bytes have arrived.
   void Heard(Lane lane);
-  // Returns false unless it is the reply to a ping, to AskStatus or to CheckLeader.
+  // Returns false unless it is the reply to a ping, to AskStatus or to a check.
   bool Take(Lane lane, const protocol::Reply& reply);
   // This process was paused, so the silence until now does not count.
   void ForgiveSilence();
@@ -80,11 +85,28 @@ class Upstream {
   // It has shown in another way that it reaches a leader.
   void ClearSuspicion() { suspect_at_ = Time::Never(); }
   void ForgetChecks();
+  bool IsSuspectFor(Duration time) const { return port_.now() - time >= suspect_at_; }
+
+  // Checks the lane's connection if it is in doubt, and returns whether it reaches no leader.
+  // REQUIRES: another connection shows that `cluster` has one.
+  bool FailsCheck(Lane lane, ClusterId cluster);
+  // Nothing more is sent on the lane's connection. It stays open for the replies to its writes, at
+  // most until `until`.
+  void Retire(Lane lane, Time until);
+  // The same, and opens another one, which has to pass the check.
+  void Replace(Lane lane, Time until, ClusterId cluster);
+  bool IsUnprovenReplacement(Lane lane) const { return At(lane).check.is_unproven_replacement(); }
+  // Returns whether the reply has come on a retired connection.
+  bool TakeAtRetired(const UpstreamReply& input);
+  // Closes and returns the retired connections that have served their purpose, or are `lost`.
+  std::vector<ConnectionId> CloseRetired(ConnectionId lost = 0);
+  bool HasRetiredWriteOf(const std::string& client) const;
 
   // The forwarded requests that are open here. They keep the connections open.
   size_t forwarded = 0;
 
  private:
+  using Writes = std::map<int64_t, std::string>;  // the clients of open writes, by request
   struct Connection {
     ConnectionId id = 0;
     std::optional<Time> heard_at;
@@ -92,11 +114,20 @@ class Upstream {
     int64_t ping = 0;                 // the request, while it is open
     Time pinged_at;
     size_t largest_request = 0;
+    Writes writes;
+    ConnectionCheck check;
+  };
+  struct Retired {
+    ConnectionId id = 0;
+    Time until;
+    Writes writes;
+    std::multiset<std::string> clients;  // of those
   };
 
   Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
   const Connection& At(Lane lane) const { return connections_[static_cast<size_t>(lane)]; }
   void Ping(Lane lane, protocol::RequestBody request);
+  void BeginRound(Lane lane, ClusterId cluster);
   Time QuietAt() const;
   void TakeCheck(const protocol::Reply& reply);
 
@@ -104,6 +135,7 @@ class Upstream {
   const std::string address_;
   OutputPort& port_;
   std::array<Connection, kLanes.size()> connections_;
+  std::vector<Retired> retired_;
   Time heard_at_;  // on any of them
   Time shares_until_;
   raft::Timeouts timeouts_;
@@ -113,6 +145,7 @@ class Upstream {
 
   int64_t check_ = 0;  // the request, while it is open
   Time checked_at_;
+  Duration check_took_;
   Time next_check_;
   Duration allowance_;
   Time suspect_at_ = Time::Never();

@@ -1,6 +1,7 @@
 #include "node/replica/upstreams.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
@@ -19,6 +20,10 @@ constexpr Duration kShortestPause = Duration::Millis(20);
 constexpr Duration kSpreadPause = Duration::Millis(300);
 constexpr uint64_t kMaxDoublings = 5;
 constexpr uint64_t kMaxDoublingsOfPatience = 2;
+constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
+constexpr Duration kFirstBackoff = Duration::Millis(15'000);
+constexpr uint32_t kMaxDoublingsOfBackoff = 4;
+constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
 
 std::string ClusterText(ClusterId cluster) {
   std::string text;
@@ -27,6 +32,13 @@ std::string ClusterText(ClusterId cluster) {
 }
 
 }  // namespace
+
+void Candidate::MarkAsSlow(Time now) {
+  if (now >= backoff_ends + kForgetsBackoffAfter) backoff_doublings = 0;
+  slow = true;
+  backoff_ends = now + kFirstBackoff * (int64_t{1} << backoff_doublings);
+  backoff_doublings = std::min(backoff_doublings + 1, kMaxDoublingsOfBackoff);
+}
 
 Upstreams::Upstreams(const Options* options, const server::StoreView* store, Member self,
                      Random* random, OutputPort* port)
@@ -37,14 +49,19 @@ Upstreams::Upstreams(const Options* options, const server::StoreView* store, Mem
 }
 
 void Upstreams::Advance(bool renews, Duration late_after) {
-  renews_ = renews && feeder() != nullptr && !at_->IsQuiet();
-  for (Candidate& candidate : all_) Watch(&candidate);
+  renews_ = renews && !at_->IsQuiet();
+  for (Candidate& candidate : all_) {
+    CheckConnections(&candidate);
+    CloseRetired(&candidate);
+    Watch(&candidate);
+  }
   all_.remove_if([this](const Candidate& one) { return one.gone && IsUnused(one); });
   if (phase_ == Phase::kPausing && port_.IsDue(phase_ends_)) Begin();
   if (phase_ == Phase::kAsking && !at_->awaits_status()) Choose();
   if (phase_ == Phase::kAsking && port_.IsDue(phase_ends_))
     Leave(Event::Kind::kUpstreamLost, "does not answer");
   UpdateRoute();
+  ReportRepair();
   CheckLeaders(late_after);
 }
 
@@ -52,7 +69,9 @@ void Upstreams::Begin() {
   if (std::ranges::all_of(all_, &Candidate::tried)) {
     for (Candidate& candidate : all_) candidate.tried = false;
   }
-  at_ = &*std::ranges::find(all_, false, &Candidate::tried);
+  at_ = &*std::ranges::min_element(all_, {}, [](const Candidate& one) {
+    return std::tuple(one.tried, one.slow, one.slow ? one.backoff_ends : Time());
+  });
   phase_ = Phase::kAsking;
   phase_ends_ = store_.now() + kStatusTimeout * patience();
   for (Candidate& candidate : all_) {
@@ -71,6 +90,8 @@ void Upstreams::TakeStatus(Candidate* from) {
   if (!status.leader.empty()) from->cluster = status.cluster;
   if (from->cluster != status.cluster) from->cluster = ClusterId();
   if (from == at_) phase_ends_ = store_.now() + kSurveyTimeout;
+  // Its control connection was replaced.
+  if (from == feeder() && !from->suitable) Leave(Event::Kind::kMisconfigured, Unsuitable(status));
 }
 
 void Upstreams::Choose() {
@@ -160,10 +181,16 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   if (denied_at_ && attempts_ - *denied_at_ >= all_.size())
     DropCopy("its access token was refused");
   for (Candidate& candidate : all_) candidate.Close(Lane::kFeed);
+  // Otherwise each new attempt at a load balancer would ask the same server.
+  if (at_->IsSuspectFor(kReconnectsIfSuspectFor) && MayRetire(*at_, Lane::kControl)) {
+    at_->Retire(Lane::kControl, store_.now() + options_.request_timeout);
+    at_->probation.question = 0;
+    CloseRetired(at_);
+  }
   at_->tried = then != Then::kRetry || !has_worked_;
   at_ = nullptr;
   phase_ = Phase::kPausing;
-  has_worked_ = renews_ = false;
+  has_worked_ = renews_ = awaits_repair_ = false;
   feeder_changed_ = true;
   UpdateRoute();
   ++attempts_;

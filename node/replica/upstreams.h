@@ -15,12 +15,13 @@
 #include "common/base/random.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
+#include "node/replica/speed_trial.h"
 #include "node/replica/upstream.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {
 
-// What Failback knows of an upstream that is better than the present one.
+// What Failback knows of an upstream that may be better than the present one.
 struct Probation {
   int64_t question = 0;  // these requests, while they are open
   int64_t trial = 0;
@@ -29,6 +30,8 @@ struct Probation {
   Time ends;
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
+  uint32_t bad_answers = 0;  // in a row
+  std::optional<SpeedTrial> speed_trial;
 };
 
 struct Candidate : Upstream {
@@ -44,6 +47,12 @@ struct Candidate : Upstream {
   Time needed_until;      // its connections stay open
   Time redial_at;
   Probation probation;
+
+  // Its link has not carried the writes. It comes last until it has shown that it does.
+  void MarkAsSlow(Time now);
+  bool slow = false;
+  Time backoff_ends;  // no speed trial begins before
+  uint32_t backoff_doublings = 0;
 };
 
 class Upstreams {
@@ -69,7 +78,7 @@ class Upstreams {
   void Advance(bool renews, Duration late_after);
 
   // The upstream for the feed; null while there is none.
-  Upstream* feeder() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
+  Candidate* feeder() const { return phase_ == Phase::kChosen ? at_ : nullptr; }
   // Its entry of Options::upstreams. REQUIRES: there is a feeder.
   const std::string& entry() const { return options_.upstreams[at_->entry()]; }
   // The same with its address, if the name has several.
@@ -79,6 +88,10 @@ class Upstreams {
   // Whether that is known to reach a leader.
   bool can_forward() const { return can_forward_; }
   bool FeederReachesLeader() const { return at_->ReachesLeaderOf(cluster_); }
+  // Whether a connection of the route has failed, and its replacement has not reached a leader yet.
+  bool IsRouteBroken() const;
+  // Whether a write of this client could overtake one that is open on a replaced connection.
+  bool CouldOvertake(const std::string& client) const;
 
   // Ends the feed. `why` continues a sentence that begins with the name of the upstream.
   void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
@@ -93,9 +106,12 @@ class Upstreams {
   // Connects to it from time to time. Returns whether it has shown a suitable status.
   bool Reach(Candidate* candidate, Duration between_dials);
   void MoveTo(Candidate* better);
+  // Closes its connections unless they are in use. New ones may lead to another server.
+  void Disconnect(Candidate* candidate);
 
   // These return once what has happened since the last call.
   bool TakeFeederChange() { return std::exchange(feeder_changed_, false); }
+  bool TakeControlChange() { return std::exchange(control_changed_, false); }  // of the feeder
   bool TakeRouteChange() { return std::exchange(route_changed_, false); }
   std::vector<ConnectionLost> TakeLost() { return std::exchange(lost_, {}); }
   std::optional<std::string> TakeReasonToDrop() { return std::exchange(reason_to_drop_, {}); }
@@ -132,6 +148,10 @@ class Upstreams {
   void Watch(Candidate* candidate);
   void Close(Candidate* candidate, Lane lane, const std::string& why);
   void CloseAll(Candidate* candidate, const std::string& why);
+  void CloseRetired(Candidate* candidate, const ConnectionLost& lost = {});
+  bool MayRetire(const Candidate& candidate, Lane lane) const;
+  void CheckConnections(Candidate* candidate);
+  void ReportRepair();
   void CheckLeaders(Duration allowance);
   void UpdateRoute();
   bool IsUnused(const Candidate& candidate) const;
@@ -150,6 +170,7 @@ class Upstreams {
   bool renews_ = false;
   Candidate* route_ = nullptr;
   bool can_forward_ = false;
+  bool awaits_repair_ = false;  // the last event is about a replaced connection
 
   uint64_t attempts_ = 0;
   uint64_t failures_ = 0;              // since the last success
@@ -161,6 +182,7 @@ class Upstreams {
   std::string problem_;
 
   bool feeder_changed_ = false;
+  bool control_changed_ = false;
   bool route_changed_ = false;
   std::vector<ConnectionLost> lost_;
   std::optional<std::string> reason_to_drop_;

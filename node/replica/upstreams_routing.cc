@@ -31,6 +31,7 @@ void Upstreams::Handle(const Resolved& resolved) {
     // It has only stood for the name. The addresses are asked in its place.
     CloseAll(&known, "its name was resolved");
     if (phase_ == Phase::kAsking || &known == at_) {
+      for (Candidate& candidate : all_) candidate.Close(Lane::kFeed);
       at_ = nullptr;
       has_worked_ = false;
       phase_ = Phase::kPausing;
@@ -55,7 +56,8 @@ std::pair<Candidate*, Lane> Upstreams::Find(ConnectionId connection) {
 
 bool Upstreams::Handle(const UpstreamReply& input) {
   const auto [from, lane] = Find(input.connection);
-  if (from == nullptr) return true;
+  if (from == nullptr)
+    return std::ranges::none_of(all_, [&](Candidate& one) { return one.TakeAtRetired(input); });
   const bool is_status = from->IsStatus(input.reply);
   const bool is_taken = from->Take(lane, input.reply);
   if (!is_status) return is_taken;
@@ -76,7 +78,10 @@ void Upstreams::Handle(const BytesArrived& bytes) {
 // The other connections stay open, because an upstream that shuts down still answers their writes.
 void Upstreams::Handle(const ConnectionLost& lost) {
   const auto [from, lane] = Find(lost.connection);
-  if (from == nullptr) return;
+  if (from == nullptr) {
+    for (Candidate& candidate : all_) CloseRetired(&candidate, lost);
+    return;
+  }
   const Then then = from->HasAnswered(lane) ? Then::kRetry : Then::kNext;
   Close(from, lane, lost.why);
   const bool is_optional = lane == Lane::kReads || lane == Lane::kLargeWrites;
@@ -123,6 +128,65 @@ void Upstreams::Close(Candidate* candidate, Lane lane, const std::string& why) {
 
 void Upstreams::CloseAll(Candidate* candidate, const std::string& why) {
   for (const Lane lane : kLanes) Close(candidate, lane, why);
+}
+
+void Upstreams::Disconnect(Candidate* candidate) {
+  if (!IsUnused(*candidate)) return;
+  for (const Lane lane : kLanes) candidate->Close(lane);
+}
+
+// Writes that wait for a route have been accepted already, and would overtake the open ones.
+bool Upstreams::MayRetire(const Candidate& candidate, Lane lane) const {
+  return route_ != nullptr || !candidate.HasOpenWrites(lane);
+}
+
+void Upstreams::CloseRetired(Candidate* candidate, const ConnectionLost& lost) {
+  for (const ConnectionId id : candidate->CloseRetired(lost.connection))
+    lost_.push_back({id, id == lost.connection ? lost.why : "it reaches no leader"});
+}
+
+// A connection is to blame only while another one to the same address reaches a leader. Otherwise
+// each election would make all replicas connect again.
+void Upstreams::CheckConnections(Candidate* candidate) {
+  const bool feeds = candidate == feeder();
+  if (!feeds && candidate != route_) return;
+  if (!(feeds && renews_) && !candidate->ReachesLeaderOf(cluster_)) return;
+  for (const Lane lane : kLanes) {
+    if (lane == Lane::kFeed || !candidate->FailsCheck(lane, cluster_)) continue;
+    const bool fails_again = candidate->IsUnprovenReplacement(lane);
+    candidate->Replace(lane, store_.now() + options_.request_timeout, cluster_);
+    if (lane == Lane::kControl) {
+      candidate->probation.question = 0;
+      control_changed_ = control_changed_ || feeds;
+    }
+    if (fails_again && feeds && all_.size() > 1)
+      return Leave(Event::Kind::kUpstreamLost, "reaches no leader on a new connection either");
+    awaits_repair_ = true;
+    port_.Report(Event::Kind::kUpstreamLost,
+                 Concat("the upstream ", NameOf(*candidate),
+                        " reaches no leader on a connection for requests, which is replaced"));
+  }
+  if (feeds && !renews_ && candidate->FailsCheck(Lane::kFeed, cluster_)) {
+    Leave(Event::Kind::kUpstreamLost, "reaches no leader on the connection of the feed",
+          Then::kRetry);
+  }
+}
+
+void Upstreams::ReportRepair() {
+  if (!awaits_repair_ || !renews_ || IsRouteBroken()) return;
+  awaits_repair_ = false;
+  port_.Report(Event::Kind::kFollows, Concat("follows ", name(), ", and forwards requests again"));
+}
+
+bool Upstreams::IsRouteBroken() const {
+  return route_ != nullptr && std::ranges::any_of(kLanes, [this](Lane lane) {
+           return route_->IsUnprovenReplacement(lane);
+         });
+}
+
+bool Upstreams::CouldOvertake(const std::string& client) const {
+  return std::ranges::any_of(all_,
+                             [&](const Candidate& one) { return one.HasRetiredWriteOf(client); });
 }
 
 bool Upstreams::Reach(Candidate* candidate, Duration between_dials) {

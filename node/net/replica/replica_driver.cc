@@ -78,6 +78,7 @@ void ReplicaDriver::Step() {
       inputs_.emplace_back(std::get<protocol::ClientRequest>(std::move(request)));
     }
   }
+  if (phase() == Phase::kHandingOver) inputs_.emplace_back(replica::SigningOff{});
   if (phase() == Phase::kFinishing) inputs_.emplace_back(replica::Draining{});
   if (phase() == Phase::kGivingUp) inputs_.emplace_back(replica::Stopping{});
   const Time begun_at = Now();

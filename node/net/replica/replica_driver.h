@@ -27,6 +27,9 @@ class ReplicaDriver final : public Driver {
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override { return deadline_; }
+  // Where a leader hands over, a replica signs off.
+  bool MustHandOver() const override { return true; }
+  bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
   void CarryOut(replica::Output* out);
 

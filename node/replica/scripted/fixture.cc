@@ -113,7 +113,11 @@ void Fixture::Step(std::vector<Input> inputs) {
   replica_->CheckInvariants();
   deadline_ = out.deadline;
   for (const auto& [connection, upstream, address] : out.connects) {
-    const std::string& name = address.empty() ? options_.upstreams[upstream] : address;
+    std::string name = address.empty() ? options_.upstreams[upstream] : address;
+    if (std::vector<std::string>& servers = balancers_[name]; !servers.empty()) {
+      name = servers.front();
+      if (servers.size() > 1) servers.erase(servers.begin());
+    }
     TM_ASSERT(connections_.emplace(connection, name).second);
     if (scripts_[name].down) under_way_.emplace(now_, ConnectionLost{connection, "refused"});
   }

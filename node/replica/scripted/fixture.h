@@ -140,6 +140,9 @@ class Fixture : public ::testing::Test {
   Options options_{.name = "r1", .upstreams = {"a"}};
   uint64_t seed_ = 1;
   std::map<std::string, Script> scripts_;
+  // For an upstream that is a load balancer: the servers of its next connections. The last one
+  // stays.
+  std::map<std::string, std::vector<std::string>> balancers_;
   protocol::FeedHeader header_{.terms = {At(1)}};
   uint64_t upstream_index_ = 10;  // beyond the copy, it makes the feed lag
 

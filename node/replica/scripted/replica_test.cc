@@ -1,5 +1,6 @@
 // A replica's limits, status, readiness and reports, its own subscribers, and its end.
 #include "node/replica/scripted/fixture.h"
+#include "protocol/replica_reports.h"
 
 namespace tidemark::replica::scripted {
 namespace {
@@ -203,6 +204,49 @@ TEST_F(ReplicaItself, PassesOnAsManyReportsAsFitIntoALine) {
     EXPECT_EQ(Last(kReport).feed().reports.size(), listed);
     EXPECT_EQ(Last(kReport).feed().reports[0].unlisted, 301 - listed);
   }
+}
+
+TEST_F(ReplicaItself, PassesOnTheLivingFirstAndEachSignOffOnce) {
+  FeedRequest below{.kind = FeedRequest::Kind::kFreshness,
+                    .reports = {{.name = "new", .incarnation = Incarnation(1)},
+                                {.name = "old", .incarnation = Incarnation(2), .uptime_ms = 5},
+                                {.name = "killed", .incarnation = Incarnation(3), .silent = true}}};
+  for (uint64_t i = 100; i < 400; ++i) {
+    below.reports.push_back({Concat(i), Incarnation(i)});
+    protocol::MakeSignOff(&below.reports.back());
+  }
+  Start();
+  Send(below);
+  for (const int sign_offs : {253, 47, 0}) {
+    Next(kReport);
+    const std::vector<protocol::ReplicaReport> sent = Last(kReport).feed().reports;
+    EXPECT_EQ(sent.at(1).name + " " + sent.at(2).name, "old new");
+    EXPECT_EQ(std::ranges::count_if(sent, protocol::IsSignOff), sign_offs);
+    EXPECT_EQ(sent.back().name == "killed", sign_offs < 253);
+    EXPECT_EQ(sent[0].unlisted, 0);
+  }
+}
+
+TEST_F(ReplicaItself, SignsOffAtOnceAndThenReportsNoMore) {
+  scripts_["a"].ignores = {kReport};
+  Start();
+  Next(kReport);
+  const Sent before = Last(kReport);
+  Mark();
+  Give(SigningOff());
+  Give(SigningOff());
+  EXPECT_TRUE(protocol::IsSignOff(Last(kReport).feed().reports[0]));
+  EXPECT_GT(Last(kReport).feed().reports[0].uptime_ms, before.feed().reports[0].uptime_ms);
+  AnswerAsUsual(before);
+  EXPECT_FALSE(replica_->has_signed_off());
+  AnswerAsUsual(Last(kReport));
+  EXPECT_TRUE(replica_->has_signed_off());
+  Advance(3'000);
+  EXPECT_EQ(Times(kReport), "a@0");
+  Start();
+  Kill("a");
+  Give(SigningOff());
+  EXPECT_TRUE(replica_->has_signed_off()) << "there is nobody to tell";
 }
 
 TEST_F(ReplicaItself, FeedsOnlySubscribersWithinItsPrefix) {

@@ -8,12 +8,15 @@
 
 namespace tidemark::server {
 
+using protocol::IsSignOff;
+using protocol::kReportExpiresMs;
 using protocol::ReplicaReport;
 
 namespace {
 
 constexpr Duration kSilentAfter = Duration::Millis(4'000);
-constexpr uint64_t kReportExpiresMs = 120'000;
+// The other places are for living replicas.
+constexpr size_t kKeepsSilentUpTo = protocol::kMaxKeptReports * 3 / 4;
 constexpr Duration kBetweenExpiries = Duration::Millis(1'000);
 constexpr size_t kMaxReportedPrefix = 1'024;
 // The next upstream would refuse a sum that JSON cannot hold exactly.
@@ -31,15 +34,20 @@ void CountAsUnlisted(const ReplicaReport& left_out, ReplicaReport* above) {
   add(&ReplicaReport::unlisted_forwarded_per_second, left_out.forwarded_per_second);
 }
 
+// A sign-off is kept as long as any report, so that an older one cannot bring the replica back.
 uint64_t Reports::Kept::ReportedMsAgo(Time now) const {
-  return report.reported_ms_ago + static_cast<uint64_t>((now - arrived).ToMillis());
+  return (IsSignOff(report) ? 0 : report.reported_ms_ago) +
+         static_cast<uint64_t>((now - arrived).ToMillis());
 }
 
 void Reports::Add(Time now, std::vector<ReplicaReport>&& reports) {
   if (now >= next_expiry_) {
     next_expiry_ = now + kBetweenExpiries;
-    std::erase_if(kept_, [now](const auto& one) {
-      return one.second.ReportedMsAgo(now) >= kReportExpiresMs;
+    std::erase_if(kept_, [&](const auto& one) {
+      const Kept& kept = one.second;
+      const bool is_silent = kept.report.silent || now >= kept.arrived + kSilentAfter;
+      return kept.ReportedMsAgo(now) >= kReportExpiresMs ||
+             (is_silent && kept_.size() > kKeepsSilentUpTo);
     });
   }
   ReplicaReport& sender = reports.front();
@@ -51,8 +59,9 @@ void Reports::Add(Time now, std::vector<ReplicaReport>&& reports) {
 }
 
 bool Reports::HasRoomFor(const ReplicaReport& report) const {
+  const size_t places = report.silent ? kKeepsSilentUpTo : protocol::kMaxKeptReports;
   return report.prefix.size() <= kMaxReportedPrefix &&
-         (kept_.size() < protocol::kMaxKeptReports || kept_.contains(report.incarnation));
+         (kept_.size() < places || kept_.contains(report.incarnation));
 }
 
 // The former upstream of a replica that has moved still passes on an older report.
@@ -70,7 +79,12 @@ std::vector<ReplicaReport> Reports::List(Time now) const {
     report.reported_ms_ago = kept.ReportedMsAgo(now);
     report.silent = report.silent || now >= kept.arrived + kSilentAfter;
   }
-  return protocol::NewestReports(std::move(reports));
+  // A replica that has signed off still hides the earlier starts under its name.
+  reports = protocol::NewestReports(std::move(reports));
+  std::erase_if(reports, [this](const ReplicaReport& one) {
+    return IsSignOff(kept_.at(one.incarnation).report);
+  });
+  return reports;
 }
 
 }  // namespace tidemark::server

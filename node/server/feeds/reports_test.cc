@@ -6,6 +6,7 @@
 
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
+#include "protocol/replica_reports.h"
 
 namespace tidemark::server {
 namespace {
@@ -50,6 +51,30 @@ TEST_F(KeptReports, AreLimitedAndTheSenderComesFirst) {
   reports_.Add(At(119'000), {Of(1, 5)});
   reports_.Add(At(120'000), {Of(9'999)});
   EXPECT_EQ(reports_.List(At(120'000)).size(), 2);
+}
+
+TEST_F(KeptReports, EndWithASignOffAndNoOlderOneComesBack) {
+  Report killed = Of(3);
+  killed.name = "r2";
+  reports_.Add(At(0), {Of(1), killed});
+  Report last = Of(2, 5);
+  reports_.Add(At(1'000), {last});
+  protocol::MakeSignOff(&last);
+  reports_.Add(At(1'000), {last});
+  EXPECT_EQ(reports_.List(At(1'000)).size(), 1);
+  reports_.Add(At(60'000), {Of(1, 5), Of(2, 5)});
+  EXPECT_EQ(reports_.List(At(60'000)).size(), 1);
+}
+
+TEST_F(KeptReports, OfSilentReplicasMakeRoomForLivingOnes) {
+  std::vector<Report> many;
+  for (uint64_t number = 1; number <= protocol::kMaxKeptReports; ++number)
+    many.push_back(Of(number));
+  reports_.Add(At(0), std::vector(many));
+  for (Report& report : many) report.silent = report.name != "r1";
+  reports_.Add(At(4'000), std::move(many));
+  reports_.Add(At(4'000), {Of(9'999)});
+  EXPECT_EQ(reports_.List(At(4'000)).back().name, "r9999");
 }
 
 TEST_F(KeptReports, WithALongPrefixCountOnlyInTheTotals) {

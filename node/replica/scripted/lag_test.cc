@@ -1,0 +1,185 @@
+// When a replica leaves a feed that does not keep up with the writes, and when it goes back.
+#include "node/replica/scripted/fixture.h"
+
+namespace tidemark::replica::scripted {
+namespace {
+
+class LaggingFeed : public Fixture {
+ protected:
+  LaggingFeed() { options_.upstreams = {"a", "b"}; }
+
+  // Twice a second, ten entries are written, and each feed with credits gets what its link carries.
+  void Write(int seconds) {
+    for (int i = 0; i < 2 * seconds; ++i) {
+      for (const Sent& sent : All(kSubscribe)) {
+        const uint64_t from = sent.feed().resumes ? sent.feed().since->index : upstream_index_;
+        feeds_[sent.upstream] = {sent, from};
+        if (!sent.feed().resumes && !sent.feed().loads) speed_trials_.push_back(halves_ / 2);
+      }
+      for (const Sent& sent : All(kCredit)) feeds_.at(sent.upstream).first = sent;
+      Mark();
+      upstream_index_ += 10;
+      for (auto& [upstream, feed] : feeds_) {
+        auto& [sent, index] = feed;
+        if (sent.kind != kCredit) continue;
+        const uint64_t rate = rates_.contains(upstream) ? rates_[upstream] : 1'000'000;
+        protocol::FeedOk page{index, At(std::min(index + rate, upstream_index_))};
+        index = page.position.index;
+        page.complete = index == upstream_index_;
+        if (sends_keys_)
+          page.keys = {{.index = 3, .key = Quoted(Concat(1'000 + halves_)), .value = "7"}};
+        Answer(sent, page);
+      }
+      for (const std::string& upstream : lagging_)
+        scripts_[upstream].freshness.age = Ms(2'000 + 250 * halves_);
+      Advance(500);
+      ++halves_;
+    }
+  }
+  std::string FeederAfter(int seconds) {
+    Write(seconds);
+    return statistics().upstream;
+  }
+  std::string Log() const {
+    std::string text;
+    for (const Event& event : events_) ConcatTo(&text, event.text, "\n");
+    return text;
+  }
+  void StartALoad() {
+    scripts_["a"].replies[kSubscribe] =
+        protocol::FeedOk{.after = 10, .position = At(10), .header = header_};
+    Start();
+  }
+
+  std::map<std::string, uint64_t> rates_;  // entries in half a second
+  std::set<std::string> lagging_;          // their own data gets older and older
+  bool sends_keys_ = false;
+  std::vector<int> speed_trials_;  // the seconds in which they began
+
+ private:
+  std::map<std::string, std::pair<Sent, uint64_t>> feeds_;
+  int halves_ = 0;
+};
+
+TEST_F(LaggingFeed, IsLeftAfterTenSecondsForTheBestUpstreamThatIsFresh) {
+  options_.upstreams = {"a", "b", "c", "d"};
+  Start();
+  lagging_ = {"a", "b"};
+  EXPECT_EQ(FeederAfter(11), "a");
+  EXPECT_EQ(FeederAfter(4), "c");
+  EXPECT_TRUE(Has(Log(), "the upstream a lags, and does not catch up\nfollows c"));
+  EXPECT_EQ(WhyNotReady(), "");
+  EXPECT_EQ(FeederAfter(60), "c");
+  lagging_.clear();
+  scripts_["a"] = {};
+  EXPECT_EQ(FeederAfter(15), "a");
+  EXPECT_EQ(statistics().upstream_changes, 2);
+  EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, IsKeptIfAllUpstreamsLag) {
+  Start();
+  lagging_ = {"a", "b"};
+  Write(60);
+  EXPECT_EQ(statistics().upstream_changes, 0) << Log();
+}
+
+TEST_F(LaggingFeed, MovesOnlyOnceIfAllLinksAreSlow) {
+  Start();
+  rates_ = {{"a", 5}, {"b", 5}};
+  Write(200);
+  EXPECT_EQ(statistics().upstream_changes, 1) << Log();
+  EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, IsKeptWhileItsBacklogShrinks) {
+  Start();
+  upstream_index_ += 1'000;
+  rates_["a"] = 20;
+  Write(60);
+  EXPECT_EQ(statistics().upstream_changes, 0) << Log();
+  EXPECT_EQ(WhyNotReady(), "");
+}
+
+TEST_F(LaggingFeed, IsKeptWhileTheUpstreamCatchesUp) {
+  scripts_["a"].freshness.age = Ms(40'000);
+  Start();
+  for (int64_t age = 39'000; age > 0; age -= 1'000) {
+    scripts_["a"].freshness.age = Ms(age);
+    ASSERT_EQ(FeederAfter(1), "a");
+  }
+}
+
+TEST_F(LaggingFeed, GetsANewConnectionIfThereIsNoOtherAddress) {
+  options_.upstreams = {"a"};
+  balancers_["a"] = {"bad", "bad", "good"};
+  Start();
+  lagging_ = {"bad"};
+  Write(15);
+  EXPECT_EQ(WhyNotReady(), "");
+}
+
+TEST_F(LaggingFeed, GoesBackToASlowLinkOnlyWhenThatHasCarriedTheWrites) {
+  Start();
+  rates_["a"] = 7;
+  EXPECT_EQ(FeederAfter(15), "b");
+  EXPECT_TRUE(Has(Log(), "a sends the changes more slowly than they are written"));
+  Write(800);
+  EXPECT_EQ(statistics().upstream_changes, 1);
+  std::vector<int> backoffs;
+  for (size_t i = 1; i < speed_trials_.size(); ++i)
+    backoffs.push_back(speed_trials_[i] - speed_trials_[i - 1]);
+  EXPECT_EQ(backoffs, (std::vector{30, 60, 120, 240, 240}));
+  rates_.clear();
+  EXPECT_EQ(FeederAfter(260), "a");
+  EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, StillUsesASlowLinkIfNoOtherIsLeft) {
+  Start();
+  rates_["a"] = 5;
+  ASSERT_EQ(FeederAfter(15), "b");
+  Kill("b");
+  EXPECT_EQ(FeederAfter(1), "a");
+}
+
+TEST_F(LaggingFeed, IsLeftAlsoIfThatTakesALoad) {
+  Start();
+  lagging_ = {"a"};
+  scripts_["b"].ignores = {kSubscribe};
+  Write(14);
+  scripts_["b"] = {};
+  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  EXPECT_EQ(statistics().upstream, "b");
+  EXPECT_EQ(statistics().loads, 2);
+}
+
+TEST_F(LaggingFeed, IsNotWhereTheNextCopyIsLoaded) {
+  for (const bool was_loading : {false, true}) {
+    scripts_.clear();
+    upstream_index_ = 10;
+    rates_["a"] = 1;
+    was_loading ? StartALoad() : Start();
+    if (!was_loading) Write(5);
+    scripts_["b"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
+    scripts_["b"].ignores = {kQuestion};
+    Feed(Unavailable(Reason::kCompacted));
+    Next(kSubscribe);
+    scripts_.clear();
+    EXPECT_TRUE(Has(Next(kSubscribe), "b@"));
+    EXPECT_FALSE(Last(kSubscribe).feed().resumes);
+  }
+}
+
+TEST_F(LaggingFeed, IsKeptForALoadOnlyWhileThatGainsKeys) {
+  StartALoad();
+  lagging_ = {"a"};
+  sends_keys_ = true;
+  EXPECT_EQ(FeederAfter(30), "a") << Log();
+  sends_keys_ = false;
+  EXPECT_EQ(FeederAfter(13), "b");
+  EXPECT_TRUE(Last(kSubscribe).feed().resumes && Last(kSubscribe).feed().loads);
+}
+
+}  // namespace
+}  // namespace tidemark::replica::scripted
