@@ -125,6 +125,9 @@ class Relay:
         self._listening.shutdown(socket.SHUT_RDWR)
         self._listening.close()
 
+    def next_target(self) -> tuple[str, int]:
+        return self._target
+
     def _accept(self) -> None:
         with contextlib.suppress(OSError):
             while True:
@@ -133,7 +136,7 @@ class Relay:
 
     def _connect(self, near: socket.socket, origin: int) -> None:
         time.sleep(self.connect_delay)
-        with near, contextlib.suppress(OSError), socket.create_connection(self._target) as far:
+        with near, contextlib.suppress(OSError), socket.create_connection(self.next_target()) as far:
             for end in near, far:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             back = threading.Thread(target=self._forward, args=(far, near, origin, True), daemon=True)

@@ -156,7 +156,10 @@ PROGRAMS = [
 sh_binary(
     name = "replicas_run",
     srcs = ["replicas_run.py"],
-    data = PROGRAMS + ["replicas_day.py"],
+    data = PROGRAMS + [
+        "balancer.py",
+        "replicas_day.py",
+    ],
 )
 
 # The share of reads that copies serve depends on the machine's load, so only a long run judges it.
@@ -169,7 +172,10 @@ sh_test(
         "--kill-interval=0.5",
         "--least-share=0.01",
     ],
-    data = PROGRAMS + ["replicas_day.py"],
+    data = PROGRAMS + [
+        "balancer.py",
+        "replicas_day.py",
+    ],
 )
 
 sh_test(
@@ -177,7 +183,10 @@ sh_test(
     size = "large",
     srcs = ["replicas_run.py"],
     args = ["--day"],
-    data = PROGRAMS + ["replicas_day.py"],
+    data = PROGRAMS + [
+        "balancer.py",
+        "replicas_day.py",
+    ],
     tags = [
         "exclusive",
         "full",

@@ -1,11 +1,14 @@
 """The fleet of `replicas_run.py --day`, and what its operator does to it.
 
 Three voters feed two replicas in each of two regions, and these feed the eight sidecars of their region. All use
-TLS and access tokens. The second region is behind a link with a round trip of 150 ms and 10 Mbit/s.
+TLS and access tokens. In the first region the two are pods behind a TCP load balancer. The second region is behind
+a link with a round trip of 150 ms and 10 Mbit/s.
 """
 import argparse
+import concurrent.futures
 import contextlib
 import functools
+import http.client
 import io
 import json
 import math
@@ -15,21 +18,27 @@ import ssl
 import subprocess
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import loopback
+from balancer import Balancer
 from loopback import wait_for
 
 Json = dict[str, Any]
 
 VOTERS = ["n1", "n2", "n3"]
 UPSTREAMS = {f"{region}{i}": [f"n{1 + i}", f"n{4 - i}", "n1"] for region in ("near", "far") for i in (1, 2)}
-UPSTREAMS |= {f"{region}-s{i}": [f"{region}{1 + i % 2}", f"{region}{2 - i % 2}", "n2"]
-              for region in ("near", "far") for i in range(8)}
+PODS, ADDED_PODS = ["near1", "near2"], {"near3": ["n2", "n3"], "near4": ["n3", "n2"]}
+BALANCED = [f"near-s{i}" for i in range(8)]
+UPSTREAMS |= {name: ["balancer", "n2"] for name in BALANCED}
+UPSTREAMS |= {f"far-s{i}": [f"far{1 + i % 2}", f"far{2 - i % 2}", "n2"] for i in range(8)}
 FROZEN = ["n2", "far1", "near-s0"]
 FROZEN_SECONDS = 7
 HEALS_SECONDS = 60
+RECOVERS_SECONDS = 30
+SLOW_BYTES_PER_S = 100_000
+STAYS_AWAY_SECONDS = 40
 LARGE_EVERY = 200  # values
 PADDING = "v" * 1_000_000
 
@@ -45,6 +54,30 @@ class LongLink(loopback.Relay):
             self._lock, self._free_at = other._lock, other._free_at
 
 
+def within(seconds: float, condition: Callable[[], bool]) -> bool:
+    end = time.monotonic() + seconds
+    while not condition() and time.monotonic() < end:
+        time.sleep(0.5)
+    return time.monotonic() < end
+
+
+@contextlib.contextmanager
+def repeating(action: Callable[[], object], interval: float) -> Iterator[None]:
+    stopped = threading.Event()
+
+    def repeat() -> None:
+        while not stopped.wait(interval):
+            action()
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            stopped.set()
+    running.result()
+
+
 def without_padding(fields: Json) -> Json:
     value = fields.get("value")
     return fields | {"value": value[0]} if isinstance(value, list) and value[1:] == [PADDING] else fields
@@ -53,13 +86,15 @@ def without_padding(fields: Json) -> Json:
 class SecureNode(loopback.Node):
     """Each thread has a connection to it. Some values are written with a padding, which the caller does not see."""
 
+    pads = True
+
     def __init__(self, stack: loopback.Stack, name: str, tls: ssl.SSLContext, token: str) -> None:
-        super().__init__(stack, name, http=False)
+        super().__init__(stack, name)
         self.tls, self.token = tls, token
         self.connections: dict[tuple[int, int], io.BufferedRWPair] = {}
 
     def ask(self, **body: Any) -> Json:
-        if body.get("value", 1) % LARGE_EVERY == 0:
+        if self.pads and body.get("value", 1) % LARGE_EVERY == 0:
             body["value"] = [body["value"], PADDING]
         own = threading.get_ident(), self.process.pid
         if not (connection := self.connections.pop(own, None)):
@@ -82,6 +117,18 @@ class SecureNode(loopback.Node):
         reply = self.ask(type="ryw_read", key="", max_staleness_ms=1000)
         return reply.get("served_by") == self.name
 
+    def connect_http(self, port: int) -> http.client.HTTPSConnection:
+        return http.client.HTTPSConnection(self.host, port, timeout=15, context=self.tls)
+
+    def passes_probe(self) -> bool:
+        with contextlib.suppress(OSError), contextlib.closing(self.connect_http(self.http_port)) as connection:
+            connection.request("GET", "/readyz")
+            return connection.getresponse().status == 200
+        return False
+
+    def writes(self) -> bool:
+        return self.ask(type="write", key="other/small", value=1)["type"] == "write_ok"
+
 
 class Regions:
     def __init__(self, stack: loopback.Stack, options: argparse.Namespace) -> None:
@@ -92,6 +139,11 @@ class Regions:
         self.all = {name: SecureNode(stack, name, tls, token) for name in [*VOTERS, *UPSTREAMS]}
         self.processes = dict(self.all)  # those that clients use
         self.pauses: dict[str, list[list[float]]] = {name: [] for name in self.all}
+        self.spare = {name: SecureNode(stack, name, tls, token) for name in ADDED_PODS}
+        self.findings: list[str] = []
+        self.balancer, self.http_balancer = (stack.enter_context(contextlib.closing(Balancer())) for _ in range(2))
+        self.pod_links = {(pod, name): stack.enter_context(contextlib.closing(loopback.Relay(self.all[name].client_port)))
+                          for pod in PODS for name in VOTERS}
         self.links: dict[str, LongLink] = {}
         for name in VOTERS:
             link = LongLink(self.all[name].client_port, self.links.get("n1"))
@@ -101,13 +153,29 @@ class Regions:
             if name in UPSTREAMS:
                 self.start(name)
             wait_for(process.is_ready, name)
+            if name in PODS:
+                self.balance(process)
+
+    def balance(self, pod: SecureNode) -> None:
+        self.balancer.servers[pod.client_port] = self.http_balancer.servers[pod.http_port] = pod.passes_probe
+        wait_for(lambda: pod.client_port in self.balancer.ready, pod.name)
+
+    def address(self, name: str, upstream: str) -> str:
+        relay = self.links.get(upstream) if name.startswith("far") else self.pod_links.get((name, upstream))
+        if upstream == "balancer":
+            relay = self.balancer
+        return f"{loopback.LOCALHOST}:{relay.port}" if relay else self.all[upstream].client
+
+    def expect(self, holds: bool, otherwise: str) -> None:
+        if not holds:
+            self.findings.append(otherwise)
 
     def command(self, *arguments: str) -> str:
         return subprocess.run([self.options.node, *arguments], cwd=self.folder, check=True, capture_output=True,
                               text=True).stdout
 
     def make_certificates(self) -> None:
-        self.command("certs", "certs", *VOTERS, *UPSTREAMS)
+        self.command("certs", "certs", *VOTERS, *UPSTREAMS, *ADDED_PODS)
 
     def new_token(self, name: str) -> str:
         return self.command("token", "tokens", name, "write").strip()
@@ -124,8 +192,8 @@ class Regions:
                                  f"--peer-cert=certs/{name}.pem", f"--peer-key=certs/{name}.key",
                                  "--peer-ca=certs/peer-ca.pem", *flags, program=[self.options.node], cwd=self.folder)
             return
-        addresses = [f"{loopback.LOCALHOST}:{self.links[one].port}" if one in VOTERS and name.startswith("far")
-                     else self.all[one].client for one in UPSTREAMS[name]]
+        addresses = [self.address(name, one) for one in (UPSTREAMS | ADDED_PODS)[name]]
+        flags += ("--http-max-connection-age-ms=30s",)  # as in the Helm chart
         self.all[name].start_replica(addresses, "--ca=certs/client-ca.pem", "--token-file=replica.token", *flags,
                                      program=[self.options.node], cwd=self.folder)
 
@@ -161,26 +229,85 @@ class Regions:
         time.sleep(2)
         self.new_token("old")  # revokes the former one
 
+    def cut_off_pod(self) -> None:
+        pod, sidecars = self.all[PODS[0]], [self.all[name] for name in BALANCED]
+        with self.out_of_service(pod.name):
+            for name in VOTERS:
+                self.pod_links[pod.name, name].flows.clear()
+            wait_for(lambda: pod.client_port not in self.balancer.ready, "the probe to fail")
+            self.expect(within(RECOVERS_SECONDS, lambda: all(one.writes() and one.passes_probe() for one in sidecars)),
+                        "a sidecar has not recovered from a pod that is cut off")
+            self.expect(any("which is replaced" in one.log() for one in sidecars), "no sidecar has replaced a connection")
+            for name in VOTERS:
+                self.pod_links[pod.name, name].flows.set()
+
+    def slow_down_link(self) -> None:
+        name = PODS[1]
+        first, *others = UPSTREAMS[name]
+        SecureNode.pads = False  # no forwarded read could fetch such a value in time
+        write = functools.partial(self.all["n1"].ask, type="write", key="other/large", value="v" * (SLOW_BYTES_PER_S // 2))
+        with repeating(write, 0.2):
+            wait_for(lambda: self.all["n1"].ask(type="status", meta=True)["data_bytes"] < len(PADDING), "small values")
+            wait_for(lambda: self.tree().get(name) == first, "the first choice")
+            self.pod_links[name, first].bytes_per_s = SLOW_BYTES_PER_S
+            self.expect(within(RECOVERS_SECONDS, lambda: self.tree().get(name) in others), f"{name} has stayed on a slow link")
+            self.expect(not within(STAYS_AWAY_SECONDS, lambda: self.tree().get(name) == first), f"{name} is back on a slow link")
+        self.pod_links[name, first].bytes_per_s = math.inf
+        SecureNode.pads = True
+
+    def double_pods(self) -> None:
+        """Meanwhile, applications read over HTTP, on connections that they keep for as long as they may."""
+        node = self.all["n1"]
+        connections = [node.connect_http(self.http_balancer.port) for _ in range(24)]
+
+        def share_of_added() -> float:
+            served_by = []
+            for connection in connections:
+                connection.request("GET", "/v1/keys/other/small",
+                                   headers={"Authorization": f"Bearer {node.token}", "Tidemark-Session": "new"})
+                response = connection.getresponse()
+                self.expect(response.status == 200, f"a read through the balancer has failed: {response.read()!r}")
+                served_by.append(response.getheader("Tidemark-Served-By"))
+            return sum(name in ADDED_PODS for name in served_by) / len(served_by)
+
+        share_of_added()
+        end = time.monotonic() + 60
+        with repeating(share_of_added, 0.5):
+            for name, pod in self.spare.items():
+                self.all[name] = pod
+                self.start(name)
+                self.balance(pod)
+            time.sleep(max(0, end - time.monotonic()))
+        share = share_of_added()
+        print(f"A minute after the pods were doubled, the new ones serve {share:.0%} of the reads.", flush=True)
+        self.expect(share >= 1 / 3, "the new pods serve too few reads")
+
     def operate(self) -> None:
         """Returns when the tree is as configured again, or has had its time for that."""
         steps = [*(functools.partial(self.freeze, name) for name in FROZEN), functools.partial(self.rotate_token),
                  functools.partial(self.make_certificates), *(functools.partial(self.restart, name) for name in self.all)]
         end = time.monotonic() + self.options.seconds - HEALS_SECONDS
+        self.cut_off_pod()
+        self.slow_down_link()
         for done, step in enumerate(steps):
             time.sleep(max(0, end - time.monotonic()) / (len(steps) - done))
             step()
         end = time.monotonic() + HEALS_SECONDS
-        while self.misplaced() and time.monotonic() < end:
-            time.sleep(1)
+        self.double_pods()
+        within(end - time.monotonic(), lambda: not self.misplaced())
 
-    def misplaced(self) -> list[str]:
-        """As the voters see the tree."""
+    def tree(self) -> dict[str, str]:
+        """The upstream of each replica, as the voters see it."""
         reports = [report for name in VOTERS for report in self.all[name].ask(type="feed", kind="replicas").get("replicas", [])]
         reports.sort(key=lambda report: -report["reported_ms_ago"])
-        tree = {report["name"]: report["upstream"] for report in reports if not report.get("silent")}
-        return [f"{name} follows {tree.get(name, 'nobody')}" for name, wanted in UPSTREAMS.items() if tree.get(name) != wanted[0]]
+        return {report["name"]: report["upstream"] for report in reports if not report.get("silent")}
+
+    def misplaced(self) -> list[str]:
+        tree = self.tree()
+        return [f"{name} follows {tree.get(name, 'nobody')}" for name, wanted in UPSTREAMS.items()
+                if tree.get(name) not in ([*PODS, *ADDED_PODS] if name in BALANCED else wanted[:1])]
 
     def problems(self) -> list[str]:
         loads = {name: self.all[name].log().count("has loaded") for name in UPSTREAMS}
-        return self.misplaced() + [f"{name} has loaded its keys {count} times" for name, count in loads.items()
-                                   if count > 1 + len(self.pauses[name])]
+        return self.findings + self.misplaced() + [f"{name} has loaded its keys {count} times"
+                                                   for name, count in loads.items() if count > 1 + len(self.pauses[name])]

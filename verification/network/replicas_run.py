@@ -8,8 +8,9 @@ that of the first cluster, and that of the restored one, which begins with what 
 if either has a violation, or if the replicas have served less than --least-share of their reads from their copies.
 
 With --day it plays a day of operation instead (replicas_day.py). Every process is restarted, one in each tier is
-frozen, and the access token and the certificates are replaced. No read may fail at a running replica, no other replica
-may reload, and in the end each must follow its first choice.
+frozen, and the access token and the certificates are replaced. A replica behind a load balancer is cut off, a link
+becomes slower than the writes, and the replicas behind the balancer are doubled. No read may fail at a running replica,
+no other replica may reload, and in the end each must follow its first choice.
 """
 import argparse
 import concurrent.futures
