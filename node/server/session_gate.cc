@@ -60,6 +60,11 @@ bool FailsIfBehind(const RequestBody& body) {
   return std::visit(of, body);
 }
 
+bool IsPollWithoutPosition(const RequestBody& body) {
+  const auto* const poll = std::get_if<ChangesRequest>(&body);
+  return poll != nullptr && !poll->watch.since && !poll->watch.from_start;
+}
+
 Error IndexWasSkipped(const NodeView& node, Index index) {
   return {.code = ErrorCode::kPreconditionFailed,
           .text = Concat("the request needs index ", index.value(),
@@ -84,8 +89,8 @@ Error ParentsUnknown(const NodeView& node) {
 bool SessionGate::AdmitSlowly(ClientRequest* request) {
   // Writes would overtake a poll that waits here. Its own table keeps track of them.
   auto* const poll = std::get_if<ChangesRequest>(&request->body);
-  if (poll != nullptr && !poll->watch.since && !poll->watch.from_start &&
-      NeedAtGate(*request) > node_.applied() && node_.Follows(raft::Behavior::kRelease06) &&
+  if (IsPollWithoutPosition(request->body) && NeedAtGate(*request) > node_.applied() &&
+      node_.Follows(raft::Behavior::kRelease06) &&
       !node_.state().history().Skipped(poll->last_write_index.value())) {
     poll->last_write_index = *request->seen_index;
   }
@@ -96,6 +101,12 @@ bool SessionGate::AdmitSlowly(ClientRequest* request) {
 }
 
 SessionGate::Decision SessionGate::Judge(ClientRequest* request, Moment arrived) {
+  // A poll that waits here for the node's first data begins after that data. So later writes wait
+  // behind it. Otherwise one could be part of the data, and the poll would miss it.
+  if (polls_ > 0 && !applied_ && std::holds_alternative<WriteRequest>(request->body) &&
+      node_.Follows(raft::Behavior::kRelease06)) {
+    return Decision::kWaits;
+  }
   const auto tokens = TokensToInherit(request);
   if (!node_.applied()) {
     const auto is_own = [this](const protocol::Session* token) {
@@ -149,6 +160,7 @@ void SessionGate::Wait(Waiting&& waiting) {
     applied_ = node_.applied();
   }
   bytes_ += sizeof(Waiting) + HeldBytes(waiting.request);
+  polls_ += IsPollWithoutPosition(waiting.request.body) ? 1 : 0;
   waiting_.push_back(std::move(waiting));
 }
 
@@ -156,6 +168,7 @@ SessionGate::Waiting SessionGate::TakeFirst() {
   Waiting first = std::move(waiting_.front());
   waiting_.pop_front();
   bytes_ -= sizeof(Waiting) + HeldBytes(first.request);
+  polls_ -= IsPollWithoutPosition(first.request.body) ? 1 : 0;
   if (waiting_.empty()) retry_at_ = Time::Never();
   return first;
 }

@@ -29,7 +29,7 @@ class SessionGate {
   bool Admit(protocol::ClientRequest* request) {
     const bool has_nothing_to_judge =
         !request->seen_index && !std::holds_alternative<protocol::BackupRequest>(request->body) &&
-        node_.applied() && node_.state().history().parents().empty();
+        node_.applied() && node_.state().history().parents().empty() && polls_ == 0;
     return has_nothing_to_judge || AdmitSlowly(request);
   }
   // Whether the waiting requests must be judged again.
@@ -68,6 +68,7 @@ class SessionGate {
   Freshness& freshness_;
   std::deque<Waiting> waiting_;
   size_t bytes_ = 0;
+  size_t polls_ = 0;  // those among them that have no position yet
   // The node's, when the first of them was last judged.
   ClusterId cluster_;
   Index applied_;

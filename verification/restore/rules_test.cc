@@ -457,16 +457,18 @@ TEST_F(Restores, LetNoOldWriterAndNoLostLockAct) {
             Reason::kIndexMismatch);
 }
 
+bool IsSnapshotForC(const server::PeerMessage& message) {
+  const auto* const body = std::get_if<raft::Body>(&message.body);
+  return message.header.to.id == "c" && body != nullptr &&
+         std::holds_alternative<raft::InstallSnapshot>(*body);
+}
+
 TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
   const protocol::Session kept = Write("7");
   Prepare({"a", "b", "c"}, Backup("n2"));
   site_->options()->request_timeout = Duration::Millis(10'000);
   // c hears the leader, but gets no snapshot.
-  site_->set_filter([](const server::PeerMessage& message) {
-    const auto* const body = std::get_if<raft::Body>(&message.body);
-    return message.header.to.id == "c" && body != nullptr &&
-           std::holds_alternative<raft::InstallSnapshot>(*body);
-  });
+  site_->set_filter(IsSnapshotForC);
   int served = 0;
   for (const NodeId& name : site_->names()) {
     ASSERT_EQ(site_->Start(name), absl::OkStatus());
@@ -479,6 +481,37 @@ TEST_F(Restores, JudgeTokensThatCameBeforeTheData) {
   EXPECT_EQ(served, 2);
   site_->set_filter(nullptr);
   EXPECT_TRUE(site_->RunUntil([&served] { return served == 3; }));
+}
+
+TEST_F(Restores, LetNoWriteOvertakeAPollThatCameBeforeTheData) {
+  const protocol::Session kept = Write("7");
+  Prepare({"a", "b", "c"}, Backup("n2"));
+  site_->options()->request_timeout = Duration::Millis(10'000);
+  site_->set_filter(IsSnapshotForC);
+  for (const NodeId& name : site_->names()) ASSERT_EQ(site_->Start(name), absl::OkStatus());
+  site_->Run(Duration::Millis(3'000));
+  // Only a write with its client's id can leave a node that has no data.
+  const auto client = std::get<protocol::OpenOk>(
+      site_->Ask("a", {.body = protocol::WriteRequest{protocol::OpenClient{}}}).value().body);
+  const auto write = [&](uint64_t seq) -> protocol::ClientRequest {
+    const protocol::WriteId id{client.client, seq, seq, client.key};
+    return {.body = protocol::WriteRequest{protocol::Write{"7", Concat(seq)}, id}};
+  };
+  const protocol::ClientRequest poll = InSession(
+      protocol::ChangesRequest{{.key = "7"}, {}, Duration::Millis(5'000), {Duration()}}, kept);
+
+  EXPECT_EQ(ReasonIn(site_->Ask("c", poll).value()), Reason::kBehind);
+  EXPECT_TRUE(std::holds_alternative<protocol::WriteOk>(site_->Ask("c", write(1)).value().body))
+      << "a poll that has failed delays no write";
+
+  std::optional<protocol::ReplyBody> polled;
+  site_->Send("c", poll, [&](const protocol::Reply& reply) { polled = reply.body; });
+  site_->Send("c", write(2), [](const protocol::Reply&) {});
+  site_->Run(Duration::Millis(500));
+  site_->set_filter(nullptr);
+  ASSERT_TRUE(site_->RunUntil([&] { return polled.has_value(); }));
+  EXPECT_THAT(std::get<protocol::ChangesOk>(*polled).page.changes,
+              testing::ElementsAre(testing::Field(&protocol::Change::value, "2")));
 }
 
 TEST_F(Restores, ASecondTimeMakeAnotherIncarnation) {
