@@ -275,7 +275,14 @@ void Shell::Do(const DataLimit& limit) {
     return CallFor(std::move(body), EndpointsFrom(in_use_), options_.timeout);
   };
   constexpr char kStatus[] = R"({"type": "status", "meta": true})";
-  if (!limit.bytes) return Ask(call(kStatus), 0);
+  if (!limit.bytes) {
+    const client::AttemptsResult asked = caller_->Run(call(kStatus)).attempts;
+    const auto* const status = ReplyAs<protocol::StatusOk>(asked);
+    if (status == nullptr || !status->data_bytes || status->applied_index) return Report(asked, 0);
+    return out_.Fail("behind", Concat(status->node.id,
+                                      " has no data of the cluster yet, and does not know the "
+                                      "limit: try again, or ask another node"));
+  }
   const client::AttemptsResult set =
       RunAtMember(call(Concat(R"({"type": "set_limit", "max_data_bytes": )", *limit.bytes, "}")));
   ReportChange(set, "the limit may still be set");

@@ -102,6 +102,14 @@ class Parity(FleetTest):
         for request in REFUSED_REQUESTS:
             self.assertEqual([at.ask(**request).get("code") == 10 for at in both], [True, False], request)
 
+    def test_a_replica_that_has_reached_no_upstream_does_not_know_the_limit(self):
+        self.follower.kill()
+        replica = self.replica([self.follower], ready=False)
+        for command in "limit", "--json limit":
+            done = self.run_at(replica, command)
+            self.assertEqual(done.returncode, 1, done)
+            self.assertIn("does not know the limit", done.stdout + done.stderr)
+
     def test_commands_give_the_same_results(self):
         both = self.sidecar, self.follower
         for command in COMMANDS:
