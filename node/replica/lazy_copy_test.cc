@@ -58,5 +58,64 @@ TEST_F(LazyReplica, AppliesTheOldestEntriesBeyondItsLimit) {
   EXPECT_EQ(ValueOfX(), "1");
 }
 
+// A lazy copy alone. The current copy begins at index 10.
+class LazyCopyOfPages : public ::testing::Test {
+ protected:
+  LazyCopyOfPages() {
+    const protocol::FeedOk load{
+        .after = 10, .position = At(10), .loaded = true, .header = {{.terms = {At(1)}}}};
+    EXPECT_TRUE(current_.Apply(load, nullptr).ok());
+    lazy_.Follow(&current_);
+    lazy_.NoteFreshAsOf(Time());
+  }
+  static protocol::Session At(uint64_t index, uint32_t term = 1) { return {7, index, term, term}; }
+  void Feed(const protocol::FeedOk& page) {
+    ASSERT_TRUE(current_.Apply(page, nullptr).ok());
+    lazy_.Queue(page);
+  }
+  // Returns the index of the state from which the key is read.
+  uint64_t Read(const char* key, uint64_t need) {
+    return lazy_.StateFor(protocol::RywReadRequest{key}, Index(need), {})->applied().value();
+  }
+
+  Copy current_;
+  LazyCopy lazy_{100'000};
+};
+
+TEST_F(LazyCopyOfPages, ReportsMissedWritesApartFromMissedExpiries) {
+  Feed({.after = 10,
+        .position = At(13),
+        .changes = {{.index = 11, .key = "1", .value = "1"},
+                    {.index = 12, .key = "2", .value = "1"},
+                    {13, protocol::Change::Kind::kExpire, "1"}}});
+  Read("1", 0);
+  Read("1", 11);
+  Read("2", 11);
+  Read("3", 11);
+  EXPECT_EQ(lazy_.report().ToText("r1"),
+            "Outdated reads at the lazy replica r1: 2\n"
+            "  1 was read with the token new (index 0), and missed the write at index 11\n"
+            "  2 was read with a token of index 11, and missed the write at index 12\n"
+            "Reads of expired keys, which stay until the replica catches up: 1\n"
+            "Reads without a token, which are correct but cost a trip to the leader: 0\n");
+}
+
+TEST_F(LazyCopyOfPages, IsDroppedWithTheCurrentCopyAndKeepsNoStateOfUnknownAge) {
+  Feed({10, At(11)});
+  EXPECT_EQ(Read("1", 0), 10u);
+  lazy_.Follow(nullptr);
+  EXPECT_EQ(lazy_.applied(), Index());
+  lazy_.Follow(&current_);
+  Feed({11, At(12)});
+  EXPECT_EQ(Read("1", 0), 12u);
+}
+
+TEST_F(LazyCopyOfPages, TakesTheCurrentCopyIfTablesOfTermsContradictEachOther) {
+  Feed({.after = 10, .position = At(14, 2), .header = {{.terms = {At(1), At(14, 2)}}}});
+  Feed({.after = 14, .position = At(15, 2), .header = {{.terms = {At(1), At(12, 2)}}}});
+  EXPECT_EQ(Read("1", 11), 11u);
+  EXPECT_EQ(Read("1", 12), 15u);
+}
+
 }  // namespace
 }  // namespace tidemark::replica::testing

@@ -167,6 +167,8 @@ TEST_F(PollAtReplica, DoesNotWaitForACopyThatIsBeingReplaced) {
   Next(kSubscribe);
   EXPECT_EQ(Try(Poll(At(10), 0)), "[] to 10 after 0");
   EXPECT_EQ(Try(Poll(At(11), 0)), "forwarded after 0");
+  EXPECT_EQ(Try(ChangesRequest{{.from_start = true}}), "forwarded after 0");
+  EXPECT_EQ(ForwardReasons(), "no_copy=1 compacted=1") << "the copy was tried for from_start";
   EXPECT_EQ(Try(Poll({}, 500)), "forwarded after 0");
   Advance(200);
   Answer(Last(kForward), ChangesUpTo(20));
