@@ -14,7 +14,6 @@ bundled_library(
     name = "replica",
     srcs = [
         "copy.cc",
-        "coverage.cc",
         "credits.cc",
         "failback.cc",
         "forwards.cc",
@@ -33,11 +32,9 @@ bundled_library(
     ],
     hdrs = [
         "copy.h",
-        "coverage.h",
         "credits.h",
         "data_limit.h",
         "failback.h",
-        "forward_reason.h",
         "forwards.h",
         "freshness.h",
         "io.h",

@@ -238,13 +238,13 @@ void Forwards::Handle(UpstreamReply&& input) {
   }
   // A verdict that is given at once has no explanation.
   if (!reply.explanation) forward.explanation.reset();
-  Reply(std::move(forward), std::move(reply));
+  Reply(&forward, std::move(reply));
 }
 
-void Forwards::Reply(Forward&& forward, protocol::Reply&& reply) {
-  polls_.Finish(&forward, &reply);
-  clients_.Reply(std::move(forward.request.from), std::move(reply.body), reply.session,
-                 forward.explanation);
+void Forwards::Reply(OpenRequest* open, protocol::Reply&& reply) {
+  polls_.Finish(open, &reply);
+  clients_.Reply(std::move(open->request.from), std::move(reply.body), reply.session,
+                 open->explanation);
 }
 
 void Forwards::Handle(const ConnectionLost& lost) {
@@ -259,13 +259,11 @@ void Forwards::Expire(Time until, const std::string& problem) {
     Forward forward = Remove(open);
     if (forward.expires > until) {
       returned_.push_back(std::move(forward));
-      continue;
+    } else if (forward.expires > store_.now()) {
+      Fail(std::move(forward), "it is shutting down");
+    } else {
+      Fail(std::move(forward), problem.empty() ? "the upstream did not answer in time" : problem);
     }
-    const bool is_late = forward.expires <= store_.now();
-    const std::string why = !is_late          ? "it is shutting down"
-                            : problem.empty() ? "the upstream did not answer in time"
-                                              : problem;
-    Fail(std::move(forward), why);
   }
 }
 
@@ -293,7 +291,7 @@ void Forwards::Fail(Forward&& forward, const std::string& why) {
       error.need = need;
     error = server::OfThisTry(std::move(error), write != nullptr && write->once);
   }
-  Reply(std::move(forward), {.body = std::move(error)});
+  Reply(&forward, {.body = std::move(error)});
 }
 
 void Forwards::CheckInvariants() const {

@@ -36,6 +36,8 @@ class Forwards {
   void Expire(Time until, const std::string& problem);
   // Answers the requests that wait for a connection.
   void RefuseWaiting(const std::string& problem);
+  // Every reply that does not come from the copy leaves here: errors, and those of the upstream.
+  void Reply(OpenRequest* open, protocol::Reply&& reply);
 
   Time deadline() const { return by_time_.deadline(); }
   size_t size() const { return open_.size(); }
@@ -63,7 +65,6 @@ class Forwards {
   Forward Remove(const Forward* open);
   void Fail(Forward&& forward, const std::string& why);
   void RepeatOrFail(Forward&& forward, const std::string& why);
-  void Reply(Forward&& forward, protocol::Reply&& reply);
 
   const Options& options_;
   const server::StoreView& store_;

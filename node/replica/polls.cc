@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "node/replica/coverage.h"
-
 namespace tidemark::replica {
 
 constexpr Duration kLongestWaitForPosition = Duration::Millis(1'000);
@@ -82,8 +80,8 @@ bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) cons
   poll.compacted = std::get<protocol::Error>(reply->body);
   const protocol::LogIndex refused = watch.since->index;
   if (poll.quiet_to && poll.quiet_to->index > refused) watch.since = poll.quiet_to;
-  if (auto page = IsWithin(options_.prefix, &watch) ? KnownChanges(watch, store_, changes_)
-                                                    : std::nullopt) {
+  if (auto page = server::IsWithin(options_.prefix, &watch) ? KnownChanges(watch, store_, changes_)
+                                                            : std::nullopt) {
     std::erase_if(page->changes, [&](const auto& one) { return one.index <= poll.seen_to; });
     const std::optional<Index> need =
         NeedIn(store_, open->request, server::AsRead(open->changes()));
@@ -116,7 +114,7 @@ void Polls::Finish(OpenRequest* open, protocol::Reply* reply) {
   const protocol::LogIndex old = open->poll->clients_since->index;
   const bool is_at_risk = draining_ || old < changes_.horizon() ||
                           since.index > store_.applied().value() ||
-                          !IsWithin(options_.prefix, &watch);
+                          !server::IsWithin(options_.prefix, &watch);
   if (is_at_risk && old < since.index && server::SeenBy(open->request) <= Index(since.index))
     *reply = ReplyOf({.since = since}, since, open);
 }

@@ -1,9 +1,9 @@
 // The rules for reads that depend on their arguments only.
 #include <optional>
 
-#include "node/replica/coverage.h"
 #include "node/replica/read_decision.h"
 #include "node/replica/testing/replica_fixture.h"
+#include "node/server/reads/verdict.h"
 
 namespace tidemark::replica::testing {
 namespace {

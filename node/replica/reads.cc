@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/base/concat.h"
-#include "node/replica/coverage.h"
 #include "node/server/refusals.h"
 
 namespace tidemark::replica {
@@ -346,10 +345,7 @@ void Reads::Refuse(OpenRequest* open, Reason reason, const std::string& why,
       .need = need};
   if (!open->was_forwarded && IsCounted(server::ReadIn(open->request.body)->query))
     counters_.AddRefusal(error);
-  protocol::Reply reply{.body = error};
-  polls_.Finish(open, &reply);
-  clients_.Reply(std::move(open->request.from), std::move(reply.body), reply.session,
-                 open->explanation);
+  forwards_.Reply(open, {.body = error});
 }
 
 OpenRequest* Reads::Enter(OpenRequest* open, Time until) {

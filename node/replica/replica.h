@@ -17,7 +17,6 @@
 #include "node/replica/copy.h"
 #include "node/replica/data_limit.h"
 #include "node/replica/failback.h"
-#include "node/replica/forward_reason.h"
 #include "node/replica/forwards.h"
 #include "node/replica/freshness.h"
 #include "node/replica/io.h"

@@ -17,15 +17,12 @@ namespace tidemark::server {
 
 namespace {
 
-bool IsOfOneIncarnation(const protocol::OpenWriter& a, const protocol::OpenWriter& b) {
-  return a.node == b.node && a.incarnation == b.incarnation;
-}
-
 bool IsApplied(const NodeView& node, const protocol::OpenWriter& opening) {
   bool applied = false;
   node.state().writers().nodes().ForEach([&](protocol::LogIndex, const kv::Writer& writer) {
-    applied = applied || (IsOfOneIncarnation(writer.opened_as, opening) &&
-                          writer.opened_as.number >= opening.number);
+    const protocol::OpenWriter& own = writer.opened_as;
+    applied = applied || (own.node == opening.node && own.incarnation == opening.incarnation &&
+                          own.number >= opening.number);
   });
   return applied;
 }
@@ -48,14 +45,8 @@ bool IsKnownOpening(const NodeView& node, const raft::Payload& command) {
          IsInTail(node, command);
 }
 
-// Whether the state has the outcome of a write with the id of this command.
-bool HasOutcome(const NodeView& node, const raft::Payload& command) {
-  return !kv::OpensWriter(command) &&
-         node.state().Keeps(kv::IdOf(command), kv::HasClientsId(command));
-}
-
-// Whether that outcome is so short that it may be told even if this step has said enough. Otherwise
-// it could wait for long ones again and again. REQUIRES: HasOutcome(node, command).
+// Whether the outcome that the state keeps for `command` is so short that it may be told even if
+// this step has said enough. Otherwise it could wait for long ones again and again.
 bool HasShortOutcome(const NodeView& node, const raft::Payload& command) {
   constexpr size_t kShort = 1'000;
   const protocol::WriteId id = kv::IdOf(command);
@@ -85,13 +76,10 @@ void ForwardedRequests::Asked(const NodeId& from, const Question& question) {
                         [&](const CatchUpRequest& ask) { AskedToCatchUp(requester, ask); },
                         [&](const ForwardRead& ask) { AskedToServe(requester, ask); },
                         [&](const ReadIndexRequest& ask) { StartRead(requester, ask); },
-                        [&](const ForwardTransfer& ask) { HandOver(requester, ask); }},
+                        [&](const ForwardTransfer& ask) {
+                          if (!log_.HandOver(ask.to)) Answer(requester, TransferRefused{});
+                        }},
              question.ask);
-}
-
-void ForwardedRequests::HandOver(const Requester& requester, const ForwardTransfer& ask) {
-  TM_ASSERT(node_.leads());
-  if (!log_.HandOver(ask.to)) Answer(requester, TransferRefused{});
 }
 
 void ForwardedRequests::Decline(const NodeId& from, const Question& question) {
@@ -125,23 +113,23 @@ void ForwardedRequests::ProposeFor(const Requester& requester, const ForwardWrit
   if (IsKnownOpening(node_, ask.command)) return;
   if (AnswersFromState(requester, ask.command)) return;
   const protocol::WriteId id = kv::IdOf(ask.command);
-  Write* write = InFlight(ask.command);
-  const bool to_append = write == nullptr || write->term != node_.raft().term();
+  auto write = InFlight(id, ask.command);
+  const bool to_append = write == proposed_.end() || write->second.term != node_.raft().term();
   if (to_append && !log_.CanAppend(ask.command)) return RefuseOrWaitForRoom(requester, ask);
-  if (write == nullptr) write = &proposed_.emplace(id.name(), Write{ask.command, {}, {}})->second;
+  if (write == proposed_.end()) write = proposed_.emplace(id.name(), Write{ask.command});
   if (to_append) log_.Propose(ask.command);
-  write->term = node_.raft().term();
+  write->second.term = node_.raft().term();
   // An opening gets no answer, because its owner must apply it before it can use it.
   if (id.writer == 0) return;
-  auto& requesters = write->requesters;
-  if (std::find(requesters.begin(), requesters.end(), requester) == requesters.end())
-    requesters.push_back(requester);
+  auto& requesters = write->second.requesters;
+  if (std::ranges::count(requesters, requester) == 0) requesters.push_back(requester);
 }
 
 // The node has repeated its request because the first answer is late. If this step has said enough,
 // the node will ask once more, or apply the entry before that.
 bool ForwardedRequests::AnswersFromState(const Requester& requester, const raft::Payload& command) {
-  if (!HasOutcome(node_, command)) return false;
+  if (kv::OpensWriter(command)) return false;
+  if (!node_.state().Keeps(kv::IdOf(command), kv::HasClientsId(command))) return false;
   if (budget_.spent(RequestClass::kWrite) && !HasShortOutcome(node_, command)) return true;
   const protocol::Command decoded = kv::CommandIn(command);
   const std::optional<protocol::ApplyResult> known = node_.state().Known(decoded);
@@ -186,12 +174,13 @@ void ForwardedRequests::RetryAppending() {
   for (const auto& [requester, ask] : TakeWaitingForRoom()) ProposeFor(requester, ask);
 }
 
-ForwardedRequests::Write* ForwardedRequests::InFlight(const raft::Payload& command) {
-  const auto [begin, end] = proposed_.equal_range(kv::IdOf(command).name());
+ForwardedRequests::Writes::iterator ForwardedRequests::InFlight(const protocol::WriteId& id,
+                                                                const raft::Payload& command) {
+  const auto [begin, end] = proposed_.equal_range(id.name());
   for (auto it = begin; it != end; ++it) {
-    if (it->second.command == command) return &it->second;
+    if (it->second.command == command) return it;
   }
-  return nullptr;
+  return proposed_.end();
 }
 
 // Sends the missing entries at once. The answer follows when it is known.
@@ -263,22 +252,19 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
 
 void ForwardedRequests::Applied(const AppliedCommand& done) {
   if (proposed_.empty()) return;
-  const auto [begin, end] = proposed_.equal_range(done.command.id.name());
-  for (auto it = begin; it != end; ++it) {
-    if (it->second.command != *done.payload) continue;
-    bool answered = false;
-    for (const Requester& requester : it->second.requesters) {
-      // A node that has the entry gets the outcome by applying it, so a commit notice is enough. If
-      // this leader was deposed in this step, before LeaderChanged is called, it cannot send one.
-      const bool sees = node_.leads() && log_.NotifyCommitted(requester.node, node_.applied());
-      // If a client has sent the write very often, its node asks again for the others.
-      if (sees || (answered && budget_.spent(RequestClass::kWrite))) continue;
-      Answer(requester, done.applied, RequestClass::kWrite);
-      answered = true;
-    }
-    proposed_.erase(it);
-    return;
+  const auto write = InFlight(done.command.id, *done.payload);
+  if (write == proposed_.end()) return;
+  bool answered = false;
+  for (const Requester& requester : write->second.requesters) {
+    // A node that has the entry gets the outcome by applying it, so a commit notice is enough. If
+    // this leader was deposed in this step, before LeaderChanged is called, it cannot send one.
+    const bool sees = node_.leads() && log_.NotifyCommitted(requester.node, node_.applied());
+    // If a client has sent the write very often, its node asks again for the others.
+    if (sees || (answered && budget_.spent(RequestClass::kWrite))) continue;
+    Answer(requester, done.applied, RequestClass::kWrite);
+    answered = true;
   }
+  proposed_.erase(write);
 }
 
 bool ForwardedRequests::Confirmed(uint64_t read_id, Index committed) {

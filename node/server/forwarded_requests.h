@@ -6,7 +6,6 @@
 #include <deque>
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -70,6 +69,7 @@ class ForwardedRequests {
     Term term;  // in which this node last appended it
     std::vector<Requester> requesters;
   };
+  using Writes = std::multimap<protocol::WriteName, Write>;
   using ReadAsk = std::variant<ForwardRead, ReadIndexRequest, CatchUpRequest>;
   // A read that waits for a quorum. Its number is raft's read id. When it expires, the asking node
   // has given up.
@@ -91,11 +91,10 @@ class ForwardedRequests {
   std::vector<std::pair<Requester, ForwardWrite>> TakeWaitingForRoom();
   // Their nodes will ask again.
   void ForgetWaitingForRoom() { TakeWaitingForRoom(); }
-  Write* InFlight(const raft::Payload& command);
+  Writes::iterator InFlight(const protocol::WriteId& id, const raft::Payload& command);
   void AskedToServe(const Requester& requester, const ForwardRead& ask);
   bool IsFreshFor(const ForwardRead& ask);
   void AskedToCatchUp(const Requester& requester, const CatchUpRequest& ask);
-  void HandOver(const Requester& requester, const ForwardTransfer& ask);
   void StartRead(const Requester& requester, ReadAsk ask);
   void ForgetGivenUp();
   // Serves a read after a quorum has confirmed that this node leads and has committed `committed`.
@@ -120,7 +119,7 @@ class ForwardedRequests {
   // Keyed by the write's id, not by its index in the log: a node that leads twice may have had two
   // entries at one index, and must answer the askers of both. A client may use one id for two
   // commands, each of which has its own outcome. All openings are under the zero id.
-  std::multimap<protocol::WriteName, Write> proposed_;
+  Writes proposed_;
   // Writes that wait for room, for this term's first entry to be committed, or for the end of a
   // transfer of the leadership.
   std::vector<std::pair<Requester, ForwardWrite>> waiting_for_room_;

@@ -93,7 +93,6 @@ switched_sources(
         "//node/recorder:output_codec.cc",
         "//node/recorder:recorder.cc",
         "//node/replica:copy.cc",
-        "//node/replica:coverage.cc",
         "//node/replica:credits.cc",
         "//node/replica:failback.cc",
         "//node/replica:forwards.cc",

@@ -22,33 +22,26 @@ void CatchUpForecast::RoundTrip(Duration took) {
 void CatchUpForecast::NoteLeaderCommit(Index committed) { told_ = std::max(told_, committed); }
 
 void CatchUpForecast::Advanced(Time now, Index applied) {
-  TM_ASSERT(!behind_since_ || behind_since_->at <= now);
-  TM_ASSERT(!behind_since_ || behind_since_->applied <= applied);
-  if (behind_since_ && now > behind_since_->at) {
-    const int64_t entries = static_cast<int64_t>(applied.value() - behind_since_->applied.value());
-    const int64_t sample = entries * kSecondUs / (now - behind_since_->at).us;
+  const auto [since, applied_then] = behind_since_.value_or(Mark{now, applied});
+  TM_ASSERT(since <= now && applied_then <= applied);
+  if (now > since) {
+    const auto entries = static_cast<int64_t>(applied.value() - applied_then.value());
+    const int64_t sample = entries * kSecondUs / (now - since).us;
     entries_per_second_ =
-        std::max<int64_t>(1, entries_per_second_ ? Smoothed(*entries_per_second_, sample) : sample);
+        std::max<int64_t>(1, Smoothed(entries_per_second_.value_or(sample), sample));
   }
-  const bool moment_counts = !behind_since_ || now > behind_since_->at;
-  if (applied >= told_) {
-    behind_since_.reset();
-  } else if (moment_counts) {
-    behind_since_ = Mark{now, applied};
-  }
+  if (!behind_since_ || now > since) behind_since_ = Mark{now, applied};
+  if (applied >= told_) behind_since_.reset();
 }
 
 Prediction CatchUpForecast::Predict(Index applied, Index need) const {
   TM_ASSERT(need > applied);
-  Prediction prediction;
-  if (!round_trip_) return prediction;
-  prediction.redirect = round_trip_;
-  prediction.wait = Duration{round_trip_->us / 2};
+  if (!round_trip_) return {};
+  Prediction prediction{.wait = Duration{round_trip_->us / 2}, .redirect = round_trip_};
   if (entries_per_second_) {
     // The first of them arrives after half a round trip.
     const uint64_t missing = need.value() - applied.value() - 1;
-    const auto max = static_cast<uint64_t>(int64_t{1} << 40);
-    const int64_t behind_it = static_cast<int64_t>(std::min(missing, max));
+    const auto behind_it = static_cast<int64_t>(std::min(missing, uint64_t{1} << 40));
     prediction.wait->us += behind_it * kSecondUs / *entries_per_second_;
   }
   return prediction;

@@ -85,13 +85,10 @@ void ChangeHistory::Add(protocol::Operation&& operation, const kv::StateMachine&
   }
   const bool shows_values = answer_bytes <= state.limits().answer;
   if (write != nullptr && !state.changed().empty()) {
-    const uint64_t ttl_ms = write->ttl_ms.value_or(0);
-    if (write->value.size() >= kLongValue) {
-      AppendLong(state.last_applied(), std::move(*write));
-    } else {
-      Append(state.last_applied(), protocol::Change::Kind::kWrite, write->key, write->value);
-    }
-    return Annotate(!shows_values, ttl_ms, 0);
+    const bool is_long = write->value.size() >= kLongValue;
+    Append(state.last_applied(), protocol::Change::Kind::kWrite, write->key, write->value,
+           is_long ? &write->value : nullptr);
+    return Annotate(!shows_values, write->ttl_ms.value_or(0), 0);
   }
   for (const kv::ChangedKey& change : state.changed()) {
     if (change.base != 0) {
@@ -145,7 +142,7 @@ void ChangeHistory::Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadlin
 }
 
 void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind,
-                           std::string_view key, std::string_view value) {
+                           std::string_view key, std::string_view value, std::string* long_value) {
   const size_t bytes = sizeof(Record) + key.size() + value.size();
   if (chunks_.empty() || chunks_.back().bytes() + bytes > chunk_bytes_) BeginChunk();
   Chunk& chunk = chunks_.back();
@@ -153,7 +150,11 @@ void ChangeHistory::Append(protocol::LogIndex index, protocol::Change::Kind kind
                            static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()),
                            static_cast<uint8_t>(kind)});
   chunk.texts.append(key);
-  chunk.texts.append(value);
+  if (long_value != nullptr) {
+    chunk.long_value = std::move(*long_value);
+  } else {
+    chunk.texts.append(value);
+  }
   bytes_ += bytes;
 }
 
@@ -173,18 +174,6 @@ void ChangeHistory::AppendDelta(const kv::Item& item, protocol::LogIndex base, s
   chunk.deltas.push_back({static_cast<uint32_t>(chunk.records.size() - 1),
                           static_cast<uint32_t>(base_bytes), base,
                           refers ? refs_->Take(item.key(), index) : nullptr});
-}
-
-// It fills a chunk, as a copy of it would.
-void ChangeHistory::AppendLong(protocol::LogIndex index, protocol::Write&& write) {
-  BeginChunk();
-  Chunk& chunk = chunks_.back();
-  chunk.records.push_back({index, 0, static_cast<uint32_t>(write.key.size()),
-                           static_cast<uint32_t>(write.value.size()),
-                           static_cast<uint8_t>(protocol::Change::Kind::kWrite)});
-  chunk.texts.append(write.key);
-  chunk.long_value = std::move(write.value);
-  bytes_ += chunk.bytes();
 }
 
 void ChangeHistory::BeginChunk() {

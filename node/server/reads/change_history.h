@@ -110,11 +110,11 @@ class ChangeHistory {
     const Record* record;
   };
 
+  // Takes the memory of `long_value`, if given, instead of copying `value`. It fills a chunk.
   void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
-              std::string_view value);
+              std::string_view value, std::string* long_value = nullptr);
   void AppendDelta(const kv::Item& item, protocol::LogIndex base, size_t base_bytes,
                    const kv::Keyspace& state);
-  void AppendLong(protocol::LogIndex index, protocol::Write&& write);
   // Completes the record that was appended last.
   void Annotate(bool hides_value, uint64_t ttl_ms, uint64_t deadline_ms);
   void ReleaseValues();

@@ -220,8 +220,7 @@ TEST(WatchedKeys, MatchesALinearSearch) {
       const bool by_prefix = watch.prefix.empty() || protocol::HasKeyPrefix(changed, watch.prefix);
       if (watch.key.empty() ? by_prefix : watch.key == changed) expected.push_back(one);
     }
-    std::vector<uint64_t> found;
-    index.Find(changed, &found);
+    std::vector<uint64_t> found = index.Find(changed);
     std::sort(found.begin(), found.end());
     ASSERT_EQ(found, expected) << round;
   }

@@ -66,12 +66,6 @@ void ProvedState::BeginStep() {
   if (from_ != node_.applied()) machine_.reset();
 }
 
-// A short entry may read much, and many readers may come with different sessions.
-bool ProvedState::MayExecuteMore() const {
-  const uint64_t limit = node_.options().applied_bytes_per_step;
-  return limit == 0 || executed_bytes_ < limit;
-}
-
 bool ProvedState::Reach(const protocol::Session& session) {
   const raft::Log& log = node_.log();
   const Index end(session.index);
@@ -81,9 +75,16 @@ bool ProvedState::Reach(const protocol::Session& session) {
   // session.
   const bool goes_on =
       machine_ != nullptr && from_ == node_.applied() && at_.index <= end && log.Holds(at_, hash_);
-  if (!goes_on) Begin();
+  if (!goes_on) {
+    machine_ = std::make_unique<kv::StateMachine>(&node_.state());
+    from_ = node_.applied();
+    at_ = {log.TermAt(from_), from_};
+    hash_ = log.HashAt(from_);
+  }
+  // A short entry may read much, and many readers may come with different sessions.
+  const uint64_t limit = node_.options().applied_bytes_per_step;
   while (at_.index < end) {
-    if (!MayExecuteMore()) return false;
+    if (limit != 0 && executed_bytes_ >= limit) return false;
     const Index next = at_.index.Next();
     const uint64_t copied = BytesToCopy(*log.At(next), node_.state());
     executed_bytes_ += copied;
@@ -102,13 +103,6 @@ StoreView ProvedState::state() const {
   StoreView view(machine_.get());
   view.set_applied(at_.index);
   return view;
-}
-
-void ProvedState::Begin() {
-  machine_ = std::make_unique<kv::StateMachine>(&node_.state());
-  from_ = node_.applied();
-  at_ = {node_.log().TermAt(from_), from_};
-  hash_ = node_.log().HashAt(from_);
 }
 
 }  // namespace tidemark::server

@@ -33,9 +33,6 @@ class ProvedState {
   StoreView state() const;
 
  private:
-  void Begin();
-  bool MayExecuteMore() const;
-
   const NodeView& node_;
   // Shared by reads, because many of them often follow one write.
   std::unique_ptr<kv::StateMachine> machine_;

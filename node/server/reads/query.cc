@@ -5,11 +5,11 @@
 
 #include "common/base/concat.h"
 #include "common/base/in_place.h"
-#include "common/base/overloaded.h"
 #include "node/kv/commands/quote.h"
 #include "node/server/refusals.h"
 #include "node/server/replies.h"
 #include "node/server/sizes.h"
+#include "protocol/key_order.h"
 
 namespace tidemark::server {
 
@@ -24,9 +24,6 @@ namespace {
 constexpr size_t kWorkPerVisit = 16;
 // The same for a request for changes that finds none, so that few thousand of them share a step.
 constexpr size_t kWorkPerWatch = 256;
-// A page of so few keys costs no more than the read of a long value, so it does not queue with
-// scans.
-constexpr size_t kSmallPage = 100;
 
 bool IsBatch(const Query& query) { return std::holds_alternative<const BatchRead*>(query); }
 
@@ -68,25 +65,19 @@ void SetQuery(const Query& query, ForwardRead* ask) {
 
 raft::Level LevelFor(const Query& query) { return IsBatch(query) ? kBatchLevel : kQueryLevel; }
 
-[[gnu::flatten]] RequestClass ClassOf(const Query& query) {
-  const auto page = [](bool large) { return large ? RequestClass::kScan : RequestClass::kRead; };
+bool IsWithin(std::string_view prefix, const Query& query) {
+  if (prefix.empty()) return true;
+  const auto has = [prefix](std::string_view key) { return protocol::HasKeyPrefix(key, prefix); };
   return std::visit(
       Overloaded{
-          [](const KeyRead&) { return RequestClass::kRead; },
-          [&](const BatchRead* batch) { return page(batch->keys.size() > kSmallPage); },
-          [&](const Scan* scan) { return page(scan->count_only || scan->limit > kSmallPage); },
-          [](const Watch*) { return RequestClass::kChanges; }},
+          [&](const KeyRead& get) { return has(*get.key); },
+          [&](const BatchRead* batch) { return std::ranges::all_of(batch->keys, has); },
+          // The keys with a prefix are adjacent, so the two ends of a range decide.
+          [&](const Scan* scan) {
+            return scan->prefix.empty() ? has(scan->start) && has(scan->end) : has(scan->prefix);
+          },
+          [&](const Watch* watch) { return has(watch->key.empty() ? watch->prefix : watch->key); }},
       query);
-}
-
-bool IsProbe(const Query& query) {
-  const auto* const get = std::get_if<KeyRead>(&query);
-  return get != nullptr && std::string_view(*get->key) == R"("")";
-}
-
-bool IsCounted(const Query& query) {
-  const auto* const get = std::get_if<KeyRead>(&query);
-  return get != nullptr ? !get->is_plain && !IsProbe(query) : WatchIn(query) == nullptr;
 }
 
 ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index present) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <variant>
 
+#include "common/base/overloaded.h"
 #include "node/server/answer_budget.h"
 #include "node/server/peer_messages.h"
 #include "node/server/reads/change_history.h"
@@ -34,11 +35,33 @@ inline const protocol::Watch* WatchIn(const Query& query) {
 
 // The level from which all members understand `query`, with any options.
 raft::Level LevelFor(const Query& query);
-RequestClass ClassOf(const Query& query);
+[[gnu::flatten]] inline RequestClass ClassOf(const Query& query) {
+  // A page of so few keys costs no more than the read of a long value, so it does not queue with
+  // scans.
+  constexpr size_t kSmallPage = 100;
+  const auto page = [](bool large) { return large ? RequestClass::kScan : RequestClass::kRead; };
+  return std::visit(Overloaded{[](const KeyRead&) { return RequestClass::kRead; },
+                               [&](const protocol::BatchRead* batch) {
+                                 return page(batch->keys.size() > kSmallPage);
+                               },
+                               [&](const protocol::Scan* scan) {
+                                 return page(scan->count_only || scan->limit > kSmallPage);
+                               },
+                               [](const protocol::Watch*) { return RequestClass::kChanges; }},
+                    query);
+}
 // Health checks and the judging of tokens read the key "".
-bool IsProbe(const Query& query);
+inline bool IsProbe(const Query& query) {
+  const auto* const get = std::get_if<KeyRead>(&query);
+  return get != nullptr && std::string_view(*get->key) == R"("")";
+}
 // Whether ReadCounters include such a read.
-bool IsCounted(const Query& query);
+inline bool IsCounted(const Query& query) {
+  const auto* const get = std::get_if<KeyRead>(&query);
+  return get != nullptr ? !get->is_plain && !IsProbe(query) : WatchIn(query) == nullptr;
+}
+// Whether all keys that `query` selects have `prefix`.
+bool IsWithin(std::string_view prefix, const Query& query);
 
 // Where a watch finds its changes. Other queries ignore this.
 struct ChangesAfter {

@@ -86,25 +86,4 @@ RywDecision DecideRyw(const RywSituation& s) {
   return s.leads ? DecideAsLeader(s) : DecideAsFollower(s);
 }
 
-bool AnsweredAtOnce(RywDecision decision) {
-  switch (decision) {
-    case RywDecision::kRefuse:
-    case RywDecision::kServeAsFollower:
-    case RywDecision::kServeProved:
-    case RywDecision::kServeAsLeader:
-    case RywDecision::kRefuseLevel:
-    case RywDecision::kRefuseStale:
-    case RywDecision::kRefuseBehind:
-      return true;
-    case RywDecision::kWaitForFreshness:
-    case RywDecision::kConfirm:
-    case RywDecision::kWaitForEntries:
-    case RywDecision::kForwardBehind:
-    case RywDecision::kForwardPreferred:
-    case RywDecision::kWaitForLeader:
-      break;
-  }
-  return false;
-}
-
 }  // namespace tidemark::server

@@ -56,7 +56,26 @@ enum class RywDecision {
 RywDecision DecideRyw(const RywSituation& s);
 
 // Returns whether the read is answered at once with this decision.
-bool AnsweredAtOnce(RywDecision decision);
+inline bool AnsweredAtOnce(RywDecision decision) {
+  switch (decision) {
+    case RywDecision::kRefuse:
+    case RywDecision::kServeAsFollower:
+    case RywDecision::kServeProved:
+    case RywDecision::kServeAsLeader:
+    case RywDecision::kRefuseLevel:
+    case RywDecision::kRefuseStale:
+    case RywDecision::kRefuseBehind:
+      return true;
+    case RywDecision::kWaitForFreshness:
+    case RywDecision::kConfirm:
+    case RywDecision::kWaitForEntries:
+    case RywDecision::kForwardBehind:
+    case RywDecision::kForwardPreferred:
+    case RywDecision::kWaitForLeader:
+      break;
+  }
+  return false;
+}
 
 }  // namespace tidemark::server
 

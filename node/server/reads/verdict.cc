@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "common/base/assert.h"
-#include "node/server/reads/demand.h"
-
 namespace tidemark::server {
 
 protocol::Verdict VerdictOn(const StoreView& node, const Token& token) {
@@ -31,10 +28,24 @@ protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token&
   return protocol::Verdict::kFromFuture;
 }
 
-Index NeedOf(Index last_write_index, const Token& token, bool in_session) {
-  TM_ASSERT(!token || in_session);
-  const Index seen(token ? token->index : (in_session ? 1 : 0));
-  return std::max(last_write_index, seen);
+std::optional<Index> NeedIn(const StoreView& store, const protocol::ClientRequest& request,
+                            const Read& read) {
+  const kv::History& history = store.keyspace().history();
+  const Index seen = request.seen_index.value_or(Index());
+  if (history.Skipped(read.demand.last_write_index.value()) || history.Skipped(seen.value()))
+    return std::nullopt;
+  Index need = std::max(read.demand.last_write_index, seen);
+  // A larger index alone proves nothing, because a restore gives out indexes again.
+  const auto may_hold = [&](const std::optional<protocol::Session>& token) {
+    if (!token) return true;
+    const protocol::Session session = request.accept_restored ? history.Inherit(*token) : *token;
+    need = std::max(need, Index(session.index));
+    const protocol::Verdict verdict = history.Judge(session, store.applied().value());
+    return verdict == protocol::Verdict::kHolds || verdict == protocol::Verdict::kFromFuture;
+  };
+  const protocol::Watch* const watch = WatchIn(read.query);
+  if (!may_hold(request.session) || (watch != nullptr && !may_hold(watch->since))) return {};
+  return need;
 }
 
 Index SeenBy(const protocol::ClientRequest& request) {

@@ -5,10 +5,8 @@
 
 #include <optional>
 
-#include "node/raft/types.h"
-#include "node/server/store_view.h"
-#include "protocol/query.h"
-#include "protocol/session.h"
+#include "common/base/assert.h"
+#include "node/server/reads/demand.h"
 
 namespace tidemark::server {
 
@@ -31,7 +29,15 @@ protocol::Verdict VerdictBeyond(Index committed, ClusterId cluster, const Token&
 
 // Returns the index that must be applied before a read with this last_write_index and `token` is
 // served. In a session this is at least 1, because the reply must name the cluster.
-Index NeedOf(Index last_write_index, const Token& token, bool in_session);
+inline Index NeedOf(Index last_write_index, const Token& token, bool in_session) {
+  TM_ASSERT(!token || in_session);
+  const Index seen(token ? token->index : (in_session ? 1 : 0));
+  return std::max(last_write_index, seen);
+}
+// The same for a read replica's copy, which must exist. Returns nullopt if the copy can tell that
+// it does not have the request's history: only the cluster refuses a session.
+std::optional<Index> NeedIn(const StoreView& store, const protocol::ClientRequest& request,
+                            const Read& read);
 // Returns the highest index that the request's client has seen, whatever its history.
 Index SeenBy(const protocol::ClientRequest& request);
 

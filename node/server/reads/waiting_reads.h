@@ -118,11 +118,7 @@ class WaitingReads {
   }
   bool AwaitsChange(const T* read) const { return entries_.at(read->number).watch != nullptr; }
   // Returns the numbers of the requests that wait for a change of `key`.
-  std::vector<uint64_t> Watching(std::string_view key) const {
-    std::vector<uint64_t> numbers;
-    by_key_.Find(key, &numbers);
-    return numbers;
-  }
+  std::vector<uint64_t> Watching(std::string_view key) const { return by_key_.Find(key); }
 
   // These two return null if there is none.
   T* Find(Number number) const {

@@ -1,10 +1,7 @@
 #include "node/server/reads/watched_keys.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
-
-#include "common/base/assert.h"
 
 namespace tidemark::server {
 namespace {
@@ -17,25 +14,17 @@ std::string_view TextOf(const protocol::Watch& watch) {
 
 }  // namespace
 
-WatchedKeys::WatchedKeys() = default;
-WatchedKeys::~WatchedKeys() = default;
-
 void WatchedKeys::Add(const protocol::Watch& watch, uint64_t number) {
   Node* node = &root_;
   for (std::string_view rest = TextOf(watch); !rest.empty();) {
-    const size_t at = std::min(node->firsts.find(rest.front()), node->firsts.size());
-    if (at == node->firsts.size()) {
-      node->firsts.push_back(rest.front());
-      node->children.push_back(std::make_unique<Node>(Node{std::string(rest)}));
-    }
-    std::unique_ptr<Node>& child = node->children[at];
+    std::unique_ptr<Node>& child = node->children[rest.front()];
+    if (child == nullptr) child = std::make_unique<Node>(Node{std::string(rest)});
     const std::string& edge = child->edge;
-    const auto common = static_cast<size_t>(
-        std::mismatch(edge.begin(), edge.end(), rest.begin(), rest.end()).first - edge.begin());
+    const auto common = static_cast<size_t>(std::ranges::mismatch(edge, rest).in1 - edge.begin());
     if (common < edge.size()) {
-      auto fork = std::make_unique<Node>(Node{edge.substr(0, common), edge.substr(common, 1)});
+      auto fork = std::make_unique<Node>(Node{edge.substr(0, common)});
       child->edge = edge.substr(common);
-      fork->children.push_back(std::move(child));
+      fork->children[edge.front()] = std::move(child);
       child = std::move(fork);
     }
     node = child.get();
@@ -47,37 +36,31 @@ void WatchedKeys::Add(const protocol::Watch& watch, uint64_t number) {
 void WatchedKeys::Remove(const protocol::Watch& watch, uint64_t number) {
   Node* parent = nullptr;
   Node* node = &root_;
-  size_t at = 0;
   for (std::string_view rest = TextOf(watch); !rest.empty();) {
-    at = node->firsts.find(rest.front());
-    TM_ASSERT(at < node->children.size());
-    parent = std::exchange(node, node->children[at].get());
+    parent = std::exchange(node, node->children.at(rest.front()).get());
     rest.remove_prefix(node->edge.size());
   }
   node->NumbersLike(watch).erase(number);
   if (parent != nullptr && !node->has_numbers() && node->children.empty()) {
-    parent->firsts.erase(at, 1);
-    parent->children.erase(parent->children.begin() + static_cast<ptrdiff_t>(at));
+    parent->children.erase(parent->children.find(node->edge.front()));
     node = parent;
   }
   if (node == &root_ || node->has_numbers() || node->children.size() != 1) return;
-  const std::unique_ptr<Node> only = std::move(node->children.front());
+  const std::unique_ptr<Node> only = std::move(node->children.begin()->second);
   only->edge.insert(0, node->edge);
   *node = std::move(*only);
 }
 
-void WatchedKeys::Find(std::string_view key, std::vector<uint64_t>* numbers) const {
-  const auto add = [numbers](const std::set<uint64_t>& found) {
-    if (!found.empty()) numbers->insert(numbers->end(), found.begin(), found.end());
-  };
-  for (const Node* node = &root_; key.starts_with(node->edge);) {
+std::vector<uint64_t> WatchedKeys::Find(std::string_view key) const {
+  std::vector<uint64_t> numbers;
+  for (const Node* node = &root_; node != nullptr && key.starts_with(node->edge);) {
     key.remove_prefix(node->edge.size());
-    add(node->of_prefix);
-    if (key.empty()) return add(node->of_key);
-    const size_t at = std::string_view(node->firsts).find(key.front());
-    if (at == std::string_view::npos) return;
-    node = node->children[at].get();
+    numbers.insert(numbers.end(), node->of_prefix.begin(), node->of_prefix.end());
+    if (key.empty()) numbers.insert(numbers.end(), node->of_key.begin(), node->of_key.end());
+    const auto child = key.empty() ? node->children.end() : node->children.find(key.front());
+    node = child == node->children.end() ? nullptr : child->second.get();
   }
+  return numbers;
 }
 
 }  // namespace tidemark::server

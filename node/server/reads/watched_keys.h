@@ -4,6 +4,7 @@
 #define TIDEMARK_NODE_SERVER_READS_WATCHED_KEYS_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -16,21 +17,17 @@ namespace tidemark::server {
 
 class WatchedKeys {
  public:
-  WatchedKeys();
-  ~WatchedKeys();
-
   void Add(const protocol::Watch& watch, uint64_t number);
   // REQUIRES: it was added with the same key or prefix.
   void Remove(const protocol::Watch& watch, uint64_t number);
-  // Appends the numbers of those that select `key`.
-  void Find(std::string_view key, std::vector<uint64_t>* numbers) const;
+  // Returns the numbers of those that select `key`.
+  std::vector<uint64_t> Find(std::string_view key) const;
 
  private:
   // Except for the root, a node has numbers or several children.
   struct Node {
-    std::string edge;    // the text from its parent to it
-    std::string firsts;  // the first byte of each child's edge
-    std::vector<std::unique_ptr<Node>> children;
+    std::string edge;                                // the text from its parent to it
+    std::map<char, std::unique_ptr<Node>> children;  // by the first byte of their edge
     std::set<uint64_t> of_prefix;
     std::set<uint64_t> of_key;
 
