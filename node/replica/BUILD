@@ -15,7 +15,6 @@ bundled_library(
     srcs = [
         "connection_check.cc",
         "copy.cc",
-        "coverage.cc",
         "credits.cc",
         "failback.cc",
         "forwards.cc",
@@ -36,11 +35,9 @@ bundled_library(
     hdrs = [
         "connection_check.h",
         "copy.h",
-        "coverage.h",
         "credits.h",
         "data_limit.h",
         "failback.h",
-        "forward_reason.h",
         "forwards.h",
         "freshness.h",
         "io.h",

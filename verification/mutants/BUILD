@@ -94,7 +94,6 @@ switched_sources(
         "//node/recorder:recorder.cc",
         "//node/replica:connection_check.cc",
         "//node/replica:copy.cc",
-        "//node/replica:coverage.cc",
         "//node/replica:credits.cc",
         "//node/replica:failback.cc",
         "//node/replica:forwards.cc",
