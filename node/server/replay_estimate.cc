@@ -37,6 +37,13 @@ void ReplayEstimate::Applied(const NodeView& node, size_t bytes) {
   if (changes > 0) changed_at_ = node.now();
 }
 
+// Storage does not count the changes, so each is taken to have the size of an average key.
+void ReplayEstimate::AppliedAtStart(const NodeView& node, Time now, uint64_t bytes) {
+  const uint64_t of_key = node.state().bytes() / std::max<uint64_t>(node.state().size(), 1);
+  replay_ns_ = kReplayOfChange * (bytes / std::max<uint64_t>(of_key, 1)) + bytes;
+  first_applied_at_ = changed_at_ = now;
+}
+
 // An idle node has the time for more snapshots than a busy one, but takes none while the log on its
 // disk spares a peer the whole state.
 Time ReplayEstimate::DueAt(const NodeView& node) const {

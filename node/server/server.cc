@@ -105,7 +105,7 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
   if (!recovered.applied()) return;
   node_.set_applied(recovered.applied());
   snapshots_.Replaced();
-  snapshots_.Applied(recovered.applied_early.bytes);
+  snapshots_.AppliedAtStart(now, recovered.applied_early.bytes);
   state_check_.Replaced(node_.applied(), state_->Hash());
   history_.BeginAfter(node_.applied().value());
   if (const auto& changes = recovered.applied_early.changes) history_.TakeOver(changes.get());

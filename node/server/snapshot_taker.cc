@@ -24,6 +24,12 @@ void SnapshotTaker::Worked(size_t bytes, uint64_t work) {
   replay_.Applied(node_, bytes);
 }
 
+void SnapshotTaker::AppliedAtStart(Time now, uint64_t bytes) {
+  applied_bytes_ += bytes;
+  if (bytes > 0 && node_.options().snapshot_state_percent)
+    replay_.AppliedAtStart(node_, now, bytes);
+}
+
 void SnapshotTaker::Replaced() {
   pace_.Taken(node_.state());
   if (node_.Follows(raft::Behavior::kRelease06)) failed_ = false;

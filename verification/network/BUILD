@@ -92,6 +92,17 @@ sh_test(
 )
 
 sh_test(
+    name = "long_log_test",
+    size = "medium",
+    srcs = ["long_log_test.py"],
+    data = [
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    tags = ["long"],
+)
+
+sh_test(
     name = "memory_test",
     size = "medium",
     srcs = ["memory_test.py"],
