@@ -35,14 +35,16 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  const uint64_t held = usage.memory.present;
+  const uint64_t held = usage.memory.present + usage.outcome_bytes;
   if (usage.is_current) lowest_ = std::min(lowest_.value_or(held), held);
   const bool grows = usage.is_current && held > *lowest_ + best_ / 64;
   if (grows && now >= find_again_at_) {
     find_again_at_ = now + kCapacityInterval;
     best_ = find_capacity_();
   }
-  capacity_ = ActualCapacity(best_, usage.data_bytes, usage.memory);
+  // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
+  const uint64_t for_data = best_ - std::min(usage.outcome_bytes, best_ - best_ / 8);
+  capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
   return grows && usage.data_bytes >= capacity_ - margin &&
          (limit_ == 0 || limit_ > capacity_ + margin);

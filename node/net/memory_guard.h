@@ -27,6 +27,7 @@ class MemoryGuard {
     kv::MemoryUse memory;
     uint64_t max_data_bytes = 0;  // zero: there is no limit
     bool is_current = false;      // the node has applied an entry of the present term
+    uint64_t outcome_bytes = 0;   // of the outcomes that are remembered for clients
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -48,7 +49,7 @@ class MemoryGuard {
   uint64_t capacity_;
   Time find_again_at_;
   uint64_t limit_ = 0;
-  std::optional<uint64_t> lowest_;  // memory of the data since the node is current and has `limit_`
+  std::optional<uint64_t> lowest_;  // memory held since the node is current and has `limit_`
 };
 
 }  // namespace tidemark::net

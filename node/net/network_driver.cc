@@ -234,7 +234,8 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
   const bool is_current = !raft.leader().empty() && server.applied() &&
                           raft.log().TermAt(server.applied()) == raft.term();
   const MemoryGuard::Usage usage{data_bytes, server.machine().data().memory(),
-                                 server.machine().max_data_bytes(), is_current};
+                                 server.machine().max_data_bytes(), is_current,
+                                 server.machine().writers().clients().bytes()};
   const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
   observer_.set_data_capacity(capacity);

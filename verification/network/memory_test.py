@@ -95,21 +95,24 @@ class Memory(unittest.TestCase):
 
     def catch_up_by_snapshot(self, stop, resume):
         stop()
+        segment = max(self.stack.dir.glob("n1/log-*"))
         for _ in range(56):  # more than sockets and the leader keep for a follower
             self.write_filler()
         backup = self.stack.dir / "backup"
         subprocess.run([CLIENT, "--connect", self.leader.client, "backup", backup], check=True)
         backup.unlink()
+        # The leader keeps its log for a while if the follower was catching up.
+        wait_for(lambda: not segment.exists(), "the leader to drop the log that the follower needs")
         snapshot = self.ask(self.leader, type="status")["snapshot_index"]
         resume()
         self.settle()
         self.assertEqual(self.ask(self.follower, type="status")["snapshot_index"], snapshot)
 
-    def survives(self, transactions):
+    def survives(self, transactions, outcome_bytes=0):
         self.fill(transactions)
         data = self.ask(self.leader, type="status")["data_bytes"]
         # The manual's rule for sizing. The stacks of eight threads count towards this cap too.
-        self.assertGreater(3 * data + 160 * MIB, (512 - 64) * MIB)
+        self.assertGreater(3 * (data + outcome_bytes) + 160 * MIB, (512 - 64) * MIB)
         self.catch_up_by_snapshot(lambda: self.follower.process.send_signal(signal.SIGSTOP),
                                   lambda: self.follower.process.send_signal(signal.SIGCONT))
         self.catch_up_by_snapshot(self.follower.kill, lambda: self.start(self.follower))
@@ -136,6 +139,14 @@ class Memory(unittest.TestCase):
 
     def test_expiring_keys(self):
         self.survives(expiring_keys())
+
+    def test_remembered_outcomes(self):
+        opened = self.ask(self.leader, type="open")
+        for seq in range(1, 131):
+            once = {"client": opened["client"], "key": opened["key"], "seq": seq}
+            reply = self.ask(self.leader, type="txn", txn=[["r", "filler", None], ["w", "seq", seq]], once=once)
+            self.assertEqual(reply["type"], "txn_ok")
+        self.survives(writes(1_000), outcome_bytes=130_000_000)
 
     def test_one_after_another(self):
         for transactions in writes(8), writes(1_000_000), expiring_keys(), writes(1_000), growing_values():
