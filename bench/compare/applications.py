@@ -71,7 +71,16 @@ def write_files(folder: pathlib.Path, keys: int) -> None:
             resp.write(f"*3\r\n$3\r\nSET\r\n$16\r\n{key}\r\n$128\r\n{value}\r\n".encode())
 
 
-def import_and_restart(store: Store, command: list[object], file: pathlib.Path, serves: Callable[[], bool]) -> Json:
+def import_and_restart(store: Store, command: list[object], file: pathlib.Path, serves: Callable[[], bool],
+                       take_snapshot: Callable[[], None]) -> Json:
+    """After a fixed pause, the time of a restart would depend on whether a snapshot has just been completed."""
+    def restart() -> float:
+        store.kill_all()
+        killed = time.monotonic()
+        store.start(0)
+        store.until(serves, "a read after the restart")
+        return time.monotonic() - killed
+
     began = time.monotonic()
     with open(file, "rb") as lines:
         done = subprocess.run([str(word) for word in command], stdin=lines, env=ENVIRONMENT, capture_output=True,
@@ -79,26 +88,31 @@ def import_and_restart(store: Store, command: list[object], file: pathlib.Path, 
     imported = time.monotonic() - began
     if done.returncode:
         raise Failed(f"the import has ended with status {done.returncode}: {done.stderr[-500:]!r}")
-    time.sleep(store.settings.seconds)  # for a snapshot that is being written
-    store.kill_all()
-    began = time.monotonic()
-    store.start(0)
-    store.until(serves, "a read after the restart")
-    return {"import": imported, "restart": time.monotonic() - began}
+    at_once = restart()
+    take_snapshot()
+    return {"import": imported, "at_once": at_once, "after_snapshot": restart()}
 
 
 def bulk_tidemark(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
+    def take_snapshot() -> None:
+        store.until(lambda: store.ask(0, type="backup")["type"] == "backup_ok", "a snapshot")
+
     with Tidemark(settings, size=1) as store:
         command: list[object] = [settings.program("client"), "--connect", f"{HOST}:{store.ports[0]}", "import", "-"]
         result = import_and_restart(store, command, folder / "keys.jsonl",
-                                    lambda: "value" in store.ask(0, type="read", key=f"key:{0:012x}"))
+                                    lambda: "value" in store.ask(0, type="read", key=f"key:{0:012x}"), take_snapshot)
         expect_keys(store, 0, keys)
     return result
 
 
 def bulk_redis(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
+    def take_snapshot() -> None:
+        run(*store.cli(), "bgrewriteaof")
+        store.until(lambda: "aof_rewrite_in_progress:0" in run(*store.cli(), "info", "persistence").stdout, "a rewrite")
+
     with DurableRedis(settings) as store:
-        result = import_and_restart(store, [*store.cli(), "--pipe"], folder / "keys.resp", lambda: store.status(0).leads)
+        result = import_and_restart(store, [*store.cli(), "--pipe"], folder / "keys.resp",
+                                    lambda: store.status(0).leads, take_snapshot)
         if (count := int(run(*store.cli(), "dbsize").stdout)) != keys:
             raise Failed(f"Redis has {count:,} keys instead of {keys:,}")
     return result
@@ -114,8 +128,9 @@ def measure_bulk(settings: Settings) -> Iterator[Json]:
         if settings.has("redis"):
             contenders["Redis"] = functools.partial(bulk_redis, settings, folder, keys)
         rounds = in_turn(settings, contenders, "import")
-    for field, title in ("import", "importing"), ("restart", "restarting with"):
-        yield {"title": f"{title} {keys:,} keys, in s",
+    for field, title in [("import", f"importing {keys:,} keys"), ("at_once", "restarting right after that"),
+                         ("after_snapshot", "restarting after a snapshot of these keys")]:
+        yield {"title": f"{title}, in s",
                "rounds": [(store, [{"cost": one[field]} for one in each]) for store, each in rounds]}
 
 

@@ -12,6 +12,7 @@ INK = "#768390"
 TIDEMARK = "#2f81f7"
 # A contender has the colour of the first of these words that its name contains.
 COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Tidemark": TIDEMARK, "token": TIDEMARK}
+PEERS = "etcd", "Redis"
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
 LEADERS_COST, TOTAL_READS = "the leader's CPU for a write in µs", "reads each second of all replicas, computed"
 MIXED_READS = "with 5 % writes, computed"
@@ -133,19 +134,17 @@ def sizes(rates: Mapping[str, float]) -> str:
 
 
 def ratios(rows: Sequence[tuple[str, str, float]]) -> str:
-    """Each row has a load, the other contender, and Tidemark's rate divided by that contender's."""
-    rows = [(load, other, round(ratio, 2)) for load, other, ratio in rows]
+    """Each row has a load, the other contender, and Tidemark's rate divided by that contender's.
+
+    Rows that compare Tidemark with itself are left out."""
+    rows = [(load, other, round(ratio, 2)) for load, other, ratio in rows if other.startswith(PEERS)]
 
     def finding(contender: str) -> str:
         values = sorted(ratio for _, other, ratio in rows if other == contender)
         return f"{' to '.join(dict.fromkeys(map(short, (values[0], values[-1]))))}× as fast as {contender}"
 
-    def baseline(contender: str) -> Bar:
-        """Some rows compare Tidemark with itself under other conditions."""
-        name = f"Tidemark, {contender}" if colour_of(contender) == INK else contender
-        return Bar(name, 1, colour_of(name))
-
     others = list(dict.fromkeys(other for _, other, _ in rows))
     return bars("Tidemark is " + ", and ".join(map(finding, others[:2])),
                 "Operations each second, as a multiple of the other contender's. Three durable nodes on one machine.",
-                {load: [Bar("Tidemark", ratio, TIDEMARK), baseline(other)] for load, other, ratio in rows}, "×")
+                {load: [Bar("Tidemark", ratio, TIDEMARK), Bar(other, 1, colour_of(other))]
+                 for load, other, ratio in rows}, "×")

@@ -65,6 +65,10 @@ class Charts(unittest.TestCase):
         self.assertEqual(shown[0], "Tidemark is 0.5× as fast as Redis GET")
         self.assertEqual(shown[-4:], ["Tidemark", "0.5×", "Redis GET", "1× (fastest)"])
 
+    def test_tidemark_does_not_compete_with_itself(self):
+        beside_etcd = [("writes", "etcd", 2)]
+        self.assertEqual(charts.ratios([("increments", "durable writes", 1.05), *beside_etcd]), charts.ratios(beside_etcd))
+
     def test_reads_and_costs_of_replicas_have_a_scale_each(self):
         chart = charts.read_replicas({"1 replica": 1e5, "50 replicas": 4e6}, {"1 replica": 5e4, "50 replicas": 3e5},
                                      {"alone": 100, "50 replicas": 105, "10 learners": 200})

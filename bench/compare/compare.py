@@ -23,6 +23,7 @@ import applications
 import feeds
 import followers
 import rates
+import regions
 import replicas
 import sizes
 import tasks
@@ -52,6 +53,8 @@ SCENARIOS = {
                              "the libraries' CPU time, an import and a restart, beside Redis"),
     "distance": Scenario(followers.measure_distance, followers.report_distance,
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
+    "regions": Scenario(regions.measure_regions, regions.report_regions,
+                        "each kind of request, mirrors and a catch-up, with 80 ms between the sites"),
     "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 voters"),
     "read-replicas": Scenario(replicas.measure_read_replicas, replicas.report_read_replicas,
                               "what --replicas read replicas serve and cost, beside learners"),

@@ -43,9 +43,9 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 13)
+        self.assertEqual(done.stdout.count("\n|---|"), 15)
         table = json.loads((results / "table.json").read_text())["results"]
-        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 2, 2, 1, 2])
+        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
 
         for file in results.glob("*.json"):
             file.write_text(json.dumps(json.loads(file.read_text()), sort_keys=True))
@@ -53,9 +53,14 @@ class CompareTest(unittest.TestCase):
         self.assertRegex(page.read_text(), r"(?s)^before\n.*\(images/sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
         self.assertNotIn("\nold\n", page.read_text())
         charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("images/*.svg")}
-        self.assertEqual(sorted(charts), ["distance.svg", "ratios.svg", "replicas.svg", "sizes.svg", "voters.svg"])
+        self.assertEqual(sorted(charts), ["distance.svg", "replicas.svg", "sizes.svg", "voters.svg"])
         self.assertIn("7 voters", charts["voters.svg"].getroot().itertext())
         self.assertLessEqual({"3 replicas", "2 learners"}, set(charts["replicas.svg"].getroot().itertext()))
+
+        saved = (results / "table.json").read_text()
+        (results / "table.json").write_text(saved.replace("plain TCP", "etcd"))
+        self.compare("table", "--saved", f"--results={results}")
+        self.assertIn("as fast as etcd", (results / "ratios.svg").read_text())
 
         (results / "table.json").write_text('{"format": 1, "results": [')
         self.assertIn("table.json does not have", self.compare("--saved", f"--results={results}", status=1).stderr)

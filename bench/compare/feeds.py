@@ -45,11 +45,7 @@ def time_load(fleet: Fleet, port: int, prefix: str, keys: int) -> float:
     replica = fleet.add_replica(port, "--prefix", prefix)
     fleet.until(lambda: fleet.status(replica).applied > 0, "a replica's load", seconds=600)
     took = time.monotonic() - began
-    reply = fleet.ask(replica, type="scan", prefix=prefix, count_only=True, session={})
-    if (reply.get("count"), reply.get("served_by")) != (keys, f"r{replica}"):
-        raise Failed(f"a replica that has loaded {keys} keys answers {reply}")
-    fleet.kill(replica)
-    del fleet.replicas[replica]
+    fleet.retire(replica, prefix, keys)
     return took
 
 

@@ -3,7 +3,7 @@ import contextlib
 import os
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from capacity import upper_tier
 from settings import Failed, Settings
@@ -33,8 +33,8 @@ def cpu_seconds(process: subprocess.Popen[bytes]) -> float:
 class Fleet(Tidemark):
     """Its replicas are numbered after its members, and are not in `order`."""
 
-    def __init__(self, settings: Settings, learners: int = 0) -> None:
-        super().__init__(settings, VOTERS + learners)
+    def __init__(self, settings: Settings, learners: int = 0, relay: Callable[[int], int] = lambda port: port) -> None:
+        super().__init__(settings, VOTERS + learners, relay)
         self.replicas: dict[int, list[object]] = {}  # the flags of each
 
     def command(self, node: int) -> list[object]:
@@ -62,6 +62,14 @@ class Fleet(Tidemark):
         self.replicas[node] = ["--from", f"{HOST}:{upstream_port}", *flags]
         self.start(node)
         return node
+
+    def retire(self, replica: int, prefix: str, keys: int) -> None:
+        """Ends a replica, which must have loaded so many keys."""
+        reply = self.ask(replica, type="scan", prefix=prefix, count_only=True, session={})
+        if (reply.get("count"), reply.get("served_by")) != (keys, f"r{replica}"):
+            raise Failed(f"a replica that has loaded {keys} keys answers {reply}")
+        self.kill(replica)
+        del self.replicas[replica]
 
     def add_tiers(self, count: int) -> None:
         """An eighth follow the two followers, and feed the others. The last one is that to be measured."""

@@ -49,7 +49,7 @@ def grown(keys: int) -> Side:
 
 
 Rows = dict[str, tuple[str, Side, Side]]
-ROWS = ["writes", "lone", "reads", "sessions", "large", "growth", "tls", "redis-tls", "increments"]
+ROWS = ["writes", "lone", "reads", "sessions", "objects", "large", "growth", "tls", "redis-tls", "increments"]
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
 
 
@@ -57,14 +57,17 @@ def main_rows(settings: Settings) -> Rows:
     def beside_etcd(**flags: Any) -> tuple[Side, Side]:
         return side("Tidemark", Tidemark, **flags), side("etcd", Etcd, **flags)
 
-    sessions: Json = {"work": "session", "reads": 19, "readers": slice(1, None)}
+    def sessions(**flags: Any) -> tuple[Side, Side]:
+        flags |= {"work": "session", "reads": 19, "readers": slice(1, None)}
+        return side("Tidemark", Tidemark, reading="token", **flags), side("etcd", Etcd, reading="linearizable", **flags)
+
     return {
         "writes": ("durable writes", *beside_etcd(work="write")),
         "lone": ("durable writes, one connection", *beside_etcd(work="write", connections=1)),
         "reads": ("token reads at a follower", side("Tidemark", Tidemark, **TOKEN_READS),
                   side("Redis GET", Redis, work="read")),
-        "sessions": ("sessions of 1 write and 19 reads", side("Tidemark", Tidemark, reading="token", **sessions),
-                     side("etcd", Etcd, reading="linearizable", **sessions)),
+        "sessions": ("sessions of 1 write and 19 reads", *sessions()),
+        "objects": ("sessions with JSON objects of 1 kB", *sessions(items=10)),
         "large": ("writes of 1 MB",
                   *beside_etcd(work="write", bytes=1_000_000, connections=8, keys=100, tolerant=True)),
         "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
@@ -132,6 +135,6 @@ def report_table(results: list[Json]) -> Report:
     ratios = [(row["title"], row["rounds"][1][0],
                statistics.median(ours["rate"] / theirs["rate"] for ours, theirs in zip(*dict(row["rounds"]).values())))
               for row in results if len(row["rounds"]) == 2]
-    if ratios:
+    if any(other.startswith(charts.PEERS) for _, other, _ in ratios):
         report.charts["ratios.svg"] = charts.ratios(ratios)
     return report

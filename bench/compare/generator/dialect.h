@@ -17,6 +17,9 @@ enum class Verb { kRead, kWrite, kDelete, kIncrement };
 // What a read promises: the session's writes, nothing, or all acknowledged writes.
 enum class Reading { kToken, kLocal, kLinearizable };
 
+// A value that begins with a brace is a JSON object. It has this at its end, and nowhere else.
+inline constexpr std::string_view kEndOfObject = "}]}";
+
 struct Pair {
   std::string key;
   std::string value;  // of a write

@@ -23,6 +23,17 @@ std::string_view TypeOf(const Request& request) {
   Fail("no such verb");
 }
 
+void AppendValue(std::string_view value, std::string& out) {
+  const std::string_view quote = value.starts_with('{') ? "" : "\"";
+  out.append(quote).append(value).append(quote);
+}
+
+std::string_view ValueAtStart(std::string_view text) {
+  if (text.starts_with('"')) return Before(text.substr(1), '"');
+  const size_t end = text.find(kEndOfObject);
+  return text.substr(0, end == std::string_view::npos ? 0 : end + kEndOfObject.size());
+}
+
 class Lines : public Dialect {
  public:
   explicit Lines(std::string& out) : out_(out) {}
@@ -37,13 +48,15 @@ class Lines : public Dialect {
     } else if (type == "txn") {
       out_ += R"(,"txn":[)";
       for (const auto& [key, value] : request.pairs) {
-        out_.append(R"(["w",")").append(key).append(R"(",")").append(value).append(R"("],)");
+        out_.append(R"(["w",")").append(key).append(R"(",)");
+        AppendValue(value, out_);
+        out_ += "],";
       }
       out_.back() = ']';
     } else {
       out_.append(R"(,"key":")").append(request.pairs[0].key) += '"';
     }
-    if (type == "write") out_.append(R"(,"value":")").append(request.pairs[0].value) += '"';
+    if (type == "write") AppendValue(request.pairs[0].value, out_.append(R"(,"value":)"));
     const bool session = request.reading == Reading::kToken;
     if (type == "ryw_read") {
       out_.append(R"(,"last_write_index":)").append(std::to_string(session ? request.index : 0));
@@ -78,8 +91,8 @@ class Lines : public Dialect {
     }
     std::string_view rest = line;
     if (request.verb == Verb::kRead) {
-      rest = After(line, "\"value\": \"");
-      reply.value = Before(rest, '"');
+      rest = After(line, "\"value\": ");
+      reply.value = ValueAtStart(rest);
       rest.remove_prefix(reply.value.size());
     }
     if (request.reading == Reading::kToken) {

@@ -25,6 +25,16 @@ std::string Noise(size_t size) {
   return noise;
 }
 
+// In the layout of Tidemark's replies, so that these can be compared byte by byte.
+std::string Items(uint64_t count) {
+  std::string items;
+  for (uint64_t i = 0; i < count; ++i) {
+    items.append(i == 0 ? "" : ", ").append(R"({"count": )").append(std::to_string(i));
+    items.append(R"(, "gift": false, "name": "an item", "price": 12.5, "tags": ["new", "sale"]})");
+  }
+  return items;
+}
+
 }  // namespace
 
 double Now() {
@@ -36,6 +46,10 @@ Load::Load(Plan plan)
       epoll_(epoll_create1(0)),
       random_(std::random_device()()),
       noise_(Noise(2 * plan_.bytes + (4 << 20))) {
+  if (plan_.items > 0) {
+    before_text_ = R"({"id": ")";
+    after_text_ = R"(", "items": [)" + Items(plan_.items) + "]}";
+  }
   const auto connect = [this](int port) { return &connections_.emplace_back(plan_, port, epoll_); };
   for (size_t i = 0; i < plan_.connections; ++i) {
     Client client = {.request = {.reading = plan_.reading}};
@@ -102,10 +116,10 @@ void Load::Prepare(Client& client, Verb verb, uint64_t key, uint64_t count) {
     AppendHex(key, pair.key);
     if (verb == Verb::kWrite) {
       client.version = static_cast<uint32_t>(random_());
-      pair.value.clear();
+      pair.value = before_text_;
       AppendHex(key, pair.value);
       AppendHex(client.version, pair.value);
-      pair.value += Padding(client.version);
+      pair.value.append(Padding(client.version)).append(after_text_);
     }
     ++key;
   }
@@ -168,8 +182,11 @@ void Load::Check(const Client& client, const Reply& reply) {
   if (!reply.ok) return count(faults_.errors);
   if (client.request.verb != Verb::kRead) return;
   ++faults_.reads;
-  const std::string_view value = reply.value;
-  if (value.size() != plan_.bytes) return count(faults_.wrong);
+  if (reply.value.size() != before_text_.size() + plan_.bytes + after_text_.size() ||
+      !reply.value.starts_with(before_text_) || !reply.value.ends_with(after_text_)) {
+    return count(faults_.wrong);
+  }
+  const std::string_view value = reply.value.substr(before_text_.size(), plan_.bytes);
   const auto version = static_cast<uint32_t>(Integer(value.substr(8, 8), 16));
   if (Integer(value.substr(0, 8), 16) != client.key || value.substr(16) != Padding(version)) {
     return count(faults_.wrong);

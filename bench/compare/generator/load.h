@@ -30,9 +30,10 @@ struct Plan {
   uint64_t depth = 1;  // clients on each connection
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
-  uint64_t batch = 1;      // keys in a write of kFill
-  uint64_t reads = 1;      // after each write of kSession
-  uint64_t rate = 0;       // writes a second of kWrite; 0: as many as possible
+  uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
+  uint64_t batch = 1;  // keys in a write of kFill
+  uint64_t reads = 1;  // after each write of kSession
+  uint64_t rate = 0;   // writes a second of kWrite; 0: as many as possible
   uint64_t first_key = 0;  // of kWrite
 };
 
@@ -97,6 +98,8 @@ class Load {
   const int epoll_;
   std::mt19937_64 random_;
   std::string noise_;
+  std::string before_text_;  // in each value
+  std::string after_text_;
   std::deque<Connection> connections_;
   std::vector<Connection*> unflushed_;
   std::vector<Client> clients_;

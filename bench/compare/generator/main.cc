@@ -100,6 +100,7 @@ void Main(int argc, char** argv) {
        {"--depth", &plan.depth, "how many clients share a connection"},
        {"--keys", &plan.keys, "how many keys there are"},
        {"--bytes", &plan.bytes, "the size of a value"},
+       {"--items", &plan.items, "wraps each value in a JSON object with so many further objects"},
        {"--batch", &plan.batch, "how many keys fill writes at once (only for tidemark and etcd)"},
        {"--reads", &plan.reads, "how often a session reads what it has written"},
        {"--rate", &plan.rate, "the writes a second of the work write; 0 for as many as possible"},
@@ -135,6 +136,7 @@ void Main(int argc, char** argv) {
   if (plan.batch > 1 && protocol != "tidemark" && protocol != "etcd") {
     Fail("--batch is only for tidemark and etcd");
   }
+  if (plan.items > 0 && protocol == "tidemark-http") Fail("--items is not for tidemark-http");
   Measure(plan, warm_ms, ms, Numbers(pids));
 }
 
