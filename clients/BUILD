@@ -24,7 +24,7 @@ filegroup(
         "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//node/net/replica/tests:__pkg__",
-        "//packaging:__pkg__",
+        "//packaging:__subpackages__",
         "//testdata/released:__pkg__",
     ],
 )

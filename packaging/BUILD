@@ -2,9 +2,15 @@
 
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 
+# A link to the rules, which are in the chart because Helm reads no file outside it.
 exports_files(
     ["alerts.yml"],
     visibility = ["//node/monitoring:__pkg__"],
+)
+
+exports_files(
+    ["compose.yaml"],
+    visibility = ["//packaging/helm:__pkg__"],
 )
 
 exports_files(
@@ -34,6 +40,7 @@ FILES = glob(
     "//docs:manual",
     "//harness",
     "//node",
+    "//packaging/helm:files",
 ]
 
 sh_test(
@@ -88,5 +95,13 @@ sh_test(
     name = "version_test",
     size = "small",
     srcs = ["version_test.py"],
+    tags = ["external"],
+)
+
+# It reads the source tree too.
+sh_test(
+    name = "release_test",
+    size = "small",
+    srcs = ["release_test.py"],
     tags = ["external"],
 )

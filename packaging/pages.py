@@ -37,6 +37,7 @@ def main(share: pathlib.Path) -> None:
     manual = [str(source.relative_to(TOP)) for source in sources]
     places = {name: share / "doc/tidemark" / name for name in manual}
     places |= {f"packaging/{example.name}": example for example in share.glob("tidemark/*")}
+    places["packaging/helm/tidemark/alerts.yml"] = share / "tidemark/alerts.yml"
     for name in manual:
         places[name].parent.mkdir(parents=True, exist_ok=True)
         places[name].write_bytes(with_installed_links(name, places).encode() if name.endswith(".md")

@@ -68,7 +68,8 @@ stage() {
   fi
   for name in "${!files[@]}"; do install -D --strip --strip-program="${STRIP:-strip}" "${files[$name]}" "$tree/bin/$name"; done
   python3 "$root/packaging/manuals.py" "$tree/bin" "$tree/share"
-  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,replica.toml,backup.env,alerts.yml,nginx.conf}
+  install -D -m 644 -t "$tree/share/tidemark" "$root"/packaging/{tidemark.toml,replica.toml,backup.env,nginx.conf} \
+    "$root/packaging/helm/tidemark/alerts.yml"
   install -D -m 644 "$root/packaging/tidemark.sysusers" "$tree/lib/sysusers.d/tidemark.conf"
   python3 "$root/packaging/pages.py" "$tree/share"
   python3 "$root/packaging/notices.py" "$tree/share/doc/tidemark/libraries"

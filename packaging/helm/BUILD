@@ -9,7 +9,10 @@ exports_files(
 
 filegroup(
     name = "files",
-    srcs = ["sidecar.yaml"] + glob(["tidemark/**"]),
+    srcs = [
+        "application.yaml",
+        "sidecar.yaml",
+    ] + glob(["tidemark/**"]),
     visibility = ["//visibility:public"],
 )
 
@@ -37,8 +40,10 @@ sh_test(
         "testing/pods.py",
         ":files",
         "//client_cli",
+        "//clients:files",
         "//cluster:loopback.py",
         "//node",
+        "//packaging:compose.yaml",
     ],
     tags = [
         "extended",

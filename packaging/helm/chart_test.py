@@ -1,20 +1,30 @@
 #!/usr/bin/env python3
 """What the chart renders, and which mistakes it refuses."""
+import base64
+import pathlib
 import re
 import sys
 import unittest
 
 sys.path.insert(0, "packaging/helm/testing")
-from helm import CHART, PAST, api_server, helm, in_hours, refusal, render
+from helm import CHART, PAST, api_server, helm, in_hours, refusal, render, yaml
 
 RESTORE = "backup.claim=backups,backup.restore=latest"
-EVERYTHING = RESTORE + ",replicas.autoscaling.enabled=true,image.pullSecrets={pull}"
+MONITORING = "podMonitor.enabled=true,prometheusRule.enabled=true"
+EVERYTHING = RESTORE + ",replicas.autoscaling.enabled=true,image.pullSecrets={pull}," + MONITORING
 REPLICAS = "Deployment/tidemark-replicas"
 SOON = f"bootstrapUntil={in_hours(1)}"
 
 
 def advice(message):
     return ",".join(re.findall(r"^  --set (\S+)$", message, re.MULTILINE))
+
+
+def pod_templates(values):
+    """Returns those of a voter, a backup and a replica."""
+    objects = render(f"{RESTORE},{values}")
+    workloads = objects["StatefulSet/tidemark"], objects["CronJob/tidemark-backup"]["spec"]["jobTemplate"], objects[REPLICAS]
+    return [workload["spec"]["template"] for workload in workloads]
 
 
 class WithoutACluster(unittest.TestCase):
@@ -30,6 +40,7 @@ class WithoutACluster(unittest.TestCase):
             ("bootstrapUntil=2020-01-01T00:00:00", "RFC 3339"),
             (f"bootstrapUntil={in_hours(25)}", "more than a day"),
             ("secretPrefix=", "create secret tls tidemark-peer"),
+            ("accessTokens.shop=write", "generates no access tokens"),
             ("replicas.autoscaling.enabled=true,replicas.count=9", "With autoscaling"),
         ]:
             with self.subTest(values):
@@ -47,6 +58,13 @@ class WithoutACluster(unittest.TestCase):
             ("voters.survivor=tidemark-1", "must name a voter"),
             ("voters.survivor=tidemark-3:9f3a1c20", "must name a voter"),
             (f"voters.survivor=tidemark-1:9f3a1c20,{RESTORE}", "not from both"),
+            ("voters.resources.limits.memory=512m", "memory"),
+            (r"replicas.podLabels.app\.kubernetes\.io/component=voter", "from replicas.podLabels"),
+            ("secretPrefix=,accessTokens.admin=read", "another name"),
+            (r"secretPrefix=,accessTokens.a\.b=read", "another name"),
+            ("secretPrefix=,accessTokens.shop=write:shop/*", "must be read, write"),
+            ("secretPrefix=,accessTokens.shop=write:a read:b", "must be read, write"),
+            (r"secretPrefix=,accessTokens.shop=read:a/b\,write:a/", "cannot narrow"),
             ("backup.keep=0", "keep"),
             ("voters.storage=8Mi", "storage"),
             ("image.repository=r/t:0.5", "image.repository=r/t --set-string image.tag=0.5"),
@@ -72,7 +90,7 @@ class WithoutACluster(unittest.TestCase):
             return render(values)["StatefulSet/tidemark"]["spec"]["volumeClaimTemplates"]
 
         usual = immutable("")
-        self.assertEqual(immutable(f"{EVERYTHING},image.tag=next"), usual)
+        self.assertEqual(immutable(f"{EVERYTHING},image.tag=next,voters.podLabels.team=a"), usual)
         self.assertNotEqual(immutable("voters.count=5"), usual)
         self.assertNotEqual(immutable(SOON), usual)
 
@@ -96,6 +114,37 @@ class WithoutACluster(unittest.TestCase):
         for name in "StatefulSet/tidemark", REPLICAS:
             [container] = objects[name]["spec"]["template"]["spec"]["containers"]
             self.assertIn({"name": "TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS", "value": "30s"}, container["env"])
+
+    def test_every_pod_gets_its_limits_labels_and_priority(self):
+        values = ",".join(f"{group}.{value}" for group in ("voters", "replicas")
+                          for value in ("resources.limits.cpu=2", f"podLabels.team={group}", f"priorityClassName={group}"))
+        for pod, group in zip(pod_templates(values), ("voters", "voters", "replicas"), strict=True):
+            self.assertEqual((pod["metadata"]["labels"]["team"], pod["spec"]["priorityClassName"]), (group, group))
+            for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", []):
+                self.assertEqual(container["resources"]["limits"], {"cpu": 2, "memory": "1Gi"})
+        self.assertNotIn("team", str([one["spec"].get("selector") for one in render(values).values()]))
+
+    def test_defaults_never_put_a_request_above_its_limit(self):
+        for value, cpu, request, limit in [("limits.cpu=0.2", "0.2", "1Gi", "1Gi"),
+                                           ("limits.memory=512Mi", "500m", "512Mi", "512Mi"),
+                                           ("requests.memory=512Mi", "500m", "512Mi", "1Gi"),
+                                           ("requests.memory=2Gi", "500m", "2Gi", "2Gi")]:
+            voter, _, replica = (pod["spec"]["containers"][0]["resources"] for pod in pod_templates(f"voters.resources.{value}"))
+            self.assertEqual(voter["requests"], {"cpu": cpu, "memory": request})
+            self.assertEqual((voter["limits"]["memory"], replica["limits"]["memory"]), (limit, limit))
+
+    def test_openshift_assigns_the_ids(self):
+        for pod in pod_templates("openShift=true"):
+            self.assertCountEqual(pod["spec"]["securityContext"], ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"])
+
+    def test_the_rules_are_those_of_the_file_and_match_the_monitors_job(self):
+        objects = render(f"{MONITORING},podMonitor.labels.release=a,prometheusRule.labels.release=b", release="kv")
+        monitor, rules = objects["PodMonitor/kv-tidemark"], objects["PrometheusRule/kv-tidemark"]
+        self.assertEqual([one["metadata"]["labels"]["release"] for one in (monitor, rules)], ["a", "b"])
+        self.assertEqual(rules["spec"], yaml.safe_load(pathlib.Path(CHART, "alerts.yml").read_text()))
+        job = monitor["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"]
+        self.assertRegex(job, "^" + re.search(r'job=~"(.*?)"', str(rules))[1])
+        self.assertNotIn("monitoring.coreos.com", str(render("")))
 
     def test_the_bootstrap_time_may_have_a_blank(self):
         self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST.replace('T', ' ')}"), render(RESTORE))
@@ -124,6 +173,58 @@ class WithACluster(unittest.TestCase):
         del self.objects["Secret/tidemark-peer"], self.objects["Secret/tidemark-tokens"]["data"]["replica.token"]
         self.assertIn("missing: replica.token in tidemark-tokens, tidemark-peer.", refusal(SOON, *self.install))
         render(f"{SOON},checkSecrets=false", *self.install)
+
+    def test_the_monitor_needs_its_token(self):
+        self.assertIn("needs monitor.token in tidemark-tokens", refusal(f"{SOON},{MONITORING}", *self.install))
+
+    def delete_secrets(self):
+        for name in "peer", "client", "ca", "tokens":
+            del self.objects[f"Secret/tidemark-{name}"]
+
+    def generate(self, values, *flags):
+        """Stores the Secrets as Helm does, and returns their contents."""
+        contents = {}
+        for name, one in render(f"{SOON},secretPrefix=,{values}", *flags).items():
+            if one["kind"] == "Secret":
+                self.assertEqual(one["metadata"]["annotations"]["helm.sh/resource-policy"], "keep")
+                one["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm"
+                one["metadata"]["annotations"] |= {f"meta.helm.sh/release-{field}": "tidemark" for field in ("name", "namespace")}
+                self.objects[name] = one
+                contents |= {f"{name.rpartition('-')[2]}/{key}": base64.b64decode(data) for key, data in one["data"].items()}
+        return contents
+
+    def test_each_installation_generates_other_secrets(self):
+        contents = set()
+        for _ in range(2):
+            self.delete_secrets()
+            contents.update(self.generate("", *self.install).values())
+        self.assertEqual(len(contents), 20)
+
+    def test_generated_secrets_survive_upgrades_that_add_and_revoke_a_token(self):
+        self.delete_secrets()
+        first = self.generate("", *self.install)
+        self.assertEqual(self.generate("", *self.install), first)
+        self.create(SOON)
+        added = self.generate(r"accessTokens.shop=write:my%20café/\,read:*", *self.upgrade)
+        self.assertEqual({key for key, _ in added.items() ^ first.items()}, {"tokens/tokens", "tokens/shop.token"})
+        self.assertEqual(self.generate("accessTokens.shop=", *self.upgrade), first)
+
+    def test_taking_over_generated_secrets_changes_no_voter(self):
+        self.delete_secrets()
+        voters = render(f"{SOON},secretPrefix=", *self.install)["StatefulSet/tidemark"]
+        self.generate("", *self.install)
+        self.objects["StatefulSet/tidemark"] = voters | {"status": {"readyReplicas": 3}}
+        self.assertEqual(render(f"{SOON},{advice(refusal(SOON, *self.upgrade))}", *self.upgrade)["StatefulSet/tidemark"], voters)
+
+    def test_keys_in_use_are_never_replaced(self):
+        generated = f"{SOON},secretPrefix="
+        self.assertEqual(advice(refusal(generated, *self.install)), "secretPrefix=tidemark")
+        self.delete_secrets()
+        self.assertIn("would lock out", refusal(generated, *self.upgrade))
+        self.generate("", *self.install)
+        del self.objects["Secret/tidemark-ca"]
+        for flags in self.install, self.upgrade:
+            self.assertIn("missing: tidemark-ca.", refusal(generated, *flags))
 
     def test_an_upgrade_keeps_the_voter_count_and_bootstrap_time(self):
         self.create("")
@@ -171,6 +272,8 @@ class WithACluster(unittest.TestCase):
         grown = "voters.memory=2Gi,replicas.memory=2G"
         for remedy in advice(refusal(grown, *self.upgrade)), "voters.extraArgs={--memory-guard=2GB}", "replicas.count=0":
             render(f"{grown},{remedy}", *self.upgrade)
+        grown = "voters.resources.limits.memory=2Gi,replicas.resources.limits.memory=1Gi"
+        render(f"{grown},{advice(refusal(grown, *self.upgrade))}", *self.upgrade)
 
     def test_a_survivor_never_runs_beside_the_old_cluster(self):
         survivor = "voters.survivor=tidemark-1:9f3a1c20"

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """Starts voters, replicas, the sidecar and the backup Job from the rendered command lines, files and probes."""
+import base64
 import os
 import pathlib
 import shutil
+import socket
+import ssl
 import subprocess
 import sys
 import unittest
 
 sys.path.insert(0, "packaging/helm/testing")
-from helm import in_hours, parse, refusal, render
+from helm import api_server, in_hours, parse, refusal, render, yaml
 from pods import Namespace, Pod, enter_namespaces, wait_for
 
 SOON = f"bootstrapUntil={in_hours(1)}"
@@ -32,10 +35,15 @@ class Pods(unittest.TestCase):
             files = ({"tls.crt": flags["--cert"], "tls.key": flags["--key"]} if kind == "tls" else
                      {os.path.basename(file): file for file in flags["--from-file"].split(",")})
             self.namespace.secrets[name] = {key: folder / file for key, file in files.items()}
-        self.namespace.secrets["shop-token"] = {"shop.token": folder / "shop.token"}
+        self.namespace.secrets["tidemark-tokens"]["shop.token"] = folder / "shop.token"
 
-    def apply(self, values):
-        self.objects = render(values)
+    def apply(self, values, *flags):
+        self.objects = render(values, *flags)
+        for secret in (one for one in self.objects.values() if one["kind"] == "Secret"):
+            name = secret["metadata"]["name"]
+            self.namespace.secrets[name] = {key: self.namespace.dir / f"{name}-{key}" for key in secret["data"]}
+            for key, file in self.namespace.secrets[name].items():
+                file.write_bytes(base64.b64decode(secret["data"][key]))
         self.namespace.services = [one for one in self.objects.values() if one["kind"] == "Service"]
 
     def start(self, name, ordinals=None, *, wait=True):
@@ -72,6 +80,47 @@ class Pods(unittest.TestCase):
         self.objects |= parse(pathlib.Path("packaging/helm/sidecar.yaml").read_text())
         [shop] = self.start("Deployment/shop", [0])
         self.assertEqual(shop.tidemark("--connect=127.0.0.1", "--session", session, "get", "shop/cart"), "7")
+
+    def run_application(self, pod):
+        shutil.copytree("clients/python/tidemark", self.namespace.dir / "bin/python/tidemark")
+        script = "import tidemark; db = tidemark.Client(); db.put('shop/cart', 7); print(db.get('shop/cart'))"
+        self.assertEqual(pod.run(pod.spec["containers"][0], "PYTHONPATH=/bin/python", "/usr/bin/python3", "-c", script), "7")
+
+    def test_generated_secrets_serve_the_cluster_an_application_and_prometheus(self):
+        with api_server({"Namespace/default": {}}) as flags:
+            self.apply(f"{SOON},secretPrefix=,accessTokens.shop=write:shop/,replicas.count=1", *flags)
+        pods, secrets = self.start(VOTERS) + self.start(REPLICAS), self.namespace.secrets
+        secrets["shop-tidemark"] = secrets["tidemark-ca"] | secrets["tidemark-tokens"]
+        application = parse(pathlib.Path("packaging/helm/application.yaml").read_text())["Pod/shop"]
+        self.run_application(Pod(self.namespace, "shop", {"spec": {"template": application}}))
+        self.assertEqual(pods[0].tidemark("read", "shop/cart"), "7")
+
+        [scrape] = render("podMonitor.enabled=true")["PodMonitor/tidemark"]["spec"]["podMetricsEndpoints"]
+        ca, token = (secrets[one["name"]][one["key"]]
+                     for one in (scrape["tlsConfig"]["ca"]["secret"], scrape["authorization"]["credentials"]))
+        tls = ssl.create_default_context(cafile=ca)
+        tls.verify_flags |= ssl.VERIFY_X509_STRICT  # the default since Python 3.13
+        access = {"Authorization": f"Bearer {token.read_text()}"}
+        for pod in pods:
+            tls.wrap_socket(socket.create_connection((pod.address, 7410)), server_hostname=scrape["tlsConfig"]["serverName"]).close()
+            for path, headers, status in ("/metrics", access, 200), ("/metrics", {}, 401), (KEY, access, 403):
+                self.assertEqual(pod.request("HTTPS", 7410, path, headers=headers)[0], status)
+
+    def test_the_services_of_the_compose_file_reach_the_store_by_its_name(self):
+        self.namespace.services = [{"metadata": {"name": "tidemark", "namespace": "shop"}, "spec": {"selector": {"is": "tidemark"}}}]
+        pods = {}
+        for name, service in yaml.safe_load(pathlib.Path("packaging/compose.yaml").read_text())["services"].items():
+            container = {"command": ["/usr/bin/env", "-C", "/var/lib/tidemark", *service.get("entrypoint", ["tidemark-node"])],
+                         "args": service.get("command", []),
+                         "env": [{"name": key, "value": value} for key, value in service.get("environment", {}).items()],
+                         "ports": [{"name": "http", "containerPort": 7410}],
+                         "readinessProbe": {"httpGet": {"port": "http", "path": "/readyz"}},
+                         "volumeMounts": [{"name": "data", "mountPath": "/var/lib/tidemark"}]}
+            template = {"metadata": {"labels": {"is": name}}, "spec": {"containers": [container], "volumes": [{"name": "data"}]}}
+            pods[name] = Pod(self.namespace, name, {"spec": {"template": template}})
+        pods["tidemark"].start().wait_until_ready()
+        pods["app"].run(pods["app"].spec["containers"][0])
+        self.run_application(pods["app"])
 
     def test_lost_volumes_are_refilled_from_the_peers_or_else_from_a_backup(self):
         self.create_secrets()

@@ -1,5 +1,5 @@
 # An application with a read replica on its loopback interface, in the namespace of the release "tidemark".
-# docs/containers.md says how to create the Secret shop-token.
+# docs/containers.md says how to add the access token shop.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
@@ -39,7 +39,7 @@ spec:
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           resources:
             requests: {cpu: 50m, memory: 256Mi}
-            limits: {memory: 256Mi}
+            limits: {cpu: 1, memory: 256Mi}
           volumeMounts:
             - {name: tidemark, mountPath: /etc/tidemark, readOnly: true}
       volumes:
@@ -47,4 +47,4 @@ spec:
           projected:
             sources:
               - secret: {name: tidemark-ca, items: [{key: client-ca.pem, path: client-ca.pem}]}
-              - secret: {name: shop-token, items: [{key: shop.token, path: shop.token}]}
+              - secret: {name: tidemark-tokens, items: [{key: shop.token, path: shop.token}]}

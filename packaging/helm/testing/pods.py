@@ -27,7 +27,8 @@ def enter_namespaces():
     """Starts this test again in namespaces of its own, with a bridge for the pods."""
     if sys.argv[1:2] == ["--inside"]:
         del sys.argv[1]
-        shell("mount -t tmpfs none /run; ip link add pods up type bridge; ip address add 10.77.0.1/24 dev pods")
+        shell("mount -t tmpfs none /run; ip link set lo up")
+        shell("ip link add pods up type bridge; ip address add 10.77.0.1/24 dev pods")
         return
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     unshare = ["unshare", "--map-root-user", "--net", "--mount"]
@@ -89,6 +90,9 @@ class Pod:
             return self.namespace.claim(volume["persistentVolumeClaim"]["claimName"])
         folder = self.dir / volume["name"]
         folder.mkdir()
+        if "secret" in volume:
+            for key, file in self.namespace.secrets[volume["secret"]["secretName"]].items():
+                shutil.copyfile(file, folder / key)
         for source in volume.get("projected", {}).get("sources", []):
             for item in source["secret"]["items"]:
                 file = folder / item["path"]

@@ -4,9 +4,16 @@
 # time shortly after the installation, and keep it in all upgrades.
 bootstrapUntil: ""
 
-# Required. The pods mount the Secrets PREFIX-peer, PREFIX-client, PREFIX-ca and PREFIX-tokens, which you create.
+# The rights of your applications, such as {shop: "write:shop/,read:flags/"}. The chart generates an access token for
+# each name. To revoke a token, remove its name or set its rights to "".
+accessTokens: {}
+
+# By default, the chart generates certificates and access tokens. With a prefix, the pods mount your own Secrets
+# PREFIX-peer, PREFIX-client, PREFIX-ca and PREFIX-tokens instead. `helm template` and Argo CD need this.
 secretPrefix: ""
-# Set this to false if the Secrets appear only after the installation, for example from a parent chart.
+# The URI or host name in your certificate PREFIX-peer. One that the chart has generated has tidemark-voter.
+peerCertName: tidemark:node/voter
+# Set this to false if your Secrets appear only after the installation, for example from a parent chart.
 checkSecrets: true
 # Turns off TLS and access tokens, and needs no Secrets. Whoever can reach the pods may then do everything.
 insecure: false
@@ -21,7 +28,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []  # names of Secrets
 
-# On OpenShift, which assigns the ids itself, set the three ids to null.
+# Leaves out the three ids below, because OpenShift assigns them itself.
+openShift: false
 podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532
@@ -35,10 +43,13 @@ voters:
   storage: 8Gi
   storageClass: ""
   antiAffinity: required  # "preferred" lets voters share a machine, which suits only a trial
-  cpu: 500m  # the request; there is no limit
+  cpu: 500m  # the request
   memory: 1Gi  # the request and the limit: three times the data, plus 160 MiB (docs/limits.md)
-  extraArgs: []  # for `tidemark-node serve`, such as --log-format=json
+  resources: {}  # overrides cpu and memory, or adds to them, as in {limits: {cpu: 2}}
+  extraArgs: []  # for `tidemark-node serve`, such as ["--log-format=json", "--prefer-leader=tidemark-0,tidemark-1"]
+  podLabels: {}
   podAnnotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
   # POD:CLUSTER_ID, only while you follow "Recover from one surviving volume" in the manual.
@@ -52,12 +63,16 @@ replicas:
     max: 8
     cpuPercent: 70
   cpu: 250m
-  memory: ""  # by default voters.memory, because a replica holds all data that the voters admit
+  memory: ""  # by default the voters' limit, because a replica holds all data that the voters admit
+  resources: {}
   extraArgs: []  # for `tidemark-node replica`
+  podLabels: {}
   podAnnotations: {}
+  priorityClassName: ""
   nodeSelector: {}
   tolerations: []
 
+# A backup's pod has the resources, podLabels, priorityClassName, nodeSelector and tolerations of the voters.
 backup:
   # The name of a PersistentVolumeClaim of yours. Setting it turns scheduled backups on.
   claim: ""
@@ -65,3 +80,11 @@ backup:
   keep: 48
   # "latest", or the name of a file on the claim. The voters then bootstrap a cluster only from that backup.
   restore: ""
+
+# These two need the Prometheus Operator. Give them the labels that your Prometheus selects.
+podMonitor:
+  enabled: false
+  labels: {}
+prometheusRule:
+  enabled: false
+  labels: {}

@@ -28,6 +28,11 @@ leaves 45. The hash keeps long names apart. The alerts find the CronJob by the w
         "app.kubernetes.io/component" (last .) | toJson }}
 {{- end }}
 
+{{/* Takes the root, a component, and .Values.voters or .Values.replicas. */}}
+{{- define "tidemark.podLabels" -}}
+{{ merge (include "tidemark.labels" (initial .) | fromJson) ((last .).podLabels | default dict) | toJson }}
+{{- end }}
+
 {{/* Takes the root, a component, and the suffix of the name. */}}
 {{- define "tidemark.metadata" -}}
 metadata:
@@ -40,8 +45,12 @@ metadata:
 {{- define "tidemark.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext: {{ toJson (first .).Values.podSecurityContext }}
-{{- range $key, $value := pick (last .) "nodeSelector" "tolerations" }}
+{{- $context := (first .).Values.podSecurityContext }}
+{{- if (first .).Values.openShift }}
+  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+{{- end }}
+securityContext: {{ toJson $context }}
+{{- range $key, $value := pick (last .) "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}
@@ -57,34 +66,11 @@ imagePullSecrets:
 {{/* Takes the same. */}}
 {{- define "tidemark.container" -}}
 {{- $image := (first .).Values.image -}}
-{{- $memory := (last .).memory | default (first .).Values.voters.memory -}}
 image: {{ print $image.repository ":" ($image.tag | default (first .).Chart.AppVersion) | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-resources:
-  requests: {cpu: {{ quote (last .).cpu }}, memory: {{ $memory }}}
-  limits: {memory: {{ $memory }}}
-{{- end }}
-
-{{/* Takes a quantity such as 1.5Gi. */}}
-{{- define "tidemark.bytes" -}}
-{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 -}}
-{{ mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .)) | int64 }}
-{{- end }}
-
-{{/* Is not empty if the voters' memory guard admits more data than the replicas can hold. */}}
-{{- define "tidemark.outgrowsReplicas" -}}
-{{- with .Values -}}
-{{- $limited := or (toJson .voters.extraArgs | contains "--memory-guard") (toJson .replicas.extraArgs | contains "--prefix") -}}
-{{- if and .replicas.count .replicas.memory (not $limited) -}}
-{{- if lt (include "tidemark.bytes" .replicas.memory | int64) (include "tidemark.bytes" .voters.memory | int64) -}}
-The voters ({{ .voters.memory }}) admit more data than fits into replicas.memory ({{ .replicas.memory }}).
-Put --memory-guard={{ .replicas.memory }}B into voters.extraArgs, or give the replicas the voters' memory:
-  --set replicas.memory=
-{{- end -}}
-{{- end -}}
-{{- end -}}
+resources: {{ include "tidemark.resources" . }}
 {{- end }}
 
 {{/* Takes the root and the path for readiness. */}}
@@ -138,47 +124,12 @@ because --reuse-values ignores new values.
 {{- end }}
 {{- end }}
 
-{{/* The Secrets and keys that each component gets. */}}
-{{- define "tidemark.secretKeys" -}}
-voter:
-  peer: [tls.crt, tls.key]
-  client: [tls.crt, tls.key]
-  ca: [peer-ca.pem, client-ca.pem]
-  tokens: [tokens, admin.token]
-replica: {client: [tls.crt, tls.key], ca: [client-ca.pem], tokens: [tokens, replica.token]}
-backup: {ca: [client-ca.pem], tokens: [admin.token]}
-{{- end }}
-
-{{/* Takes the root and a component. Mount it whole, because a subPath never gets a renewed Secret. */}}
-{{- define "tidemark.secretsVolume" -}}
-{{- $values := (first .).Values -}}
-- name: secrets
-  {{- if $values.insecure }}
-  emptyDir: {}
-  {{- else }}
-  projected:
-    sources:
-      {{- range $secret, $keys := get (include "tidemark.secretKeys" . | fromYaml) (last .) }}
-      - secret:
-          name: {{ $values.secretPrefix }}-{{ $secret }}
-          items:
-            {{- range $keys }}
-            - {key: {{ . }}, path: {{ $secret }}/{{ . }}}
-            {{- end }}
-      {{- end }}
-  {{- end }}
-{{- end }}
-
-{{- define "tidemark.createSecrets" -}}
-{{- $prefix := .Values.secretPrefix | default (include "tidemark.name" .) -}}
-{{- $create := print "kubectl -n " .Release.Namespace " create secret" }}
-  tidemark-node certs certs 'voter={{ include "tidemark.hosts" . }},*.{{ include "tidemark.peers" . }}'
-  (umask 077; tidemark-node token tokens admin admin >admin.token)
-  (umask 077; tidemark-node token tokens replica write >replica.token)
-  {{ $create }} tls {{ $prefix }}-peer --cert=certs/voter.pem --key=certs/voter.key
-  {{ $create }} tls {{ $prefix }}-client --cert=certs/voter-client.pem --key=certs/voter-client.key
-  {{ $create }} generic {{ $prefix }}-ca --from-file=certs/peer-ca.pem,certs/client-ca.pem
-  {{ $create }} generic {{ $prefix }}-tokens --from-file=tokens,admin.token,replica.token
+{{/*
+Is empty under `helm template`, where `lookup` finds nothing. Every namespace has this ConfigMap, but ours may not exist
+yet.
+*/}}
+{{- define "tidemark.connected" -}}
+{{ if or (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") (lookup "v1" "Namespace" "" "default") }}true{{ end }}
 {{- end }}
 
 {{- define "tidemark.bootstrapUntil" -}}

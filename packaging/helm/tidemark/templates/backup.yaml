@@ -10,13 +10,13 @@ spec:
       backoffLimit: 2
       # A Job that hangs would block all later ones.
       activeDeadlineSeconds: 3000
-      # The backup is good, but the volume has foreign ones. packaging/alerts.yml recognizes this kind of failure.
+      # The backup is good, but the volume has foreign ones. alerts.yml recognizes this kind of failure.
       podFailurePolicy:
         rules:
           - {action: FailJob, onExitCodes: {operator: In, values: [5]}}
       template:
         metadata:
-          labels: {{ include "tidemark.labels" (list . "backup") }}
+          labels: {{ include "tidemark.podLabels" (list . "backup" .Values.voters) }}
         spec:
           {{- include "tidemark.pod" (list . .Values.voters) | nindent 10 }}
           restartPolicy: Never

@@ -9,8 +9,7 @@
 {{- $setTime := print "\n  --set bootstrapUntil=" (dateInZone "2006-01-02T15:04:05Z" (dateModify "15m" now) "UTC") }}
 {{- $problems := list }}
 
-{{- /* `lookup` finds nothing under `helm template`. Every namespace has this ConfigMap, but ours may not exist yet. */}}
-{{- $connected := or (lookup "v1" "ConfigMap" $namespace "kube-root-ca.crt") (lookup "v1" "Namespace" "" "default") }}
+{{- $connected := include "tidemark.connected" . }}
 {{- $installed := lookup "apps/v1" "StatefulSet" $namespace $name }}
 
 {{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}
@@ -57,9 +56,15 @@
             "cannot change\" in docs/containers.md, or keep it:\n  --set " (base $key) "=" (get $fixed $key)) }}
     {{- end }}
   {{- end }}
+  {{- $peerName := toJson $installed.spec | regexFind `--peer-cert-name=[^"]+` | trimPrefix "--peer-cert-name=" }}
+  {{- if and $peerName .Values.secretPrefix $installed.status.readyReplicas (ne $peerName (include "tidemark.peerCertName" .)) }}
+    {{- $problems = append $problems (print "The running voters accept only certificates with the name " $peerName
+          ". Keep it:\n  --set peerCertName=" $peerName) }}
+  {{- end }}
   {{- /* --reuse-values keeps a replicas.memory that the user may never have chosen. */}}
   {{- $memory := (first $installed.spec.template.spec.containers).resources.limits.memory | toString }}
-  {{- if gt (include "tidemark.bytes" .Values.voters.memory | int64) (include "tidemark.bytes" $memory | int64) }}
+  {{- $wanted := include "tidemark.memoryLimit" (list . .Values.voters) }}
+  {{- if gt (include "tidemark.bytes" $wanted | int64) (include "tidemark.bytes" $memory | int64) }}
     {{- with include "tidemark.outgrowsReplicas" . }}
       {{- $problems = append $problems . }}
     {{- end }}
@@ -136,10 +141,44 @@
   {{- end }}
 {{- end }}
 
+{{- range $group := list "voters" "replicas" }}
+  {{- range $label, $_ := (get $.Values $group).podLabels }}
+    {{- if hasKey (include "tidemark.labels" (list $ "") | fromJson) $label }}
+      {{- $problems = append $problems (print "Remove " $label " from " $group ".podLabels. The chart finds its pods "
+            "by that label.") }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* A node does not start with an invalid tokens file. */}}
+{{- $right := `(read|write):(\*|([^,%*;"'[:^graph:]]|%2[0257AC]|%3B|[\pL\pN])+)` }}
+{{- range $id, $rights := .Values.accessTokens }}
+  {{- if not $rights }}
+  {{- else if or $.Values.insecure $.Values.secretPrefix }}
+    {{- $problems = append $problems (print "With insecure or secretPrefix, the chart generates no access tokens:"
+          "\n  --set accessTokens." $id "=") }}
+  {{- else if or (hasKey (include "tidemark.ownTokens" $ | fromYaml) $id) (not (regexMatch `^\w[-\w]{0,62}$` $id)) }}
+    {{- $problems = append $problems (print "Choose another name for accessTokens." $id ". A name has letters, digits, "
+          "- and _. The chart itself uses admin, replica and monitor.") }}
+  {{- else if not (regexMatch (printf "^(read|write|admin|%s(,%s)*)$" $right $right) $rights) }}
+    {{- $problems = append $problems (print "accessTokens." $id " must be read, write, admin, or a list such as "
+          "write:shop/,read:flags/. See \"Rights per prefix\" in docs/operations.md.") }}
+  {{- else }}
+    {{- range $write := splitList "," $rights }}
+      {{- $covered := print ",read:" (trimPrefix "write:" $write | trimSuffix "*") }}
+      {{- if and (hasPrefix "write:" $write) (contains $covered (print "," $rights)) }}
+        {{- $problems = append $problems (print "accessTokens." $id " has a right to read that lies within " $write
+              ". Remove it, because one right cannot narrow another.") }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
 {{- if .Values.insecure }}
 {{- else if not .Values.secretPrefix }}
-  {{- $problems = append $problems (print "TLS and access tokens need four Secrets. Create them unless they exist:"
-        (include "tidemark.createSecrets" .) "\nThen name them:\n  --set secretPrefix=" $name) }}
+  {{- with include "tidemark.whyNotGenerate" . }}
+    {{- $problems = append $problems . }}
+  {{- end }}
 {{- else if and $connected .Values.checkSecrets }}
   {{- $missing := list }}
   {{- range include "tidemark.secretKeys" . | fromYaml }}
@@ -153,7 +192,10 @@
       {{- end }}
     {{- end }}
   {{- end }}
-  {{- if $missing }}
+  {{- if and (eq (len $missing) 1) (hasPrefix "monitor.token" (first $missing)) }}
+    {{- $problems = append $problems (print "The PodMonitor needs " (first $missing) ". To add an access token, see "
+          "\"Your own Secrets\" in docs/containers.md.") }}
+  {{- else if $missing }}
     {{- $problems = append $problems (print "Secrets are missing: " (uniq $missing | join ", ")
           ". For a new cluster, these lines create all four:" (include "tidemark.createSecrets" .)) }}
   {{- end }}

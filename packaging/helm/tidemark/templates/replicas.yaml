@@ -28,7 +28,7 @@ spec:
   selector: {matchLabels: {{ $labels }}}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "tidemark.podLabels" (list . "replica" $replicas) }}
       annotations: {{ toJson $replicas.podAnnotations }}
     spec:
       {{- include "tidemark.pod" (list . $replicas) | nindent 6 }}

@@ -24,7 +24,7 @@ spec:
   selector: {matchLabels: {{ $labels }}}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ include "tidemark.podLabels" (list . "voter" $voters) }}
       annotations: {{ toJson $voters.podAnnotations }}
     spec:
       {{- include "tidemark.pod" (list . $voters) | nindent 6 }}
@@ -76,7 +76,7 @@ spec:
             - --peer-cert=/etc/tidemark/peer/tls.crt
             - --peer-key=/etc/tidemark/peer/tls.key
             - --peer-ca=/etc/tidemark/ca/peer-ca.pem
-            - --peer-cert-name=tidemark:node/voter
+            - --peer-cert-name={{ include "tidemark.peerCertName" . }}
             {{- end }}
             {{- range $voters.extraArgs }}
             - {{ quote . }}
