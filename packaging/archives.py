@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Writes wheels and npm packages, and prints their paths. A build machine has neither pip nor npm.
+"""Writes wheels, npm packages and the chart's archive, and prints their paths. A build machine has no pip, npm or helm.
 
 usage: archives.py clients DIR          the two packages `tidemark`
        archives.py servers DIR TREE     the two packages `tidemark-server`, with the programs that TREE has installed
+       archives.py chart DIR            the Helm chart
 """
 import base64
 import gzip
@@ -76,19 +77,24 @@ def write_wheel(place: pathlib.Path, project: dict[str, Any], system: str, files
     publish(place / f"{stem}-{tag}.whl", wheel.getvalue())
 
 
-def write_npm_package(place: pathlib.Path, files: Files, **fields: object) -> None:
+def write_npm_package(place: pathlib.Path, files: Files, suffix: str = "", **fields: object) -> None:
     """Takes those of `files` that their package.json lists, and adds `fields` to it."""
     manifest = json.loads(files["package.json"]) | fields
     files = files | {"package.json": json.dumps(manifest, indent=2).encode() + b"\n"}
     listed = ["package.json", "README.md", "LICENSE", *manifest["files"]]
+    write_tgz(place / f"{manifest['name']}-{manifest['version']}{suffix}.tgz",
+              {f"package/{name}": data for name, data in files.items()
+               if any(pathlib.PurePath(name).is_relative_to(path) for path in listed)})
+
+
+def write_tgz(path: pathlib.Path, files: Files) -> None:
     package = io.BytesIO()
     with tarfile.open(fileobj=package, mode="w") as archive:
         for name, data in files.items():
-            if any(pathlib.PurePath(name).is_relative_to(path) for path in listed):
-                entry = tarfile.TarInfo(f"package/{name}")
-                entry.size, entry.mode, entry.mtime = len(data), mode_of(name), TIME
-                archive.addfile(entry, io.BytesIO(data))
-    publish(place / f"{manifest['name']}-{manifest['version']}.tgz", gzip.compress(package.getvalue(), 6, mtime=TIME))
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.mode, entry.mtime = len(data), mode_of(name), TIME
+            archive.addfile(entry, io.BytesIO(data))
+    publish(path, gzip.compress(package.getvalue(), 6, mtime=TIME))
 
 
 def publish(path: pathlib.Path, data: bytes) -> None:
@@ -123,8 +129,16 @@ def write_servers(place: pathlib.Path, tree: pathlib.Path) -> None:
     module = read_files(SERVER / "python/tidemark_server") | shared
     write_wheel(place, read_project(SERVER / "python") | {"version": version}, system,
                 {f"tidemark_server/{name}": data for name, data in module.items()}, readme, licences)
+    cpu = NPM_CPUS.get(machine, machine)
     write_npm_package(place, read_files(SERVER / "js") | shared | licences | {"README.md": readme},
-                      version=version, cpu=[NPM_CPUS.get(machine, machine)])
+                      f"-{machine}", version=version, cpu=[cpu])
+
+
+def write_chart(place: pathlib.Path) -> None:
+    """`helm package` would give it the same file name as the JavaScript library."""
+    files = read_files(TOP / "packaging/helm/tidemark", "tidemark/") | {"tidemark/LICENSE": (TOP / "LICENSE").read_bytes()}
+    (version,) = re.findall(r"^version: (\S+)", files["tidemark/Chart.yaml"].decode(), re.MULTILINE)
+    write_tgz(place / f"tidemark-chart-{version}.tgz", files)
 
 
 if __name__ == "__main__":
@@ -133,5 +147,7 @@ if __name__ == "__main__":
             write_clients(pathlib.Path(folder))
         case ["servers", folder, installed]:
             write_servers(pathlib.Path(folder), pathlib.Path(installed))
+        case ["chart", folder]:
+            write_chart(pathlib.Path(folder))
         case _:
             sys.exit(__doc__)

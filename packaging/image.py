@@ -122,13 +122,16 @@ def write_archive(node: pathlib.Path, client: pathlib.Path, place: pathlib.Path)
         layer = layer_of(pathlib.Path(work, "tree"))
     machine, version = programs.machine_of(node), programs.version_of(node)
     architecture, created = ARCHITECTURES.get(machine, machine), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(TIME))
+    settings = read_config()
+    settings["Labels"]["org.opencontainers.image.version"] = version
     config = json.dumps({
-        "architecture": architecture, "os": "linux", "created": created, "config": read_config(),
+        "architecture": architecture, "os": "linux", "created": created, "config": settings,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]},
         "history": [{"created": created, "created_by": "tools/package"}],
     }).encode()
     config_name = f"{hashlib.sha256(config).hexdigest()}.json"
-    manifest = [{"Config": config_name, "RepoTags": [f"tidemark:{version}", "tidemark:latest"], "Layers": ["layer.tar.gz"]}]
+    tags = [f"tidemark:{tag}" for tag in (version, f"{version}-{architecture}", "latest")]
+    manifest = [{"Config": config_name, "RepoTags": tags, "Layers": ["layer.tar.gz"]}]
     files = {"manifest.json": json.dumps(manifest).encode(), config_name: config,
              "layer.tar.gz": gzip.compress(layer, 6, mtime=TIME)}
     place.mkdir(parents=True, exist_ok=True)

@@ -90,7 +90,8 @@ class Image(unittest.TestCase):
         self.assertRegex(status, r"\nUid:\t2065531\t")  # 65532 in the container
         podman("exec", *shlex.split(use))
         # Like a published port, this address does not reach a node that listens only on 127.0.0.1.
-        self.assertEqual(call("curl", "-fsS", "-H", "Host: localhost:7410", "127.0.0.2:7410/v1/keys/x").stdout.strip(), '"new"')
+        for host in "localhost", "tidemark":
+            self.assertEqual(call("curl", "-fsS", "-H", f"Host: {host}:7410", "127.0.0.2:7410/v1/keys/x").stdout.strip(), '"new"')
 
         podman("stop", f"--time={int(TIMEOUT)}", "tidemark")
         self.assertEqual(podman("wait", "tidemark").stdout, "0\n")

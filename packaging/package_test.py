@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs tools/package and tools/install with the programs that Bazel has built, and tries what they make."""
+import json
 import os
 import pathlib
 import re
@@ -214,8 +215,33 @@ class Packages(unittest.TestCase):
             program.write(bytes([183 if os.uname().machine == "x86_64" else 62]))
         self.assertRegex(self.call(TOP / "tools/package", "--programs", mixed, "place", status=1),
                          r"tidemark-node is for \w+, not for")
-        (mixed / "tidemark-0.1.0-linux-other.tar.gz").touch()
-        self.assertIn("another processor", self.call(TOP / "tools/package", "--programs", TOP, mixed, status=1))
+
+    def test_only_portable_files_have_no_processor_in_their_name(self):
+        names = [re.sub(r"\d+\.\d+\.\d+", "V", name) for name in files_in(self.dir / "dist")]
+        self.assertCountEqual([name for name in names if not re.search("x86_64|amd64|aarch64|arm64", name)],
+                              ["SHA256SUMS", "tidemark-V.tgz", "tidemark-V-py3-none-any.whl", "tidemark-chart-V.tgz"])
+
+    def test_the_checksums_cover_both_processors_and_no_other_version(self):
+        both, version = self.dir / "both", self.call("tidemark", "--version").split()[-1]
+        both.mkdir()
+        other = f"tidemark-{version}-linux-other.tar.gz"
+        for name in other, f"{other}.asc", f"tidemark-{version}1.tgz":
+            (both / name).touch()
+        self.call(TOP / "tools/package", "--programs", TOP, "both")
+        checked = self.call("env", "-C", both, "sha256sum", "--check", "--strict", "SHA256SUMS")
+        self.assertCountEqual(re.findall(r"(.*): OK", checked), files_in(self.dir / "dist") - {"SHA256SUMS"} | {other})
+
+    def test_the_archive_of_the_chart_has_all_its_files(self):
+        self.assertCountEqual(self.call("tar", "-tf", *self.dir.glob("dist/tidemark-chart-*.tgz")).split(),
+                              [f"tidemark/{name}" for name in files_in(TOP / "packaging/helm/tidemark") | {"LICENSE"}])
+
+    def test_the_image_names_its_version_and_processor(self):
+        version = self.call("tidemark", "--version").split()[-1]
+        with tarfile.open(self.image()[0]) as archive:
+            (manifest,) = json.load(archive.extractfile("manifest.json"))
+            image = json.load(archive.extractfile(manifest["Config"]))
+        self.assertEqual(image["config"]["Labels"]["org.opencontainers.image.version"], version)
+        self.assertIn(f"tidemark:{version}-{image['architecture']}", manifest["RepoTags"])
 
     def test_install_builds_once_and_a_release_twice(self):
         checkout = self.dir / "checkout"

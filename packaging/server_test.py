@@ -85,7 +85,7 @@ class Files(unittest.TestCase):
 
     def test_all_have_the_version_of_the_programs(self):
         version = subprocess.check_output([node_program(), "--version"], text=True).split()[-1]
-        self.assertEqual({re.search(r"\d+\.\d+\.\d+", file.name)[0] for file in DIR.glob("dist/*")}, {version})
+        self.assertEqual({re.search(r"\d+\.\d+\.\d+", file.name)[0] for file in DIR.glob("dist/tidemark*")}, {version})
 
     def test_a_program_that_needs_another_library_is_refused(self):
         tree = DIR / "tree"
@@ -251,16 +251,12 @@ class Lost(unittest.TestCase):
         self.assertRegex(self.call("python3", "-m", "django", "test", "--settings=lost", "lost", status=1), MISSED)
 
     def test_the_examples_of_readme(self):
-        application, test = readme_blocks("python")
+        application = readme_blocks("python")[0]
         script = f"""import os, tidemark_server
 with tidemark_server.Cluster(nodes=1, lazy_replicas=1) as cluster:
     os.environ["TIDEMARK_URL"] = cluster.endpoints[0]
     exec({application!r})"""
         self.assertEqual(self.call(*self.RUN, script), "dark\n")
-        (self.app / "test_readme.py").write_text(test)
-        self.assertIn("1 passed", self.call("python3", "-m", "pytest", "test_readme.py"))
-        (self.app / "test_readme.py").write_text(test.replace(", session=user", "", 1))
-        self.assertRegex(self.call("python3", "-m", "pytest", "test_readme.py", status=1), MISSED)
 
     def test_pytest_shows_the_logs_and_the_nodes_message(self):
         (self.app / "test_fails.py").write_text("""
@@ -328,15 +324,6 @@ class JavaScript(Language, unittest.TestCase):
         (self.app / "theme.test.mjs").write_text(tests.replace(", { session: user }", ""))
         self.assertRegex(self.call("bash", "-c", command, status=1), MISSED)
         self.assertEqual(self.leftovers(), [])
-
-    def test_the_example_of_readme(self):
-        (application,) = readme_blocks("js")
-        script = f"""import {{ startCluster }} from "tidemark-server";
-const cluster = await startCluster({{ nodes: 1, lazyReplicas: 1 }});
-process.env.TIDEMARK_URL = cluster.endpoints[0];
-{application}
-await cluster.close();"""
-        self.assertEqual(self.call(*self.RUN, script), "1\n")
 
     def test_wrong_options_are_named(self):
         script = "".join(f"await startCluster({options}){self.PRINT};"

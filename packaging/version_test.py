@@ -10,7 +10,7 @@ import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 FILES = ("protocol/version.h", "MODULE.bazel", "clients/js/package.json", "clients/python/pyproject.toml",
-         "node/net/http/openapi.json", "docs/app-tests.md", "docs/upgrading.md")
+         "node/net/http/openapi.json", "docs/app-tests.md", "docs/upgrading.md", "docs/containers.md", "Dockerfile")
 
 
 class Version(unittest.TestCase):
@@ -33,7 +33,7 @@ class Version(unittest.TestCase):
         top = self.copy()
         self.tool(top, "7.10.2")
         self.assertEqual(self.tool(top), "7.10.2\n")
-        header, module, npm, python, openapi, page, _ = ((top / name).read_text() for name in FILES)
+        header, module, npm, python, openapi, page, *_ = ((top / name).read_text() for name in FILES)
         self.assertEqual({json.loads(npm)["version"], tomllib.loads(python)["project"]["version"],
                           json.loads(openapi)["info"]["version"]}, {"7.10.2"})
         self.assertIn('kVersion = "7.10.2"', header)
