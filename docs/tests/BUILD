@@ -67,6 +67,7 @@ sh_test(
         "//:tool_files",
         "//client_cli",
         "//docs:tutorial.md",
+        "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",
         "//node:without_serve/node",

@@ -2,7 +2,7 @@
 """Types README and the tutorial at a terminal, and compares what comes with what they show.
 
 A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed.
-README's exchange is compared with a transcript, and //packaging:server_test runs its Python and JavaScript.
+README's exchange is compared with a transcript, and //packaging:server_test runs its Python.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
 built or installed. Run it at the top of a tree that has tools/, the pages and the programs, as Bazel does.
@@ -119,6 +119,7 @@ class Pages(unittest.TestCase):
         top = pathlib.Path(scratch.name)
         self.ports = free_ports()
         shutil.copytree("tools", top / "tools")
+        shutil.copytree("examples/ryw_nodes", top / "examples/ryw_nodes")
         (top / "bazel-bin").symlink_to(PROGRAMS)
         (top / "bin").mkdir()
         demo = (top / "tools/demo").read_text(encoding="utf-8")
@@ -147,7 +148,7 @@ class Pages(unittest.TestCase):
             self.assertEqual(self.terminal.prompt, prompt, f"the prompt before: {command}")
             output = self.terminal.type(command)
             self.assertTrue(matches(shown, output), f"{command}\nThe page shows {shown}, but this came:\n{output}")
-            self.assertEqual(self.terminal.status, 1 if output.startswith("FAILED") else 0, command)
+            self.assertEqual(self.terminal.status, 1 if re.search("^FAILED", output, re.MULTILINE) else 0, command)
 
     def type_console(self, block):
         """A page may begin at the prompt of tools/run without showing that command again."""
@@ -179,7 +180,16 @@ class Pages(unittest.TestCase):
             self.assertTrue(without_ids(json.loads(body)) in replayed, body)  # each search goes on after the last one
 
     def test_readme(self):
-        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", *["import "] * 3, "docker "])
+        self.assertEqual([block[:7] for block in self.type_page("README.md")], ["Request", "import "])
+
+    def test_a_new_cluster_refuses_the_indexes_in_readme(self):
+        shown = re.findall(r"^Request: +(.*)", pathlib.Path("README.md").read_text(encoding="utf-8"), re.MULTILINE)
+        bodies = [{"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1"]}, *map(json.loads, shown)]
+        lines = "".join(json.dumps({"src": "c1", "dest": "n1", "body": body}) + "\n" for body in bodies)
+        node = subprocess.run(["node/node"], input=lines, capture_output=True, text=True, check=True)
+        replies = [json.loads(line)["body"] for line in node.stdout.splitlines()]
+        self.assertEqual([reply.get("reason", reply["type"]) for reply in replies],
+                         ["init_ok", "write_ok", "token_from_future", "token_from_future"])
 
     def test_tutorial(self):
         # //node/net/dev:dev_test runs this block.

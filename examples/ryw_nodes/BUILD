@@ -3,6 +3,7 @@ filegroup(
     srcs = glob(["*.py"]),
     visibility = [
         "//client_cli:__pkg__",
+        "//docs/tests:__pkg__",
         "//harness/run:__pkg__",
     ],
 )
