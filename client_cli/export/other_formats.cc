@@ -25,7 +25,7 @@ std::string OtherBinaryFormat(std::string_view text) {
   }
   if (text.starts_with("TIDESNAP")) {
     return Concat("the file is a backup, not an export: `", NameOf(Program::kNode),
-                  " restore` reads it");
+                  " restore` reads it, and its `dump FILE --export` makes an export of it");
   }
   if (text.starts_with("REDIS0")) return "the file is a dump of Redis: convert it to JSON";
   for (const TextLine& line : TextLines(text.substr(0, kFormatBytes))) {
@@ -101,6 +101,9 @@ std::string WhyNotJson(std::string_view text, const json::ParseError& error) {
 }
 
 std::string OtherToolOf(const json::Json& object) {
+  if (object.Find("problem") != nullptr && object.members().size() == 1) {
+    return "the `dump` that wrote this input has failed, and has printed the reason";
+  }
   const json::Json* const header = object.Find("header");
   if (object.Find("kvs") != nullptr || (header != nullptr && header->Find("revision") != nullptr)) {
     return JqAdvice(

@@ -92,6 +92,8 @@ std::optional<uint64_t> ParseWithUnit(std::string_view text, BaseUnit unit) {
   std::string number(text.substr(0, text.find_first_not_of("0123456789._")));
   const std::string rest(Trimmed(text.substr(number.size())));
   if (rest.find_first_of("0123456789.") == 0) return std::nullopt;  // "1 5s" is not 15s
+  // Links are sold in bits, so 10Mb may well mean an eighth of 10MB.
+  if (unit == BaseUnit::kBytesPerSecond && rest.ends_with('b')) return std::nullopt;
   std::erase(number, '_');
   switch (unit) {
     case BaseUnit::kBytes:

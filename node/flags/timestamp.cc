@@ -1,5 +1,6 @@
 #include "node/flags/timestamp.h"
 
+#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
@@ -11,6 +12,8 @@ std::optional<absl::Time> ParseTimestamp(const std::string& text) {
   constexpr size_t kDateLength = sizeof "2030-01-31" - 1;
   std::string strict = text;
   if (strict.find(' ') == kDateLength) strict[kDateLength] = 'T';
+  // git prints another one before the zone.
+  strict = absl::StrReplaceAll(strict, {{" +", "+"}, {" -", "-"}});
   absl::Time time;
   // Abseil also accepts "infinite-future", and years of any length.
   if (text.find_first_not_of("0123456789") != 4 ||

@@ -116,7 +116,7 @@ class Units(InAFolder):
                 self.assertEqual(run(NODE, command, "--print-config", "--http-listen=127.0.0.1", flag, *values)[::2], (0, ""))
 
     def test_a_wrong_or_inexact_one_is_refused(self):
-        for typed in "5s", "2G", "GiB", "-1GiB", "1.2.3MB", "1,5GiB", "0.5B", "0.0001kB", "99999999TiB":
+        for typed in "5s", "10Mb", "2G", "GiB", "-1GiB", "1.2.3MB", "1,5GiB", "0.5B", "0.0001kB", "99999999TiB":
             self.assert_refused(run(*PRINT, f"--snapshot-send-bytes-per-s={typed}"), "such as 65536, 500MB or 2GiB")
         for typed in "1MB", "5M", "0.5ms", "-1s", "inf", "1 5s", "9" * 18 + "h":
             self.assert_refused(run(*PRINT, f"--follower-wait-ms={typed}"), "such as 200, 200ms")
@@ -135,6 +135,7 @@ class Units(InAFolder):
 
     def test_a_time_may_have_a_blank_but_needs_its_zone(self):
         self.assertEqual(run(*PRINT, "--config", put("config", "bootstrap-until = 2020-01-31 12:00:00+01:00"))[::2], (0, ""))
+        self.assertEqual(run(*PRINT, "--bootstrap-until=2020-01-31 12:00:00 +0100")[::2], (0, ""))
         self.assert_refused(run(*PRINT, "--bootstrap-until=2020-01-31 12:00:00"), "a zone")
 
 
@@ -151,6 +152,11 @@ class PrintConfig(InAFolder):
         self.assert_refused(run(*dev, "--heartbeat-ms=1s", "--print-config"), "must be smaller")
         for port in "client", "peer", "http":
             self.assert_refused(run(*PRINT, f"--{port}-listen=0.0.0.0"), "unencrypted")
+
+    def test_it_refuses_one_port_for_two_listeners_and_a_file_as_the_data_directory(self):
+        self.assert_refused(run(*PRINT, "--client-listen=127.0.0.1:8411", "--http-listen=127.0.0.1:8411"), "port 8411")
+        for path in put("file", ""), "file/db":
+            self.assert_refused(run(*SERVE, "--print-config", "--data-dir", path), "is not a directory")
 
     def test_it_needs_neither_the_ports_nor_the_data(self):
         with serving("--data-dir=db") as (client, _):

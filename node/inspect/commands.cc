@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "common/base/concat.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
+#include "common/text/packed_format.h"
 #include "common/text/seekable_input.h"
 #include "node/inspect/check.h"
 #include "node/inspect/dump_lines.h"
@@ -44,11 +46,21 @@ int ExitStatusOf(bool damaged, bool in_use) {
   return in_use ? kExitInUse : kExitWell;
 }
 
+// Not OK if the input cannot be read, or has to be unpacked first.
+absl::Status StatusOf(const SeekableInput& input) {
+  if (!input.status().ok()) return input.status();
+  std::string bytes(kFormatBytes, '\0');
+  std::ifstream(input.path()).read(bytes.data(), kFormatBytes);
+  const std::string packed = DescribePackedFormat(bytes);
+  if (packed.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(Concat("the backup is ", packed));
+}
+
 int RunExport(storage::FileSystem* file_system, const SeekableInput& input,
               const ExportOptions& options) {
+  const absl::Status status = StatusOf(input);
   const absl::StatusOr<ExportCounts> counts =
-      input.status().ok() ? ExportBackup(file_system, input.path(), options, PrintJson)
-                          : input.status();
+      status.ok() ? ExportBackup(file_system, input.path(), options, PrintJson) : status;
   if (!counts.ok()) {
     const std::string problem = input.WithName(std::string(counts.status().message()));
     ReportError(problem);
@@ -106,8 +118,8 @@ std::optional<int> Commands::Run(storage::FileSystem* file_system) const {
   if (!dump_->parsed()) return std::nullopt;
   const SeekableInput input(dir_);
   if (exports_) return RunExport(file_system, input, export_options_);
-  if (!input.status().ok()) {
-    ReportError(std::string(input.status().message()));
+  if (const absl::Status status = StatusOf(input); !status.ok()) {
+    ReportError(std::string(status.message()));
     return kExitDamaged;
   }
   std::error_code error;

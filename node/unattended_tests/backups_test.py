@@ -180,6 +180,12 @@ class Backups(Case):
         login = json.loads(self.exits(0, NODE, "dump", backup, "--export", "--prefix=é/l").stdout)
         self.assertAlmostEqual(login["ttl_ms"], 3_500_000, delta=100_000)
 
+    def test_dump_says_that_a_backup_is_compressed_and_import_points_to_that(self):
+        line = 'gzip <"$1" | "$0" dump - --export | "$2" --connect "$3" import'
+        said = self.exits(1, "sh", "-c", line, NODE, self.back_up(1), CLIENT, self.node.client).stderr
+        self.assertIn("compressed with gzip", said)
+        self.assertIn("that wrote this input has failed", said)
+
     def test_dump_reads_a_backup_and_a_restored_directory_but_exports_no_directory_with_a_log(self):
         backup = self.back_up(5)
         self.restore(backup, name="other")

@@ -180,11 +180,22 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
   const auto security = Security::Load(side.id, side.security);
   if (!security.ok()) return MessageOf(security.status());
   Problem problem;
-  const auto look_up = [&problem](const Address& address) {
+  std::vector<std::pair<Endpoint, bool>> taken;  // and whether it is a wildcard
+  const auto look_up = [&](const Address& address) {
     const absl::StatusOr<std::vector<Endpoint>> found = LookUp(address);
-    if (found.ok()) return found->front();
-    problem = Concat("cannot listen on ", ToString(address), ": ", MessageOf(found.status()));
-    return Endpoint();
+    if (!found.ok()) {
+      problem = Concat("cannot listen on ", ToString(address), ": ", MessageOf(found.status()));
+      return Endpoint();
+    }
+    const Endpoint& own = found->front();
+    for (const auto& [other, is_wildcard] : taken) {
+      if (own.port() == 0 || own.port() != other.port() || own.family() != other.family()) continue;
+      if (own == other || is_wildcard || IsWildcard(address.host)) {
+        problem = Concat("two of the flags that end in -listen name port ", own.port());
+      }
+    }
+    taken.emplace_back(own, IsWildcard(address.host));
+    return own;
   };
   const Endpoint clients = look_up(side.client_listen);
   const Endpoint http = side.http_listen ? look_up(*side.http_listen) : clients;

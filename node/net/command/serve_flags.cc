@@ -1,6 +1,7 @@
 #include "node/net/command/serve_flags.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -313,6 +314,11 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
 
 Problem CheckWithoutStarting(const ServeFlags& flags) {
   NetworkOptions options;
+  std::error_code error;
+  const auto directory = std::filesystem::status(flags.node.data_dir, error);
+  if (error == std::errc::not_a_directory || (exists(directory) && !is_directory(directory))) {
+    return Concat("--data-dir: ", OneLine(flags.node.data_dir, 500), " is not a directory");
+  }
   const Problem problem = ToOptions(flags, &options);
   return problem.empty() ? CheckSecurity(options, &options.peer_listen) : problem;
 }
