@@ -95,9 +95,10 @@ class Memory(unittest.TestCase):
 
     def catch_up_by_snapshot(self, stop, resume):
         stop()
-        segment = max(self.stack.dir.glob("n1/log-*"))
-        for _ in range(56):  # more than sockets and the leader keep for a follower
+        for megabytes in range(56):  # more than sockets and the leader keep for a follower
             self.write_filler()
+            if megabytes == 16:  # more than can be on its way
+                segment = max(self.stack.dir.glob("n1/log-*"))
         backup = self.stack.dir / "backup"
         subprocess.run([CLIENT, "--connect", self.leader.client, "backup", backup], check=True)
         backup.unlink()
@@ -106,7 +107,9 @@ class Memory(unittest.TestCase):
         snapshot = self.ask(self.leader, type="status")["snapshot_index"]
         resume()
         self.settle()
-        self.assertEqual(self.ask(self.follower, type="status")["snapshot_index"], snapshot)
+        status = self.ask(self.follower, type="status")
+        self.assertGreaterEqual(status["applied_index"], snapshot)
+        self.assertEqual(status["snapshot_index"], snapshot)
 
     def survives(self, transactions, outcome_bytes=0):
         self.fill(transactions)
