@@ -1,5 +1,7 @@
 """A TCP load balancer that works as a Service of Kubernetes does."""
+import contextlib
 import itertools
+import socket
 import threading
 from collections.abc import Callable
 
@@ -24,6 +26,15 @@ class Balancer(loopback.Relay):
         if not (ready := self.ready):
             raise ConnectionRefusedError("no server is ready")
         return loopback.LOCALHOST, ready[next(self._turns) % len(ready)]
+
+    def _forward(self, source: socket.socket, sink: socket.socket, origin: int, back: bool) -> None:
+        """Without the small packets of a relay, whose threads would starve the other links of this process."""
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 18):
+                sink.sendall(data)
+        for end in source, sink:
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
 
     def _probe(self) -> None:
         while not self._closed.wait(1):

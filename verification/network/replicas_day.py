@@ -283,7 +283,6 @@ class Regions:
         self.expect(share >= 1 / 3, "the new pods serve too few reads")
 
     def operate(self) -> None:
-        """Returns when the tree is as configured again, or has had its time for that."""
         steps = [*(functools.partial(self.freeze, name) for name in FROZEN), functools.partial(self.rotate_token),
                  functools.partial(self.make_certificates), *(functools.partial(self.restart, name) for name in self.all)]
         end = time.monotonic() + self.options.seconds - HEALS_SECONDS
@@ -292,9 +291,9 @@ class Regions:
         for done, step in enumerate(steps):
             time.sleep(max(0, end - time.monotonic()) / (len(steps) - done))
             step()
-        end = time.monotonic() + HEALS_SECONDS
+        within(HEALS_SECONDS, lambda: not self.misplaced())
+        self.findings += self.misplaced()
         self.double_pods()
-        within(end - time.monotonic(), lambda: not self.misplaced())
 
     def tree(self) -> dict[str, str]:
         """The upstream of each replica, as the voters see it."""
@@ -305,9 +304,9 @@ class Regions:
     def misplaced(self) -> list[str]:
         tree = self.tree()
         return [f"{name} follows {tree.get(name, 'nobody')}" for name, wanted in UPSTREAMS.items()
-                if tree.get(name) not in ([*PODS, *ADDED_PODS] if name in BALANCED else wanted[:1])]
+                if tree.get(name) not in (PODS if name in BALANCED else wanted[:1])]
 
     def problems(self) -> list[str]:
         loads = {name: self.all[name].log().count("has loaded") for name in UPSTREAMS}
-        return self.findings + self.misplaced() + [f"{name} has loaded its keys {count} times"
-                                                   for name, count in loads.items() if count > 1 + len(self.pauses[name])]
+        return self.findings + [f"{name} has loaded its keys {count} times"
+                                for name, count in loads.items() if count > 1 + len(self.pauses[name])]

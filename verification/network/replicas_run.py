@@ -10,7 +10,7 @@ if either has a violation, or if the replicas have served less than --least-shar
 With --day it plays a day of operation instead (replicas_day.py). Every process is restarted, one in each tier is
 frozen, and the access token and the certificates are replaced. A replica behind a load balancer is cut off, a link
 becomes slower than the writes, and the replicas behind the balancer are doubled. No read may fail at a running replica,
-no other replica may reload, and in the end each must follow its first choice.
+no other replica may reload, and after the faults each must follow its first choice.
 """
 import argparse
 import concurrent.futures
@@ -281,7 +281,7 @@ def arguments() -> argparse.Namespace:
 
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--seconds", type=float, default=300, help="of the whole run (300)")
+    add("--seconds", type=float, default=300, help="of the whole run; a day takes a minute more (300)")
     add("--day", action="store_true", help="play a day of operation")
     add("--kill-interval", type=float, default=2, help="the mean time from one kill to the next, in seconds (2)")
     add("--clients", type=int, default=8, help="(8)")

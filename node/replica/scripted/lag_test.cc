@@ -94,6 +94,7 @@ TEST_F(LaggingFeed, MovesOnlyOnceIfAllLinksAreSlow) {
 
 TEST_F(LaggingFeed, IsKeptWhileItsBacklogShrinks) {
   Start();
+  Write(1);
   upstream_index_ += 1'000;
   rates_["a"] = 20;
   Write(60);
