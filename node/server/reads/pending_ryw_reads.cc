@@ -93,7 +93,7 @@ void PendingRywReads::NoteBound(OpenRead* read) {
                     Proves(node_, *read.token()),
           .waiting_helps = !is_behind || PredictionOf(read).waiting_helps(),
           .ended = EndedBy(node_.now(), read.ends),
-          .leader_known = !node_.leader().empty(),
+          .leader_known = node_.leads() || !node_.leader().empty(),
           .reads_one_key = read.get() != nullptr,
           .if_behind = read.demand.bounds->if_behind,
           .fresh = !read.bound() || freshness_.IsFreshAsOf(read.fresh_as_of),
@@ -145,7 +145,7 @@ void PendingRywReads::DecideAgain(OpenRead* read) {
   CarryOut(decision, Remove(read).get());
 }
 
-void PendingRywReads::CarryOut(RywDecision decision, OpenRead* read) {
+[[gnu::always_inline]] inline void PendingRywReads::CarryOut(RywDecision decision, OpenRead* read) {
   switch (decision) {
     case RywDecision::kServeAsFollower:
       return Serve(read, node_, MakeVariant<protocol::Served>([&] { return ServedHere(*read); }));
