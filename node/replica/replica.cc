@@ -258,8 +258,9 @@ void Replica::RefuseForNow(ClientRequest& request, protocol::Reason reason, cons
   const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
   Error error{.code = ErrorCode::kUnavailable,
               .text = Concat(options_.name, " ", why, "; nothing was done: try later"),
-              .reason = reason,
-              .retry_after_ms = options_.follower_wait.ToMillis()};
+              .reason = reason};
+  if (reason == protocol::Reason::kOverloaded)
+    error.retry_after_ms = options_.follower_wait.ToMillis();
   clients_.Reply(std::move(request.from),
                  server::OfThisTry(std::move(error), write != nullptr && write->once));
 }
