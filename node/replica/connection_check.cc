@@ -34,6 +34,9 @@ bool ConnectionCheck::Take(const protocol::Reply& reply, Time now) {
     in_doubt_ = in_doubt_ || RaisesDoubt(reply.body);
     return false;
   }
+  // A busy upstream has not tried to reach its leader. New connections would only add to its load.
+  const auto* const error = std::get_if<protocol::Error>(&reply.body);
+  if (error != nullptr && error->reason == protocol::Reason::kOverloaded && rounds_ > 0) --rounds_;
   // A refusal has no session token.
   if (reply.session && (!cluster_ || reply.session->cluster == cluster_.value())) {
     in_doubt_ = is_unproven_replacement_ = false;

@@ -30,6 +30,8 @@ void PreferredLeader::LeaderChanged() {
   check_at_ = now + kBetweenChecks;
   if (!node_.leads()) return;
   attempts_in_term_ = 0;
+  // The earlier attempts may all have succeeded, and an election is no sign of differing lists.
+  if (!node_.raft().took_over()) retry_at_ = std::min(retry_at_, now + kFirstHold);
   const Duration remembered = BackedOff(kFirstHold, recent_attempts_) * kBackoffFactor;
   if (now > attempted_at_ + remembered) recent_attempts_ = 0;
   held_until_ = node_.raft().took_over() ? now + BackedOff(kFirstHold, recent_attempts_) : now;

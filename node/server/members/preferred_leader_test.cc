@@ -51,6 +51,16 @@ TEST(PreferredLeaders, OneThatWasKilledLeadsAgainSoon) {
   EXPECT_EQ(cluster.LeaderAfter(12), "n1");
 }
 
+TEST(PreferredLeaders, LeadWithinAMinuteOfEachElection) {
+  Preferring cluster({"n1"});
+  for (int i = 0; i < 8; ++i) {
+    cluster.Kill("n1");
+    cluster.Advance(2'000);
+    cluster.Restart("n1");
+    ASSERT_TRUE(cluster.AdvanceUntil([&] { return cluster.leader() == "n1"; }, 58'000)) << i;
+  }
+}
+
 TEST(PreferredLeaders, AreAskedInTurnAndEverMoreRarelyIfTheyDoNotTakeOver) {
   Preferring cluster({"n3", "n2"});
   std::vector<NodeId> asked;

@@ -108,6 +108,17 @@ TEST(RecordedFramesOfVersion3, AreNeededForTheFieldsOfLevel2) {
   EXPECT_EQ(FirstVersionOf(server::Answer{1, 1, server::ReadServed{.page = protocol::Page()}}), 3);
 }
 
+TEST(RecordedFramesOfVersion4, HaveAFollowersStateWhichOlderOnesLeaveOut) {
+  std::ifstream lines("testdata/frames/version_4.txt");
+  std::string line;
+  while (std::getline(lines, line) && line.find("leader_boot_id") == std::string::npos) continue;
+  ASSERT_TRUE(lines) << "This is one:\n" << LineWith("leader_boot_id", 4);
+  std::string older;
+  AppendFrame(DecodeFrame(BytesOf(line.substr(0, line.find(' ')))).value(), 3, &older);
+  EXPECT_EQ(older.find("follower"), std::string::npos);
+  EXPECT_TRUE(DecodeFrame(older).ok());
+}
+
 INSTANTIATE_TEST_SUITE_P(Versions, RecordedFrames,
                          ::testing::Range<int>(kOldestPeerVersion, kNewestPeerVersion + 1));
 
