@@ -31,7 +31,7 @@ namespace {
 constexpr size_t kNodes = 3;
 constexpr int kEvents = 100;
 
-WorldOptions Options() {
+WorldOptions ExploredWorld() {
   WorldOptions options;
   options.nodes = kNodes;
   options.entries_per_message = 2;
@@ -64,7 +64,7 @@ class HostedNode final : private host::Ports {
 
   void Start() {
     unsynced_.clear();
-    options_.raft.max_entries_per_message = Options().entries_per_message;
+    options_.raft.max_entries_per_message = ExploredWorld().entries_per_message;
     options_.raft.behavior = raft::Behavior::kRelease02;  // as in the explorer
     server::StartParameters parameters;
     parameters.identity.self = MemberOf(number_);
@@ -142,7 +142,7 @@ class NodePair {
   explicit NodePair(uint64_t seed) : random_(seed) {
     for (size_t n = 0; n < kNodes; ++n) {
       hosted_[n] = std::make_unique<HostedNode>(n);
-      explored_[n] = std::make_unique<Node>(n, Options(), FirstDisk());
+      explored_[n] = std::make_unique<Node>(n, ExploredWorld(), FirstDisk());
       StepOutput out;
       explored_[n]->Start(&out);
       Compare(n, "starts", std::move(out));
@@ -237,8 +237,8 @@ class NodePair {
     const Node& node = *explored_[n];
     const bool all = Below(2) == 0;
     DurableState disk = node.AfterCrash(all ? node.pending_records() : 0);
-    explored_[n] =
-        std::make_unique<Node>(n, Options(), std::move(disk), node.start_counts().Restarted());
+    explored_[n] = std::make_unique<Node>(n, ExploredWorld(), std::move(disk),
+                                          node.start_counts().Restarted());
     hosted_[n]->Crash(all ? hosted_[n]->pending_steps() : 0);
     StepOutput out;
     explored_[n]->Start(&out);

@@ -55,8 +55,8 @@ class NodeOfRelease : public PeerNode {
 
 const raft::Body kNotice = raft::CommitNotice{Term(1), {Term(1), Index(1)}};
 
-struct Pair {
-  Pair(const Release& first, const Release& second) : n1("n1", first), n2("n2", second) {
+struct TwoNodes {
+  TwoNodes(const Release& first, const Release& second) : n1("n1", first), n2("n2", second) {
     n1.ConnectTo(n2);
     n2.ConnectTo(n1);
   }
@@ -65,7 +65,7 @@ struct Pair {
 };
 
 TEST(Releases, SpeakTheOlderVersionWithAnOlderNodeInBothDirections) {
-  Pair pair(kNew, kOld);
+  TwoNodes pair(kNew, kOld);
   const ReadOfNextVersion before = ReadSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   ASSERT_TRUE(pair.n2.Reaches(&pair.n1, kNotice));
@@ -93,7 +93,7 @@ TEST(Releases, CompressCommittedEntriesOnlyForANodeThatCanReadThem) {
 }
 
 TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
-  Pair pair(kNew, kNew);
+  TwoNodes pair(kNew, kNew);
   const ReadOfNextVersion before = ReadSoFar();
   ASSERT_TRUE(pair.n1.Reaches(&pair.n2, kNotice));
   EXPECT_GT(ReadSoFar().fields, before.fields);
@@ -101,7 +101,7 @@ TEST(Releases, SpeakTheNewerVersionIfBothKnowIt) {
 }
 
 TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
-  Pair pair(kOld, kOld);
+  TwoNodes pair(kOld, kOld);
   const auto pinged = [&pair] {
     const size_t before = pair.n2.Received<server::PeerMessage>().size();
     pair.n1.Send({{{pair.n1.node(), pair.n2.node(), {}}, raft::Body(raft::Ping{})}});
@@ -130,9 +130,9 @@ TEST(Releases, APingOvertakesWhatTheOtherThreadsAreBusyWith) {
 TEST(Releases, WithoutACommonVersionNameEachOther) {
   Release newest = kNew;
   newest.versions = {kNextVersion, kNextVersion};
-  Pair pair(newest, kOld);
+  TwoNodes pair(newest, kOld);
   const std::string reason =
-      "n1 supports version 4 of the protocol between nodes, and n2 versions 1 to 3: update the";
+      "n1 supports version 5 of the protocol between nodes, and n2 versions 1 to 4: update the";
   EXPECT_TRUE(pair.n1.Says(reason)) << "n2 refuses, and n1 repeats why";
   EXPECT_TRUE(pair.n2.Says(reason));
 }
@@ -140,7 +140,7 @@ TEST(Releases, WithoutACommonVersionNameEachOther) {
 // The core decides with this which kinds of entries may be appended (docs/internals/consensus.md,
 // levels).
 TEST(Releases, SayWhichLevelTheyKnow) {
-  Pair pair(kNew, kOld);
+  TwoNodes pair(kNew, kOld);
   ASSERT_TRUE(pair.n1.AwaitInput<server::PeerConnected>());
   const raft::PeerInfo n2 = pair.n1.Received<server::PeerConnected>().front().peer;
   EXPECT_EQ(n2.node, pair.n2.node());
@@ -154,10 +154,10 @@ TEST(Releases, RefuseWhatTheyDoNotKnowByName) {
   const server::PeerMessage message{{{"n1", Incarnation(1)}, {"n2", {}}, {}}, kNotice};
   std::string frame;
   CodecOfNextRelease().append(message, kNextVersion, &frame);
-  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 3, got 4");
+  EXPECT_EQ(wire::DecodeFrame(frame).status().message(), "version: expected 1 to 4, got 5");
   frame[5] = wire::kNewestPeerVersion;
   EXPECT_EQ(wire::DecodeFrame(wire::Sealed(frame)).status().message(),
-            "kind: expected one of version 3, got 127");
+            "kind: expected one of version 4, got 127");
 }
 
 }  // namespace

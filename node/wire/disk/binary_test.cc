@@ -40,7 +40,7 @@ server::Record RandomRecord(Random* random) {
   return record;
 }
 
-bool Same(const server::Record& a, const server::Record& b) {
+bool SameRecord(const server::Record& a, const server::Record& b) {
   const auto* entry = std::get_if<raft::EntryRef>(&a);
   const auto* other = std::get_if<raft::EntryRef>(&b);
   return entry != nullptr && other != nullptr ? **entry == **other : a == b;
@@ -92,7 +92,7 @@ TEST(Record, ComesBackAsItWasWritten) {
     std::string bytes = Encoded(record);
     absl::StatusOr<server::Record> decoded = DecodeRecord(bytes);
     ASSERT_TRUE(decoded.ok()) << decoded.status();
-    ASSERT_TRUE(Same(record, *decoded)) << Escaped(bytes, 1000);
+    ASSERT_TRUE(SameRecord(record, *decoded)) << Escaped(bytes, 1000);
     ASSERT_EQ(Encoded(*decoded), bytes);
   }
 }
