@@ -47,7 +47,8 @@ std::string Replicas::WhatLags(const std::array<bool, kMaxNodes>& healthy) const
     }
     // In a slow cluster, a round can take longer than the usual bound.
     if (!world_.plan.slow && !IsReady(endpoint)) return Concat(host.name, " is not fresh");
-    if (!host.unanswered.empty()) {
+    const auto is_overdue = [this](const auto& request) { return request.second <= now_us(); };
+    if (std::ranges::any_of(host.unanswered, is_overdue)) {
       return Concat(host.name, " leaves a request waiting");
     }
   }

@@ -156,7 +156,12 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
   if (last != nullptr && ServerOf(last->reply.body) != nullptr) forwarded = last->reply.body;
   for (const replica::Input& input : inputs) {
     const auto* const request = std::get_if<protocol::ClientRequest>(&input);
-    if (request != nullptr && !IsUpkeep(request->body)) host->unanswered.insert(request->from);
+    if (request == nullptr || IsUpkeep(request->body)) continue;
+    // In a slow cluster, replicas keep subscribing anew, so a probe may just have arrived.
+    const auto* const read = std::get_if<protocol::RywReadRequest>(&request->body);
+    const bool is_probe = world_.plan.slow && read != nullptr && read->key == replica::kProbedKey;
+    const int64_t allowed_us = is_probe ? world_.plan.options.request_timeout.us : 0;
+    host->unanswered.emplace(request->from, now_us() + allowed_us);
   }
   const bool was_lost = HasLostCopy(*host);
   replica::Output& out = host->core->Step(host->clock.Read(now_us()), inputs);

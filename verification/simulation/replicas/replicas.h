@@ -122,8 +122,9 @@ class Replicas {
     int64_t cut_off_until_us = 0;
     uint64_t large_index = 0;  // see ReplicaPlan::large_from
     std::optional<Poll> poll;
-    // Without the requests of feeds and the checks of upstreams, which need never end.
-    std::set<protocol::ClientRef> unanswered;
+    // Without the requests of feeds and the checks of upstreams, which need never end. Each has the
+    // time from which it counts as left waiting.
+    std::map<protocol::ClientRef, int64_t> unanswered;
 
     bool StaysBad(int upstream) const {
       return plan->others != ReplicaPlan::Others::kWork && upstream != plan->upstreams.back();
