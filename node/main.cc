@@ -18,6 +18,7 @@
 #include "common/base/fatal_message.h"
 #include "common/base/time.h"
 #include "common/process/command_line.h"
+#include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
@@ -83,6 +84,16 @@ void ReturnMemoryInBackground() {
   if (mallctl("background_thread", nullptr, nullptr, &on, sizeof on) == EFAULT) {
     throw std::system_error(EAGAIN, std::generic_category());
   }
+}
+
+// jemalloc makes its first arena before it applies oversize_threshold, so that arena still returns
+// blocks from 8 MiB on at once. That suits a small node, which has no room to keep them.
+void KeepLargeBlocksForReuse() {
+  if (mallctl == nullptr || UsableMemory(0) < uint64_t{2} << 30) return;
+  size_t threshold = 0;
+  size_t bytes = sizeof threshold;
+  if (mallctl("opt.oversize_threshold", &threshold, &bytes, nullptr, 0) != 0) return;
+  mallctl("arena.0.oversize_threshold", nullptr, nullptr, &threshold, sizeof threshold);
 }
 
 struct Flags {
@@ -226,10 +237,12 @@ int Main(int argc, char** argv) {
   // It has flags of its own.
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
     ReturnMemoryInBackground();
+    KeepLargeBlocksForReuse();
     return net::RunServe(std::vector<std::string>(argv + 2, argv + argc));
   }
   if (argc > 1 && std::string_view(argv[1]) == "replica") {
     ReturnMemoryInBackground();
+    KeepLargeBlocksForReuse();
     return net::RunReplica(std::vector<std::string>(argv + 2, argv + argc));
   }
   if (argc > 1 && std::string_view(argv[1]) == "probe") {
