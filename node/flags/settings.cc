@@ -87,7 +87,8 @@ CLI::ConfigError InOurWords(const CLI::ConfigError& error, const std::string& fi
 // lines with the same name, so the file is not left to it.
 class ConfigFile final : public CLI::ConfigTOML {
  public:
-  explicit ConfigFile(std::vector<std::string>* warnings) : warnings_(warnings) {}
+  ConfigFile(const CLI::App* app, std::vector<std::string>* warnings)
+      : app_(app), warnings_(warnings) {}
 
   // Throws std::system_error if `input` cannot be read, and CLI::ConfigError if it is malformed.
   std::vector<CLI::ConfigItem> from_config(std::istream& input) const override {
@@ -106,6 +107,7 @@ class ConfigFile final : public CLI::ConfigTOML {
     }
     std::vector<CLI::ConfigItem> read;
     for (ConfigEntry& entry : *entries) {
+      if (entry.values.empty() && TakesList(entry.name)) continue;
       CLI::ConfigItem& item = read.emplace_back();
       item.name = std::move(entry.name);
       item.inputs = std::move(entry.values);
@@ -122,6 +124,12 @@ class ConfigFile final : public CLI::ConfigTOML {
   }
 
  private:
+  bool TakesList(const std::string& name) const {
+    const CLI::Option* const option = app_->get_option_no_throw("--" + name);
+    return option != nullptr && option->get_delimiter() == ',';
+  }
+
+  const CLI::App* const app_;
   std::vector<std::string>* const warnings_;
 };
 
@@ -134,7 +142,7 @@ Settings::Settings(CLI::App* app, const logging::Options* log) : app_(app), log_
                    "Each can also be set in the environment, as TIDEMARK_DATA_DIR. The command "
                    "line overrides the environment, which overrides the file")
       ->type_name("FILE");
-  app_->config_formatter(std::make_shared<ConfigFile>(&warnings_));
+  app_->config_formatter(std::make_shared<ConfigFile>(app_, &warnings_));
   app_->allow_config_extras(CLI::config_extras_mode::error);
   app_->add_flag("--print-config", prints_,
                  "print all options, their values and where each was set, and exit; with status 2 "

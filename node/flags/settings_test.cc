@@ -81,6 +81,18 @@ TEST_F(SettingsTest, AnOptionWithSeveralValuesHasWordsForThemInTheEnvironment) {
   EXPECT_EQ(times_, (std::vector<int64_t>{7, 8}));
 }
 
+TEST_F(SettingsTest, OnlyAListMayBeEmptyInTheFile) {
+  std::vector<std::string> names;
+  app_.add_option("--names", names)->delimiter(',');
+  Settings settings(&app_);
+  settings.Parse({"--config", File("names = []\nid = \"a\"\n")});
+  EXPECT_TRUE(names.empty());
+  EXPECT_EQ(id_, "a");
+  for (const char* line : {"data-dir = []", "times = []", "unknown = []"}) {
+    EXPECT_THROW(settings.Parse({"--config", File(line)}), CLI::ParseError) << line;
+  }
+}
+
 TEST_F(SettingsTest, ShowTheWordsThatWereGiven) {
   NodeFlags flags;
   CLI::App app;
