@@ -251,7 +251,11 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     sample.age = store_.now() - *fresh_as_of;
   const Duration bound =
       std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
-  sample.age&&* sample.age <= bound ? lag_.AddFresh() : lag_.AddBehind(sample);
+  if (sample.age && *sample.age <= bound) {
+    lag_.AddFresh();
+  } else {
+    lag_.AddBehind(sample);
+  }
   if (lag_.KeepsUp()) upstreams_.feeder()->slow = false;
   // The only address may be that of a load balancer, with better servers behind it.
   if (lag_.lasting_seconds() > 0 && too_old_ && upstreams_.size() == 1)
