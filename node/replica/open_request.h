@@ -17,6 +17,8 @@ struct Poll : server::Poll {
   // was ahead. A long poll begins there if it has not learned the present by `position_due`.
   server::Token position_at_arrival;
   Time position_due = Time::Never();
+  // Replaces `position_due` if the changes after that position may be gone.
+  Time begins_by = Time::Never();
   // A bare index is no position, so the poll may begin before it. It leaves those changes out.
   protocol::LogIndex seen_to = 0;
   // Nothing that it selects has changed up to here. The request keeps its own `since`, because the

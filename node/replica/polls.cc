@@ -23,16 +23,19 @@ void Polls::Arrived(OpenRequest* open) {
   const bool is_ahead = *need > store_.applied() && session && session->index == need->value();
   poll.seen_to = need->value();
   poll.position_at_arrival = is_ahead ? session : store_.session();
-  if (open->changes().max_wait > Duration())
-    poll.position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
+  if (open->changes().max_wait <= Duration()) return;
+  poll.position_due = store_.now() + std::min(freshness_.late_after(), kLongestWaitForPosition);
+  // The changes that an older copy has lost may well be from before the poll.
+  if (freshness_.IsFreshAsOf(store_.now() - kLongestWaitForPosition))
+    poll.begins_by = store_.now() + kLongestWaitForPosition;
 }
 
 bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) const {
   Poll& poll = *open->poll;
-  poll.position_due = Time::Never();
+  poll.position_due = poll.begins_by = Time::Never();
   // With no other position to begin at, it is better to wait for the writes than to fail.
-  const Time until =
-      poll.position_at_arrival ? store_.now() + kLongestWaitForPosition : Time::Never();
+  const bool has_other = poll.position_at_arrival && !poll.compacted;
+  const Time until = has_other ? store_.now() + kLongestWaitForPosition : Time::Never();
   if (!poll.start->Accepts(page, std::min(until, open->expires))) return false;
   open->changes().watch.since = page.since;
   poll.start.reset();
@@ -41,9 +44,11 @@ bool Polls::BeginsWith(const protocol::ChangePage& page, OpenRequest* open) cons
 
 // A change from just before the poll does less harm than to miss one from after it.
 bool Polls::TakePositionIfOverdue(OpenRequest* open) const {
-  const Time due = open->poll->position_due;
-  if (due == Time::Never() || (store_.now() < due && open->repeats == 0)) return false;
-  open->changes().watch.since = open->poll->position_at_arrival;
+  const Poll& poll = *open->poll;
+  const bool is_useful = poll.position_due != Time::Never() && !subscription_.may_reload();
+  const bool is_late = store_.now() >= poll.position_due || open->repeats > 0;
+  if (store_.now() < poll.begins_by && !(is_useful && is_late)) return false;
+  open->changes().watch.since = poll.position_at_arrival;
   return true;
 }
 
@@ -93,9 +98,9 @@ bool Polls::GoesOnAfterCompacted(OpenRequest* open, protocol::Reply* reply) cons
     }
   }
   if (watch.since->index > refused) return true;
-  if (!poll.start) return false;
+  if (!poll.start || store_.now() >= poll.begins_by) return false;
   // It was the position on arrival, so the poll has to find the present after all.
-  watch.since = poll.position_at_arrival = std::nullopt;
+  watch.since = std::nullopt;
   poll.position_due = Time::Never();
   return true;
 }

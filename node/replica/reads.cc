@@ -394,6 +394,12 @@ void Reads::Advance() {
   for (const uint64_t write : polls_.TakeAnsweredWrites()) {
     while (OpenRequest* const open = by_write_.Find(write)) DecideAgain(open);
   }
+  // A copy that is being replaced will never reach the present.
+  if (!std::exchange(expects_reload_, subscription_.may_reload()) && expects_reload_) {
+    for (OpenRequest* const open : waiting_.All()) {
+      if (open->LacksPosition()) DecideAgain(open);
+    }
+  }
   if (size() == 0) return;
   for (const RequestClass kind : server::kRequestClasses) {
     while (postponed_.Find(kind) != nullptr && !clients_.For(kind).output_full())

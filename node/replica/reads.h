@@ -105,6 +105,7 @@ class Reads {
   // The position up to which all that wait for a change have been told of the changes.
   server::Token watched_to_;
   Time next_recall_;
+  bool expects_reload_ = false;
   server::ReadCounters counters_;
   uint64_t total_ = 0;
   ForwardCounts forward_reasons_{};

@@ -90,7 +90,7 @@ TEST_F(ReplicaWatch, PollsAreAnsweredAtOnceDuringALoad) {
 
 TEST_F(ReplicaWatch, APollThatArrivesJustBeforeAReloadIsNotCompacted) {
   LoseTheFeedAndNeverFinishALoad();
-  EXPECT_EQ(WatchThenWrite("r1", 5'000, 3'000), R"("x"=2 )");
+  EXPECT_EQ(WatchThenWrite("r1", 5'000), R"("x"=2 )");
 }
 
 TEST_F(ReplicaWatch, WithoutACopyAnOpenOutcomeFailsAPollThatMayHaveMissedIt) {

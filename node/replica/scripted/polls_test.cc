@@ -302,6 +302,23 @@ TEST_F(ForwardedPoll, BeginsWhereItHasArrivedIfItsPositionIsLateOrLost) {
   EXPECT_EQ(Asked(), "10 for 2950");
 }
 
+TEST_F(ForwardedPoll, WhosePositionOnArrivalIsCompactedBeginsWithinASecondOrFails) {
+  const Error compacted = Unavailable(Reason::kCompacted);
+  for (const int64_t found_ms : {999, 1'000}) {
+    Start();
+    const int64_t poll = Send(Poll({}, 3'000));
+    Advance(100);
+    Answer(Last(kForward), ChangesUpTo(20));
+    Answer(Last(kForward), compacted);
+    EXPECT_EQ(Asked(), " for 0");
+    Advance(found_ms - 100);
+    Answer(Last(kForward), ChangesUpTo(30));
+    EXPECT_EQ(Asked(), found_ms == 999 ? "30 for 2001" : "10 for 2000");
+    Answer(Last(kForward), compacted);
+    EXPECT_TRUE(replies_[poll].body == ReplyBody(compacted));
+  }
+}
+
 TEST_F(ForwardedPoll, DoesNotBeginAtACopyThatIsSecondsOld) {
   ++upstream_index_;
   Advance(3'001);
