@@ -127,6 +127,16 @@ TEST(Versions, AnUpdateTakesEffectExactlyIfItsConditionHolds) {
                "a version that the key did not have meanwhile");
 }
 
+TEST(Versions, AChangeThatSeveralUpdatesMayHaveMadeCanBeAsEarlyAsTheFirst) {
+  const std::string write = R"("f": "write", "key": "t", )";
+  ExpectKept(At(36, write + R"("value": 5, "index": 9)") +
+             At(40, R"("f": "txn", "txn": [["set_ttl_if_none", "t", 9000, 9]], "index": 10)") +
+             At(41, write + R"("value": 6, "index": 11)") +
+             At(38, write + R"("value": 7, "if_index": 8, "mod_index": 11, "outcome": "failed")") +
+             At(44, R"("f": "txn", "txn": [["set_ttl", "t", 5000]], "outcome": "indeterminate")") +
+             Changes(8, 10, {Change(9, "write", "t"), Change(10, "write", "t")}));
+}
+
 TEST(Scans, APageIsTheStateAtOneIndex) {
   ExpectKept(Scan(R"("index": 5, "items": [{"key": "a", "value": 1}, {"key": "b", "value": 2}])"));
   ExpectKept(Scan(R"("index": 8, "reverse": true, "after": "t", "next": "b",

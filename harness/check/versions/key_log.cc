@@ -162,6 +162,9 @@ Fit KeyLog::Learn(uint32_t operation, const Item& change) {
     if (!may_be_it(*other)) continue;
     only = false;
     learned.value = change.value;
+    const std::vector<Operation>& operations = history_.operations();
+    if (operations[other->operation].invoked < operations[learned.operation].invoked)
+      learned.operation = other->operation;
     learned.lives_until = std::min(learned.lives_until, other->lives_until);
     learned.keeps_ttl = learned.keeps_ttl || other->keeps_ttl;
   }
