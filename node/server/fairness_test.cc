@@ -134,6 +134,16 @@ TEST_F(Fairness, ForwardedReadsGetTheirTurn) {
   }
 }
 
+TEST_F(Fairness, AForwardedReadIsRetriedLessAndLessOften) {
+  int asked = 0;
+  cluster_.on_send = [&](const PeerMessage& message) { asked += Asks<ForwardRead>(message); };
+  cluster_.lose = [](const PeerMessage& message) { return Tells<ReadServed>(message); };
+  cluster_.Send("n2", GetOwn(1, /*prefer_follower=*/false));
+  cluster_.Advance(4'000);
+  EXPECT_EQ(asked, 5) << "after 0, 250, 750, 1,750 and 3,750 ms";
+  cluster_.on_send = nullptr;
+}
+
 TEST_F(Fairness, AShortReadDoesNotWaitForAllLongOnesBeforeIt) {
   std::vector<Input> long_reads;
   for (int i = 0; i < 20; ++i) long_reads.emplace_back(Request(RywReadRequest{Text("big")}));

@@ -79,13 +79,16 @@ void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
   read->asked = Asked::kNothing;
   if (is_limited && !window.Admit(read->number, initial)) return;
   const auto intervals = static_cast<int64_t>(window.bytes_in_flight() / kAnswerBytesPerInterval);
-  const Duration later = std::min(options.raft.election_timeout_min * intervals,
-                                  Duration{options.request_timeout.us / 3});
-  by_retry_.Set(read, node_.NextRetry() + later);
+  Duration later = options.raft.election_timeout_min * intervals;
+  read->first_forwarded = std::min(read->first_forwarded, node_.now());
+  // Exponential backoff, because the window does not foresee a large answer among small ones.
+  if (is_limited && node_.Follows(raft::Behavior::kRelease06))
+    later = std::max(later, node_.now() - read->first_forwarded);
+  by_retry_.Set(read,
+                node_.NextRetry() + std::min(later, Duration{options.request_timeout.us / 3}));
 
   read->asked = Asked::kServe;
   read->reason = reason;
-  read->first_forwarded = std::min(read->first_forwarded, node_.now());
   ForwardRead ask{.need = read->need, .session = read->token(), .max_staleness = read->bound()};
   SetQuery(read->query, &ask);
   // The bound of changes counts back from the reply. The other half is for the way there and back.

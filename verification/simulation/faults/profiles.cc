@@ -81,6 +81,8 @@ void RemoveAllFaults(Plan* plan) {
 
 // A link has room for the usual load, but a large value fills it for up to a second and a half.
 void DrawThinLinks(Random* random, Plan* plan) {
+  // As in `node serve`, where this also turns on the flow control of forwarded reads.
+  plan->options.applied_bytes_per_step = uint64_t{256} << 10;
   plan->segment_bytes = uint64_t{1} << 20;
   plan->large_bytes = random->Between(30'000, 200'000);
   plan->large_permille = static_cast<int>(random->Between(2, 8));
