@@ -7,12 +7,13 @@
 namespace tidemark::simulation {
 
 void Simulation::Upgrade() {
-  if (phase_ != Phase::kFaults) return;
   events_.Push(now_us_ + 300 * kMs, EventKind::kUpgrade, 0, 0);
   // A founder without hellos takes all others to run its own program.
   if (safety_checker_.configuration() == nullptr) return;
   for (Machine& machine : machines_) {
     if (machine.newest_level == raft::kNewestLevel) continue;
+    // A restart is a fault. Hellos go on, because a write may wait for a raise that was lost.
+    if (phase_ != Phase::kFaults) return;
     machine.newest_level = raft::kNewestLevel;
     Emit(absl::StrCat(machine.id, " gets the new program"));
     if (machine.up()) return Restart(&machine);
