@@ -21,13 +21,23 @@ replica::Options OptionsOfReplica(const std::string& name, const ReplicaPlan& ow
                            .outage_after = of_nodes.raft.election_timeout_max * 2,
                            .follower_wait = of_nodes.follower_wait,
                            .request_timeout = of_nodes.request_timeout,
-                           .max_open_requests = of_nodes.max_open_requests,
+                           // A replica below checks its connection and its position at once.
+                           .max_open_requests = std::max<size_t>(2, of_nodes.max_open_requests),
                            .max_open_bytes = of_nodes.max_open_bytes,
                            .max_waiting_changes = of_nodes.max_waiting_changes,
                            .answer_bytes_per_step = of_nodes.answer_bytes_per_step,
                            .change_history_bytes = own.change_history_bytes};
   for (const int upstream : own.upstreams) options.upstreams.push_back(EndpointName(upstream));
   return options;
+}
+
+// A replica leaves out the changes that its client has seen already.
+bool IsPassedOn(const protocol::ReplyBody& received, const protocol::ReplyBody& sent) {
+  const auto* const theirs = std::get_if<protocol::ChangesOk>(&received);
+  const auto* const ours = std::get_if<protocol::ChangesOk>(&sent);
+  if (theirs == nullptr || ours == nullptr) return received == sent;
+  return theirs->served == ours->served && theirs->page.since == ours->page.since &&
+         theirs->page.complete == ours->page.complete;
 }
 
 bool IsUpkeep(const protocol::RequestBody& request) {
@@ -179,7 +189,7 @@ void Replicas::Step(Host* host, std::span<replica::Input> inputs, Origin of_forw
   for (protocol::Reply& reply : out.replies) {
     host->unanswered.erase(reply.to);
     Origin origin{now_us()};
-    if (forwarded == reply.body) {
+    if (forwarded && IsPassedOn(*forwarded, reply.body)) {
       origin = of_forwarded;
     } else if (ServerOf(reply.body) != nullptr) {
       origin.is_lost = is_lost;
