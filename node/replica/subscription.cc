@@ -183,11 +183,12 @@ void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
   if (position && answer.position.index <= position->index && !Target()->Covers(answer.position)) {
     return upstreams_.Leave(Event::Kind::kUpstreamLost, "has another history");
   }
+  const ClusterId cluster(answer.position.cluster);
   const Freshness::Finding finding = freshness_.Answered(request, std::move(answer));
   too_old_ = finding == Freshness::Finding::kTooOld;
   switch (finding) {
     case Freshness::Finding::kRenewed:
-      if (receives()) upstreams_.Succeeded();
+      if (receives()) upstreams_.Succeeded(cluster);
       break;
     case Freshness::Finding::kTooOld:
       break;

@@ -207,7 +207,9 @@ int64_t Upstreams::patience() const {
   return int64_t{1} << std::min(failures_ / all_.size(), kMaxDoublingsOfPatience);
 }
 
-void Upstreams::Succeeded() {
+void Upstreams::Succeeded(ClusterId cluster) {
+  // A feeder that is a replica may have followed a restore since it gave its status.
+  cluster_ = cluster;
   for (Candidate& candidate : all_) candidate.tried = false;
   has_worked_ = true;
   failures_ = 0;

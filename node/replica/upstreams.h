@@ -95,8 +95,8 @@ class Upstreams {
 
   // Ends the feed. `why` continues a sentence that begins with the name of the upstream.
   void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
-  // The feeder does all that it should.
-  void Succeeded();
+  // The feeder does all that it should, as a server of `cluster`.
+  void Succeeded(ClusterId cluster);
   // It has refused the access token, or has accepted it for the feed.
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }

@@ -54,6 +54,18 @@ TEST_F(BehindABalancer, ChecksAConnectionAfterAnErrorOrALateReply) {
   EXPECT_EQ(NextEvent(), "2000: " + replaced_) << "the leader of another cluster does not count";
 }
 
+TEST_F(BehindABalancer, KeepsItsConnectionsIfTheClusterWasRestoredAfterTheStatus) {
+  protocol::StatusOk before_restore = Script().status;
+  before_restore.cluster = ClusterId(8);
+  scripts_["a"].replies = {{kStatus, before_restore}};
+  Start();
+  Mark();
+  scripts_["a"].replies = {{kForward, Unavailable(Reason::kTimedOut)}};
+  Send(Put());
+  EXPECT_EQ(NextEvent(20'000), "never");
+  EXPECT_EQ(WhyNotReady(), "");
+}
+
 TEST_F(BehindABalancer, KeepsAConnectionThatPassesTheCheckOrIsOnlySlow) {
   StartAt({"good"});
   scripts_["good"].replies[kForward] = Unavailable(Reason::kTimedOut);
