@@ -29,6 +29,9 @@ struct AttemptsPlan {
   bool then_all = false;
   // The request asks nodes to wait until then, so their silence counts from there.
   Time quiet_until = {};
+  // When the deadline was set, if that was before the call's start. The reported time counts from
+  // here, so that a call that times out reports no less than its timeout.
+  Time made_at = Time::Never();
 };
 
 struct Reply {

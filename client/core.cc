@@ -320,7 +320,7 @@ void ClientCore::ContinueWrites(Time now) {
 }
 
 void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
-  result.took = now - call->begun_at;
+  result.took = now - std::min(call->begun_at, call->call.plan.made_at);
   if (call->write && result.decided && !IsError(result.reply->typed)) {
     writer_.NoteSuccess(*call->write, HasDeletedValue(result.reply->typed));
   }

@@ -90,6 +90,13 @@ TEST_F(CoreTest, SilentEndpointsShareTheTime) {
             "n1, n2 and n3 have not answered within 900 ms");
 }
 
+TEST_F(CoreTest, ACallThatStartsLateReportsItsWholeTimeout) {
+  Call call = CallFor(kRead);
+  call.plan.made_at = endpoints_.Now();
+  endpoints_.PassUntil(endpoints_.After(3));
+  EXPECT_EQ(endpoints_.Run(std::move(call)).attempts.took, Duration::Millis(900));
+}
+
 TEST_F(CoreTest, AnEndpointThatFailsLeavesItsShareToOthers) {
   endpoints_.SetReachable("n2", false);
   endpoints_.Play("n3", {Replies{5, kReadOk}});

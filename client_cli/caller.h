@@ -18,6 +18,13 @@ class Caller {
   virtual ~Caller() = default;
 
   virtual Time Now() const = 0;
+  client::AttemptsPlan PlanFor(std::vector<size_t> endpoints, Duration timeout) const {
+    const Time now = Now();
+    return {.endpoints = std::move(endpoints),
+            .deadline = now + timeout,
+            .attempt_timeout = timeout,
+            .made_at = now};
+  }
   virtual uint64_t Start(client::Call call) = 0;
   // Waits for the end of a call. If the user interrupts, the call is cancelled. To be called once
   // for each call.

@@ -71,7 +71,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   reads_ = Reads(write);
   if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
   client::Call call = client::CallOf(write, session_);
-  call.plan = {endpoints, since_ + timeout_, timeout_};
+  call.plan = caller_->PlanFor(endpoints, timeout_);
   call.plan.then_all = true;
   const client::CallResult result = caller_->Run(std::move(call));
   has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
@@ -97,7 +97,7 @@ ExitStatus Delivery::DeliverWithoutId(const client::WriteRequest& write,
       const Time next = caller_->Now() + Duration::Millis(50);
       if (!attempts.reply || next >= since_ + timeout_ || !caller_->PauseUntil(next)) break;
     }
-    call.plan = {{endpoints[turn % endpoints.size()]}, caller_->Now() + timeout_, timeout_};
+    call.plan = caller_->PlanFor({endpoints[turn % endpoints.size()]}, timeout_);
     const client::CallResult result = caller_->Run(call);
     if (!result.problem.empty()) return ReportNotSent(result);
     // A refusal says more than that the next node is down.
@@ -170,7 +170,7 @@ void Delivery::ReportUnsettled(const client::WriteId& write,
 
 ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> endpoints) {
   client::Call call = client::CallOf(client::Fate{write}, session_);
-  call.plan = {std::move(endpoints), caller_->Now() + timeout_, timeout_};
+  call.plan = caller_->PlanFor(std::move(endpoints), timeout_);
   call.plan.then_all = true;
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   if (!attempts.decided) {

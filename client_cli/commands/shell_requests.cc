@@ -119,7 +119,7 @@ client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
 
 client::Call Shell::Planned(client::Call call, std::vector<size_t> endpoints,
                             Duration timeout) const {
-  call.plan = {std::move(endpoints), caller_->Now() + timeout, timeout};
+  call.plan = caller_->PlanFor(std::move(endpoints), timeout);
   call.plan.then_all = call.plan.endpoints.size() == nodes().size();
   return call;
 }
