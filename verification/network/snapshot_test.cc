@@ -50,9 +50,12 @@ TEST(SnapshotTest, IsSentSlowlyAndOnceWhileHeartbeatsGoOn) {
   cluster.StartAll(args);
   ASSERT_TRUE(cluster.Ask("n3", R"("type": "write", "key": "x", "value": 1)").ok());
   cluster.process("n3").Kill();
-  const auto leader = cluster.AwaitLeader({"n1", "n2"});
+  auto leader = cluster.AwaitLeader({"n1", "n2"});
   ASSERT_TRUE(leader.ok()) << leader.status();
   Fill(cluster.client_port(*leader), 12, 500'000);
+  // On a busy machine, these large writes can cause an election.
+  leader = cluster.AwaitLeader({"n1", "n2"});
+  ASSERT_TRUE(leader.ok()) << leader.status();
   const size_t said_before = cluster.LogOf("n3").size();
   const Time begun_at = net::Now();
   cluster.Start("n3", args);
