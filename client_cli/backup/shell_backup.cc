@@ -118,7 +118,8 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
     client::Call call{.body = protocol::RequestText(pieces.request())};
     if (source) {
       // Only that node has the file. A piece can be asked for again if the connection breaks.
-      call.plan = {{*source}, caller_->Now() + options_.timeout, options_.timeout, /*repeat=*/true};
+      call.plan = caller_->PlanFor({*source}, options_.timeout);
+      call.plan.repeat = true;
     } else {
       call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotTimeout));
       call.plan.attempt_timeout = options_.timeout;

@@ -88,7 +88,8 @@ client::AttemptsResult MembersWait::Run(std::string body, std::optional<size_t> 
   constexpr Duration kTimeout = Duration::Millis(500);
   client::Call call;
   call.body = std::move(body);
-  call.plan = {only ? std::vector{*only} : endpoints_, caller_->Now() + longest, kTimeout};
+  call.plan = caller_->PlanFor(only ? std::vector{*only} : endpoints_, longest);
+  call.plan.attempt_timeout = kTimeout;
   call.plan.then_all = !only;
   client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   answered_ |= attempts.reply.has_value();

@@ -9,8 +9,8 @@
 namespace tidemark::cli {
 namespace {
 
-client::Call StatusCall(size_t endpoint, Time now, Duration timeout) {
-  return {R"({"type": "status"})", {{endpoint}, now + timeout, timeout}};
+client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout) {
+  return {R"({"type": "status"})", caller.PlanFor({endpoint}, timeout)};
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ void Shell::Do(const ShowStatus& status) {
   for (size_t i = 0; i < endpoints.size(); ++i) {
     while (calls.size() < endpoints.size()) {
       calls.push_back(
-          caller_->Start(StatusCall(endpoints[calls.size()], caller_->Now(), options_.timeout)));
+          caller_->Start(StatusCall(endpoints[calls.size()], *caller_, options_.timeout)));
     }
     const client::AttemptsResult attempts = caller_->Await(calls[i]).attempts;
     const NodeStatus& row = rows.emplace_back(ToNodeStatus(endpoints[i], attempts));
@@ -71,7 +71,7 @@ NodeStatus Shell::ToNodeStatus(size_t endpoint, const client::AttemptsResult& at
 bool Shell::IsReadReplica(size_t endpoint) {
   if (!caller_->is_remote()) return false;
   const client::AttemptsResult attempts =
-      caller_->Run(StatusCall(endpoint, caller_->Now(), options_.timeout)).attempts;
+      caller_->Run(StatusCall(endpoint, *caller_, options_.timeout)).attempts;
   const auto* status = ReplyAs<protocol::StatusOk>(attempts);
   return status != nullptr && status->role == protocol::Role::kReplica;
 }
@@ -82,7 +82,7 @@ void Shell::UpdateWiped() {
   for (const std::string& node : cluster_->wiped()) {
     if (!cluster_->Runs(node)) continue;
     const client::AttemptsResult attempts =
-        caller_->Run(StatusCall(*Find(node), caller_->Now(), kMax)).attempts;
+        caller_->Run(StatusCall(*Find(node), *caller_, kMax)).attempts;
     const auto* status = ReplyAs<protocol::StatusOk>(attempts);
     // Before it has any entry it does not know.
     if (status != nullptr && !status->unlisted && status->last_index) cluster_->CountsAgain(node);
@@ -108,7 +108,7 @@ std::string Shell::WhatItWaitsFor(size_t endpoint) {
   }
   constexpr Duration kTimeout = Duration::Millis(200);
   const client::AttemptsResult attempts =
-      caller_->Run(StatusCall(endpoint, caller_->Now(), kTimeout)).attempts;
+      caller_->Run(StatusCall(endpoint, *caller_, kTimeout)).attempts;
   if (!attempts.reply) {
     return ReasonOf(attempts) == "no_answer"
                ? "it answers no other request either, so it hangs or is very busy"

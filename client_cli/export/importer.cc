@@ -144,7 +144,7 @@ void Importer::AwaitWrites() {
 }
 
 client::AttemptsPlan Importer::Plan() const {
-  client::AttemptsPlan plan = {endpoints_, caller_->Now() + timeout_, timeout_};
+  client::AttemptsPlan plan = caller_->PlanFor(endpoints_, timeout_);
   plan.then_all = true;
   plan.repeat = imported() > 0;  // an election does not end an import that has begun
   return plan;

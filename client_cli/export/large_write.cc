@@ -55,7 +55,8 @@ class LargeWrite {
   bool ReadInSession() {
     client::Call call = client::CallOf(client::ReadRequest(client::Read{""}), session_);
     call.plan = plan_;
-    call.plan.deadline = caller_->Now() + plan_.attempt_timeout;
+    call.plan.made_at = caller_->Now();
+    call.plan.deadline = call.plan.made_at + plan_.attempt_timeout;
     attempts_ = caller_->Run(std::move(call)).attempts;
     return attempts_.decided && client::HasSeenTheState(attempts_.reply->typed);
   }
@@ -64,7 +65,7 @@ class LargeWrite {
     const size_t bytes = body.size();
     has_sent_ = true;
     client::Call call{.body = std::move(body), .compact = true};
-    call.plan = {{endpoint_}, caller_->Now() + plan_.attempt_timeout, plan_.attempt_timeout};
+    call.plan = caller_->PlanFor({endpoint_}, plan_.attempt_timeout);
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;
     if (Exceeds(attempts_, Limit::kLine)) {

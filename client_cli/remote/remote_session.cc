@@ -35,7 +35,7 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
     while (calls.size() < cluster->nodes().size()) {
       client::Call call;
       call.body = R"({"type": "status"})";
-      call.plan = {{calls.size()}, caller->Now() + kMax, kMax};
+      call.plan = caller->PlanFor({calls.size()}, kMax);
       calls.push_back(caller->Start(std::move(call)));
     }
     const client::AttemptsResult attempts = caller->Await(calls[i]).attempts;
