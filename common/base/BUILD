@@ -53,6 +53,12 @@ cc_library(
     deps = ["//third_party:absl"],
 )
 
+cc_library(
+    name = "tsan_suppressions",
+    srcs = ["tsan_suppressions.cc"],
+    alwayslink = True,
+)
+
 bundled_tests(
     name = "tests",
     size = "small",
