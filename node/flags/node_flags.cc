@@ -141,11 +141,13 @@ void DescribeTimes(CLI::App* app, NodeFlags* flags) {
       ->type_name("MIN MAX")
       ->check(CLI::Range(int64_t{1}, kDayMs))
       ->capture_default_str();
-  app->add_option("--follower-wait-ms", flags->follower_wait_ms,
-                  "how long a ryw_read waits at a follower that is behind before it is forwarded "
-                  "to the leader")
-      ->check(CLI::Range(int64_t{0}, kDayMs))
-      ->capture_default_str();
+  flags->follower_wait =
+      app->add_option(
+             "--follower-wait-ms", flags->follower_wait_ms,
+             "how long a ryw_read waits at a follower that is behind before it is forwarded "
+             "to the leader")
+          ->check(CLI::Range(int64_t{0}, kDayMs))
+          ->capture_default_str();
   app->add_option("--request-timeout-ms", flags->request_timeout_ms,
                   "after this time a request that could not be served is answered with an error")
       ->check(CLI::Range(int64_t{1}, kDayMs))

@@ -34,6 +34,7 @@ struct NodeFlags {
   int64_t heartbeat_ms = 50;
   std::vector<int64_t> election_timeout_ms = {250, 500};
   int64_t follower_wait_ms = 100;
+  const CLI::Option* follower_wait = nullptr;  // whether it was given; set by DescribeTimes
   int64_t request_timeout_ms = 10'000;
   size_t max_open_bytes = server::Options().max_open_bytes;
   size_t max_waiting_reads = server::Options().max_waiting_reads;

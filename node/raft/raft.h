@@ -54,7 +54,10 @@ enum class Behavior : uint8_t {
   // After a full disk, the freed space stays reserved for snapshots. A founder that is
   // silent_until_contacted measures the round trip.
   kRelease06,
-  kNewest = kRelease06,
+  // A forwarded read keeps its place in the window until the leader has answered. A preferred
+  // leader that fails is tried less and less often, and an operator's transfer holds for long.
+  kRelease07,
+  kNewest = kRelease07,
 };
 
 struct Options {

@@ -88,7 +88,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
          open_outcome_kept, max_open_requests, max_open_bytes, answer_bytes_per_step,
          applied_bytes_per_step, max_waiting_reads, max_waiting_bytes, max_waiting_changes,
          change_history_bytes, snapshot_log_bytes, state_check_interval, proved_reads,
-         request_catch_up, snapshot_state_percent, keep_fresh] = options;
+         request_catch_up, snapshot_state_percent, keep_fresh, wait_from_reply] = options;
   visit.Object("raft", raft);
   DescribeFlagOf(visit, "counts_short_terms", raft::Behavior::kRelease04, raft.behavior);
   AsMicros{}(visit, "bootstrap_delay", bootstrap_delay);
@@ -116,6 +116,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, Options> options) {
   DescribeAdded(visit, "keep_fresh", keep_fresh, AsMicros{});
   for (const char* name : {"paces_by_work", "limits_forwarded_reads", "checks_connected_peers"})
     DescribeFlagOf(visit, name, raft::Behavior::kRelease05, raft.behavior);
+  DescribeAddedFlag(visit, "wait_from_reply", wait_from_reply);
 }
 
 template <typename Visitor>

@@ -22,6 +22,7 @@ struct Options {
   Duration outage_after = Duration::Millis(1'000);
   // These mean what they do in server::Options.
   Duration follower_wait = Duration::Millis(100);
+  bool wait_from_reply = true;
   Duration request_timeout = Duration::Millis(10'000);
   size_t max_open_requests = 32'768;
   size_t max_open_bytes = size_t{64} << 20;

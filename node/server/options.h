@@ -62,6 +62,9 @@ struct Options {
   // If set, the node renews its freshness for this bound even while no reads come. Otherwise a
   // quiet node is hours old when an outage begins.
   std::optional<Duration> keep_fresh;
+  // If set, follower_wait counts from the leader's reply to a waiting read's question, and not from
+  // the read's arrival (reads/commit_lag.h). It needs request_catch_up.
+  bool wait_from_reply = false;
 };
 
 }  // namespace tidemark::server

@@ -296,6 +296,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServerOptionsOf(flags.node);
   options->server.raft.fast_reads = true;
+  options->server.wait_from_reply = flags.node.follower_wait->count() == 0;
   options->server.keep_fresh = kAlwaysKeptFresh;
   // Otherwise the first token read after a quiet time would wait for the leader.
   if (options->http.max_staleness > Duration()) {

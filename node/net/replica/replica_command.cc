@@ -36,6 +36,7 @@ struct ReplicaFlags {
   UpstreamOptions upstreams;
   ClientFlags clients;
   int64_t follower_wait_ms = replica::Options().follower_wait.ToMillis();
+  const CLI::Option* follower_wait = nullptr;  // whether it was given
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
   logging::Options log;
@@ -60,11 +61,14 @@ void DescribeUpstreamSecurity(CLI::App* app, UpstreamOptions* upstreams) {
 void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
   const auto number = [app](const char* name, auto* value, auto low, auto high,
                             const char* description) {
-    app->add_option(name, *value, description)->check(CLI::Range(low, high))->capture_default_str();
+    return app->add_option(name, *value, description)
+        ->check(CLI::Range(low, high))
+        ->capture_default_str();
   };
   constexpr size_t kHuge = size_t{1} << 40;
-  number("--follower-wait-ms", &flags->follower_wait_ms, int64_t{0}, flags::kDayMs,
-         "the longest time that a read waits for the copy before it is forwarded");
+  flags->follower_wait =
+      number("--follower-wait-ms", &flags->follower_wait_ms, int64_t{0}, flags::kDayMs,
+             "the longest time that a read waits for the copy before it is forwarded");
   number("--request-timeout-ms", &flags->request_timeout_ms, int64_t{1}, flags::kDayMs,
          "after this time, a request that no upstream has answered gets an error");
   number("--max-open-bytes", &flags->limits.max_open_bytes, size_t{1}, kHuge,
@@ -194,6 +198,7 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   options->http.is_lazy = replica.lazy;
   replica.max_staleness = Duration::Millis(flags.clients.http_max_staleness_ms);
   replica.follower_wait = Duration::Millis(flags.follower_wait_ms);
+  replica.wait_from_reply = flags.follower_wait->count() == 0;
   replica.request_timeout = Duration::Millis(flags.request_timeout_ms);
   return problem;
 }
