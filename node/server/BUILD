@@ -101,6 +101,7 @@ bundled_library(
         "reads/catch_up_forecast.h",
         "reads/catch_up_requests.h",
         "reads/change_history.h",
+        "reads/commit_lag.h",
         "reads/demand.h",
         "reads/freshness.h",
         "reads/pending_reads.h",

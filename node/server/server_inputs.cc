@@ -74,6 +74,7 @@ void Server::Receive(const raft::Header& header, Answer& answer) {
             reads_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
             freshness_.ReadIndexKnown(number, confirmed.read_index, confirmed.read_hash);
             ryw_reads_.BecameFresh();
+            ryw_reads_.LeaderCommitted(confirmed.read_index);
           },
           [&](const TransferRefused&) { transfers_.Refused(number); },
           // The request is repeated when it is due, or when there is another leader.

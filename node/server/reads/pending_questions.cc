@@ -22,19 +22,32 @@ bool PendingRywReads::MayAsk(const OpenRead* read, Asked what) const {
   return !node_.leader().empty() && (read->asked != what || !by_retry_.Has(read));
 }
 
+// They are expected within half a round trip, and no longer after four.
+std::optional<Duration> PendingRywReads::LongestWaitForEntries() const {
+  const std::optional<Duration> round_trip = forecast_.round_trip();
+  if (!round_trip) return std::nullopt;
+  return Duration{round_trip->us * 4 + Duration::Millis(1).us};
+}
+
 void PendingRywReads::AwaitEntries(OpenRead* read) {
   awaiting_entries_.Set(read, read->need);
-  // The entries are expected within half a round trip, and no longer after four.
-  const std::optional<Duration> round_trip = forecast_.round_trip();
-  if (round_trip && !read->HasBounds() && !std::exchange(read->wait_was_limited, true)) {
+  const std::optional<Duration> longest = LongestWaitForEntries();
+  if (longest && !read->HasBounds() && !std::exchange(read->wait_was_limited, true)) {
     Time& end = read->ends.before_redirect;
-    end = std::min(end, node_.now() + *round_trip * 4 + Duration::Millis(1));
+    end = std::min(end, node_.now() + *longest);
     AwaitDeadline(read, node_.now());
   }
   if (!MayAsk(read, Asked::kCatchUpRequest)) return;
   read->asked = Asked::kCatchUpRequest;
   by_retry_.Set(read, node_.NextRetry());
-  catch_up_requests_.Want(read->need, round_trip);
+  catch_up_requests_.Want(read->need, forecast_.round_trip());
+}
+
+void PendingRywReads::LeaderCommitted(Index committed) {
+  if (!node_.options().wait_from_reply || committed <= node_.applied()) return;
+  const Duration usual = node_.options().follower_wait;
+  lag_.Named(committed, node_.now() + std::min(usual, LongestWaitForEntries().value_or(usual)));
+  UpdateLag();
 }
 
 // A confirmed reply covers everything that was committed when the leader was asked. So it decides
@@ -42,11 +55,15 @@ void PendingRywReads::AwaitEntries(OpenRead* read) {
 void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
                                       const CatchUpReply& reply) {
   const std::optional<Time> asked_at = catch_up_requests_.Answered(number);
-  if (!asked_at) return;
-  const Duration took = node_.now() - *asked_at;
-  // The leader has used another round trip to confirm its leadership.
-  forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
+  // A reply that was given up for lost counts too, because reads wait until one comes.
+  if (!asked_at && !node_.options().wait_from_reply) return;
+  if (asked_at) {
+    const Duration took = node_.now() - *asked_at;
+    // The leader has used another round trip to confirm its leadership.
+    forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
+  }
   forecast_.NoteLeaderCommit(reply.committed);
+  LeaderCommitted(reply.committed);
   for (OpenRead* const read : awaiting_entries_.Between(Index(), Index(UINT64_MAX))) {
     if (read->number > number) continue;
     if (reply.confirmed && read->need > reply.committed) {
@@ -106,6 +123,7 @@ bool PendingRywReads::ForwardNext() {
   }
   const Time late = node_.now() + Duration{node_.options().request_timeout.us / 8};
   for (const RequestClass kind : kRequestClasses) {
+    windows_[kind].Expire(node_.now());
     while (const std::optional<uint64_t> next = windows_[kind].TakeNext()) {
       any = true;
       if (OpenRead* const read = waiting_.Find(*next); ExpiryOf(*read) > late) {
@@ -120,10 +138,17 @@ bool PendingRywReads::ForwardNext() {
 
 void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&& served) {
   OpenRead* const read = waiting_.Find(number);
-  if (read == nullptr || !Answers(served, read->query)) return;
+  if (read == nullptr) {
+    for (const RequestClass kind : kRequestClasses)
+      windows_[kind].AnsweredLate(number, AnswerBytes(served), node_.now());
+    return;
+  }
+  if (!Answers(served, read->query)) return;
   // That error names the limit, which this node must know first. The question is repeated.
   if (IsTooLarge(read->query, served) && node_.state().history().empty()) return;
-  windows_[PortFor(*read).kind()].Answered(AnswerBytes(served));
+  ReadWindow& window = windows_[PortFor(*read).kind()];
+  window.Answered(AnswerBytes(served));
+  if (node_.Follows(raft::Behavior::kRelease07)) window.Remove(number);
   protocol::ServedByLeader by{leader, read->reason};
   if (read->poll) return LeaderServedPoll(read, &served, std::move(by));
   Count(RywDecision::kForwardBehind, *read);
@@ -133,7 +158,9 @@ void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&&
 
 void PendingRywReads::Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused) {
   OpenRead* const read = waiting_.Find(number);
-  if (read != nullptr) Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
+  if (read == nullptr) return;
+  windows_[PortFor(*read).kind()].Remove(number);
+  Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
 }
 
 bool PendingRywReads::Confirmed(uint64_t read_id, Index committed) {

@@ -77,6 +77,24 @@ void PendingRywReads::NoteBound(OpenRead* read) {
   read->ends.for_freshness = may_be_stale ? std::max(end, freshness_.outage_at()) : end;
 }
 
+// A forwarded answer would take the same connection as the reply, and could not have come sooner.
+// It would only delay the entries for which the next reads wait.
+bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
+  const bool is_forwarded = read.asked == Asked::kServe && by_retry_.Has(&read);
+  return node_.options().wait_from_reply && !lag_.lags() && !read.demand.max_wait &&
+         !is_forwarded && !node_.leader().empty();
+}
+
+[[gnu::always_inline]] inline Waits<bool> PendingRywReads::EndedWaits(const OpenRead& read) const {
+  Waits<bool> ended = EndedBy(node_.now(), read.ends);
+  ended.before_redirect = ended.before_redirect && !AwaitsReply(read);
+  return ended;
+}
+
+bool PendingRywReads::WaitingHelps(const OpenRead& read) const {
+  return PredictionOf(read).waiting_helps() || (AwaitsReply(read) && !lag_.Includes(read.need));
+}
+
 [[gnu::always_inline]] inline RywSituation PendingRywReads::SituationOf(
     const OpenRead& read) const {
   // An index alone proves nothing, because the entry there may be uncommitted.
@@ -91,8 +109,8 @@ void PendingRywReads::NoteBound(OpenRead* read) {
           .prefer_follower = read.demand.prefer_follower,
           .proved = is_behind && node_.options().proved_reads && token_says_all &&
                     Proves(node_, *read.token()),
-          .waiting_helps = !is_behind || PredictionOf(read).waiting_helps(),
-          .ended = EndedBy(node_.now(), read.ends),
+          .waiting_helps = !is_behind || WaitingHelps(read),
+          .ended = EndedWaits(read),
           .leader_known = node_.leads() || !node_.leader().empty(),
           .reads_one_key = read.get() != nullptr,
           .if_behind = read.demand.bounds->if_behind,
@@ -250,7 +268,10 @@ PendingRywReads::OpenRead* PendingRywReads::Enter(OpenRead&& incoming) {
 }
 
 std::unique_ptr<PendingRywReads::OpenRead> PendingRywReads::Remove(OpenRead* read) {
-  windows_[PortFor(*read).kind()].Remove(read->number);
+  ReadWindow& window = windows_[PortFor(*read).kind()];
+  if (node_.Follows(raft::Behavior::kRelease07))
+    window.Abandon(read->number, by_retry_.Has(read) ? by_retry_.KeyOf(read) : node_.now());
+  window.Remove(read->number);
   if (by_read_id_.Has(read)) read_index_.Abandon(by_read_id_.KeyOf(read));
   need_cluster_ -= read->NeedsCluster() ? 1 : 0;
   return waiting_.Remove(read);
@@ -268,6 +289,8 @@ void PendingRywReads::AnswerPostponed(RequestClass kind) {
 void PendingRywReads::LeaderChanged() {
   catch_up_requests_.LeaderChanged();
   forecast_.LeaderChanged();
+  lag_.LeaderChanged();
+  for (const RequestClass kind : kRequestClasses) windows_[kind].ForgetAbandoned();
   for (OpenRead* const read : waiting_.All()) {
     windows_[PortFor(*read).kind()].Remove(read->number);
     read->asked = Asked::kNothing;
@@ -292,8 +315,14 @@ void PendingRywReads::LogChanged() {
     DecideAgain(proved);
 }
 
+void PendingRywReads::UpdateLag() {
+  if (!lag_.Update(node_.now(), node_.applied())) return;
+  for (OpenRead* const read : waiting_.All()) DecideAgain(read);
+}
+
 void PendingRywReads::Advanced() {
   forecast_.Advanced(node_.now(), node_.applied());
+  UpdateLag();
   while (OpenRead* const read = by_need_.TakeUpTo(node_.applied())) DecideAgain(read);
   while (OpenRead* const read = by_token_.TakeUpTo(node_.applied())) DecideAgain(read);
   // If the leader would now answer some reads sooner, it is those with the highest indexes.
@@ -333,6 +362,7 @@ void PendingRywReads::Expire(Time until) {
 
 void PendingRywReads::PassDeadlines() {
   Expire(node_.now());
+  UpdateLag();
   for (Time due = by_deadline_.deadline(); due <= node_.now(); due = by_deadline_.deadline()) {
     OpenRead* const read = by_deadline_.Find(due);
     AwaitDeadline(read, due);
@@ -344,7 +374,8 @@ void PendingRywReads::PassDeadlines() {
 }
 
 Time PendingRywReads::deadline() const {
-  const Time others = std::min(catch_up_requests_.deadline(), watchers_.deadline());
+  const Time others =
+      std::min({catch_up_requests_.deadline(), watchers_.deadline(), lag_.deadline()});
   if (waiting_.size() == 0) return others;
   return std::min(
       {others, ExpiryOf(*waiting_.first()), by_deadline_.deadline(), by_retry_.deadline()});

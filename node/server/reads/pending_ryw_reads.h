@@ -10,6 +10,7 @@
 #include "node/server/ports.h"
 #include "node/server/reads/catch_up_forecast.h"
 #include "node/server/reads/catch_up_requests.h"
+#include "node/server/reads/commit_lag.h"
 #include "node/server/reads/freshness.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
@@ -43,6 +44,8 @@ class PendingRywReads {
   void Served(uint64_t number, const NodeId& leader, ReadServed&& served);
   void Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused);
   void CatchUpAnswered(uint64_t number, const NodeId& leader, const CatchUpReply& reply);
+  // A reply of the leader has named its commit index.
+  void LeaderCommitted(Index committed);
   // The role, the term or the leader has changed: decides about every read again.
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
@@ -121,6 +124,11 @@ class PendingRywReads {
 
   void NoteBound(OpenRead* read);
   RywSituation SituationOf(const OpenRead& read) const;
+  Waits<bool> EndedWaits(const OpenRead& read) const;
+  bool WaitingHelps(const OpenRead& read) const;
+  // Whether the read is not to be redirected before a reply of the leader shows that this helps.
+  bool AwaitsReply(const OpenRead& read) const;
+  void UpdateLag();
   // The token by which the read is judged.
   const Token& Judged(const OpenRead& read) const;
   Prediction PredictionOf(const OpenRead& read) const;
@@ -150,6 +158,8 @@ class PendingRywReads {
   void AwaitDeadline(OpenRead* read, Time after);
 
   // pending_questions.cc
+  // How long missing entries may take. nullopt: no round trip was measured yet.
+  std::optional<Duration> LongestWaitForEntries() const;
   void AwaitEntries(OpenRead* read);
   void AwaitFreshness(OpenRead* read);
   void Forward(OpenRead* read, protocol::Reason reason);
@@ -196,6 +206,7 @@ class PendingRywReads {
   PerClass<ReadWindow> windows_;
 
   CatchUpForecast forecast_;
+  CommitLag lag_;
   CatchUpRequests catch_up_requests_{&node_, &peers_};
   ProvedState proved_{&node_};
   raft::LogPosition log_seen_;
