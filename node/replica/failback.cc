@@ -1,6 +1,7 @@
 #include "node/replica/failback.h"
 
 #include <algorithm>
+#include <ranges>
 #include <variant>
 
 #include "common/base/concat.h"
@@ -30,25 +31,56 @@ Failback::Failback(const Options* options, Upstreams* upstreams, Subscription* s
       port_(*port) {}
 
 void Failback::Advance() {
-  bool is_preferred = subscription_.receives() && !subscription_.loads();
+  const Lag& lag = subscription_.lag();
+  Candidate* const preferred = FindPreferred();
+  bool is_better = subscription_.receives() && !subscription_.loads();
   // With each second of a lasting lag one more is asked, so that the order of preference counts.
   size_t others = 0;
+  bool has_trial = false;
   for (Candidate& candidate : upstreams_.all()) {
     if (&candidate == upstreams_.feeder()) {
-      is_preferred = false;
+      is_better = false;
       continue;
     }
-    const bool is_wanted = ++others <= subscription_.lag().lasting_seconds() || is_preferred;
+    const bool may_help = !candidate.slow || (!upstreams_.Avoids(candidate) && !preferred);
+    // Only a copy that is fresh can show at once whether a link is still slow.
+    const bool is_wanted = may_help && (++others <= lag.lasting_seconds() ||
+                                        (is_better && (!candidate.slow || lag.is_fresh())));
+    Probation& probation = candidate.probation;
     if (candidate.connection(Lane::kFeed) != 0) {
-      AdvanceTrial(&candidate, is_wanted);
-    } else if (is_wanted && (!candidate.slow || port_.IsDue(candidate.backoff_ends)) &&
-               upstreams_.Reach(&candidate, kBetweenQuestions)) {
+      has_trial = true;
+      if (port_.IsDue(*probation.tried_at + kTrialTimeout)) candidate.Close(Lane::kFeed);
+    } else if (is_wanted && upstreams_.Reach(&candidate, kBetweenQuestions)) {
       Observe(&candidate);
     } else {
-      candidate.probation.question = 0;
-      candidate.probation.renewed_until = Time();
+      probation.question = 0;
+      probation.renewed_until = Time();
     }
   }
+  if (preferred != nullptr && !has_trial && lag.lasting_seconds() > others + 1) ReturnTo(preferred);
+}
+
+Candidate* Failback::FindPreferred() {
+  if (!subscription_.lag().IsDueToLink()) return nullptr;
+  for (Candidate& candidate : upstreams_.all()) {
+    if (&candidate == upstreams_.feeder()) break;
+    if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQuestions)) continue;
+    candidate.CheckLeader(kAnswerHoldsFor);
+    if (upstreams_.ReachesLeader(candidate)) return &candidate;
+  }
+  return nullptr;
+}
+
+// It may be a hub that is stale only because this feed and those of its siblings fill its link.
+void Failback::ReturnTo(Candidate* preferred) {
+  BlameFeeder();
+  const Time until = upstreams_.feeder()->backoff_ends;
+  for (Candidate& fallback : upstreams_.all() | std::views::reverse) {
+    if (&fallback == preferred) break;
+    fallback.slow = true;
+    fallback.backoff_ends = std::max(fallback.backoff_ends, until);
+  }
+  upstreams_.MoveTo(preferred);
 }
 
 void Failback::Observe(Candidate* better) {
@@ -58,11 +90,6 @@ void Failback::Observe(Candidate* better) {
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
     probation.bad_answers = 0;
     upstreams_.Disconnect(better);
-  } else if (now < probation.renewed_until && better->slow) {
-    probation = {.next_question = now + kBetweenQuestions, .doublings = probation.doublings};
-    probation.speed_trial.emplace(better, options_.prefix, freshness_.UsualMaxAge(), &port_);
-    better->MarkAsSlow(now);  // already, because a lost connection ends the trial too
-    AdvanceTrial(better, /*is_wanted=*/true);
   } else if (now < probation.renewed_until && (lags() || port_.IsDue(probation.ends))) {
     BeginTrial(better);
   } else if (probation.question == 0 && port_.IsDue(probation.next_question)) {
@@ -90,36 +117,24 @@ void Failback::BeginTrial(Candidate* better) {
                                                      .deltas = true}});
 }
 
-void Failback::AdvanceTrial(Candidate* better, bool is_wanted) {
-  Probation& probation = better->probation;
-  if (!probation.speed_trial) {
-    if (port_.IsDue(*probation.tried_at + kTrialTimeout)) better->Close(Lane::kFeed);
-    return;
-  }
-  const SpeedTrial::Outcome outcome = probation.speed_trial->Advance();
-  if (outcome == SpeedTrial::Outcome::kOpen) return;
-  better->Close(Lane::kFeed);
-  if (outcome == SpeedTrial::Outcome::kFailed) return;
-  better->slow = false;
-  if (is_wanted) BeginTrial(better);
-}
-
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
   // A copy that falls further and further behind will have to be loaded again anyway.
   const bool loads = lags() && error != nullptr && error->reason == protocol::Reason::kCompacted;
   if (!better->status() || (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
     return better->Close(Lane::kFeed);
-  if (lags()) {
-    const bool is_slow = subscription_.lag().IsDueToLink();
-    if (is_slow) upstreams_.feeder()->MarkAsSlow(port_.now());
-    port_.Report(Event::Kind::kUpstreamLost,
-                 Concat("the upstream ", upstreams_.name(),
-                        is_slow ? " sends the changes more slowly than they are written"
-                                : " lags, and does not catch up"));
-  }
+  if (lags()) BlameFeeder();
   if (loads) subscription_.LoadAtNextUpstream();
   upstreams_.MoveTo(better);
+}
+
+void Failback::BlameFeeder() {
+  const bool is_slow = subscription_.lag().IsDueToLink();
+  if (is_slow) upstreams_.MarkFeederAsSlow();
+  port_.Report(Event::Kind::kUpstreamLost,
+               Concat("the upstream ", upstreams_.name(),
+                      is_slow ? " sends the changes more slowly than they are written"
+                              : " lags, and does not catch up"));
 }
 
 // Subscription has taken the replies of the present feed.
@@ -132,7 +147,7 @@ bool Failback::Handle(const UpstreamReply& input) {
       return true;
     }
     if (input.connection != candidate.connection(Lane::kFeed)) continue;
-    probation.speed_trial ? probation.speed_trial->Take(reply) : EndTrial(reply.body, &candidate);
+    EndTrial(reply.body, &candidate);
     return true;
   }
   return false;

@@ -1,5 +1,5 @@
-// Moves a read replica back to a better upstream, once that has been fresh for some seconds and has
-// shown that it can resume the feed. While the feed lags, any upstream that is fresh is better.
+// Decides when a read replica leaves a feed that works: for a better upstream that has been fresh
+// for some seconds, or because the feed does not keep up (docs/internals/replicas.md).
 #ifndef TIDEMARK_NODE_REPLICA_FAILBACK_H_
 #define TIDEMARK_NODE_REPLICA_FAILBACK_H_
 
@@ -24,10 +24,13 @@ class Failback {
 
  private:
   bool lags() const { return subscription_.lag().lasting_seconds() > 0; }
+  // The first upstream before the feeder that reaches a leader, if the feeder's link is too slow.
+  Candidate* FindPreferred();
+  void ReturnTo(Candidate* preferred);
   void Observe(Candidate* better);
   void BeginTrial(Candidate* better);
-  void AdvanceTrial(Candidate* better, bool is_wanted);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);
+  void BlameFeeder();
   void TakeAnswer(const protocol::ReplyBody& answer, Probation* probation);
 
   const Options& options_;

@@ -115,12 +115,14 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
 }  // namespace
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
-                   const server::ReplyPort& clients, const Upstreams* upstreams, Polls* polls)
+                   const server::ReplyPort& clients, const Upstreams* upstreams, Polls* polls,
+                   Throttle* throttle)
     : options_(*options),
       store_(*store),
       clients_(clients),
       upstreams_(*upstreams),
-      polls_(*polls) {}
+      polls_(*polls),
+      throttle_(*throttle) {}
 
 void Forwards::Add(OpenRequest&& open) {
   if (open.request.hops >= kMaxHops) {
@@ -164,6 +166,7 @@ void Forwards::Send(Forward* forward) {
   ++upstream.forwarded;
   forward->number = upstream.Send(lane, std::move(onward));
   forward->connection = upstream.connection(lane);
+  if (forward->cost) throttle_.Sent(forward->connection, forward->number, *forward->cost);
 }
 
 void Forwards::Enter(Forward&& forward, Time wake_at) {
@@ -223,6 +226,7 @@ void Forwards::EndWatchesOf(const std::string& client) {
 // The reply never changes the copy or its history, because a proof by token may be forged.
 void Forwards::Handle(UpstreamReply&& input) {
   protocol::Reply& reply = input.reply;
+  throttle_.Answered(reply);
   const Forward* const found = open_.Find(reply.to.request);
   if (found == nullptr || found->connection != input.connection) return;
   Forward forward = Remove(found);

@@ -18,7 +18,7 @@ class Forwards {
  public:
   // All must outlive this object.
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
-           const Upstreams* upstreams, Polls* polls);
+           const Upstreams* upstreams, Polls* polls, Throttle* throttle);
 
   // While there is no route, the request waits for one.
   void Add(OpenRequest&& open);
@@ -71,6 +71,7 @@ class Forwards {
   server::ReplyPort clients_;
   const Upstreams& upstreams_;
   Polls& polls_;
+  Throttle& throttle_;
 
   server::WaitingReads<Forward> open_;
   server::WaitingReads<Forward>::Queue<Time> by_time_{&open_};

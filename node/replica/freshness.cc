@@ -44,6 +44,7 @@ void Freshness::Use(Upstream* upstream) {
   chain_.clear();
   confirmation_asked_ = confirmed_;
   confirms_ = true;
+  link_has_backlog_ = false;
   if (upstream == nullptr) has_renewed_ = false;
   if (upstream != nullptr) round_trip_.reset();
 }
@@ -119,6 +120,7 @@ bool Freshness::IsCycle(const protocol::FreshnessOk& answer) const {
 
 void Freshness::Measure(Duration took, Duration waited) {
   const Duration sample{took.us - std::clamp(waited, Duration(), took).us};
+  link_has_backlog_ = upstream_->HasQueued(sample);
   shortest_round_trip_ = round_trip_ ? std::min(shortest_round_trip_, sample) : sample;
   round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
   last_answer_time_ = std::min(took, kLongestUsualAnswer);

@@ -65,6 +65,8 @@ class Freshness final : public server::FreshnessSource {
   Duration round_trip() const { return round_trip_.value_or(Duration()); }
   // Without the time that answers have waited for pages.
   Duration shortest_round_trip() const { return shortest_round_trip_; }
+  // Whether the last answer has waited for pages, or for other traffic on the link.
+  bool link_has_backlog() const { return link_has_backlog_; }
   // What the upstream has last reported. The leader is empty unless freshness is renewed.
   uint32_t level() const { return level_; }
   NodeId leader() const { return store_.now() < outage_at() ? leader_ : NodeId(); }
@@ -123,6 +125,7 @@ class Freshness final : public server::FreshnessSource {
 
   std::optional<Duration> round_trip_;
   Duration shortest_round_trip_;
+  bool link_has_backlog_ = false;
   Duration last_answer_time_;
   raft::DecayingMax answer_time_;
   Duration late_after_;

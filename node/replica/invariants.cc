@@ -41,7 +41,7 @@ void Upstreams::CheckInvariants(size_t forwarded) const {
     forwarded -= candidate.forwarded;
     // Any other feed is the trial of Failback.
     TM_ASSERT(candidate.connection(Lane::kFeed) == 0 || &candidate == feeder() ||
-              candidate.probation.trial != 0 || candidate.probation.speed_trial);
+              candidate.probation.trial != 0);
   }
   // The other parts have been told everything.
   TM_ASSERT(!feeder_changed_);

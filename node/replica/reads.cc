@@ -32,7 +32,7 @@ constexpr Duration kRecallAfter = Duration::Millis(100);
 Reads::Reads(const Options* options, const server::StoreView* store,
              const server::ChangeHistory* changes, const server::ReplyPort& clients,
              const Upstreams* upstreams, Freshness* freshness, Subscription* subscription,
-             Polls* polls, Forwards* forwards, LazyCopy* lazy)
+             Polls* polls, Forwards* forwards, Throttle* throttle, LazyCopy* lazy)
     : options_(*options),
       store_(*store),
       changes_(*changes),
@@ -42,6 +42,7 @@ Reads::Reads(const Options* options, const server::StoreView* store,
       subscription_(*subscription),
       polls_(*polls),
       forwards_(*forwards),
+      throttle_(*throttle),
       lazy_(lazy) {}
 
 void Reads::Add(OpenRequest&& open) {
@@ -120,7 +121,10 @@ bool Reads::HasCopyFor(const OpenRequest& open, const Read& read) const {
 server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
                                        const server::Demand& demand) const {
   const ReadBounds& bounds = *demand.bounds;
-  Duration wait = std::min(demand.max_wait.value_or(options_.follower_wait),
+  // The feed may take as long as the reply to a question, and a forwarded read would take no less.
+  Duration usual = options_.follower_wait;
+  if (options_.wait_from_reply) usual.us += freshness_.shortest_round_trip().us;
+  Duration wait = std::min(demand.max_wait.value_or(usual),
                            Duration{freshness_.round_trip().us * 4 + kWaitMargin.us});
   if (bounds.max_staleness == Duration()) {
     // A replica below sends a probe to learn quickly whether this one can forward.
@@ -296,6 +300,13 @@ void Reads::AwaitLaterWrites(OpenRequest* open) {
 }
 
 void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
+  open->cost.reset();
+  if (IsThrottled(*open, read, reason)) {
+    UpdateThrottle();
+    const Throttle::Cost cost = throttle_.CostOf(read.query);
+    if (!throttle_.Admits(cost)) return Hold(open, read, reason, cost);
+    open->cost = cost;
+  }
   if (open->poll) {
     const Duration left = std::max(polls_.WaitEnds(*open->poll) - store_.now(), Duration());
     // Whole milliseconds are sent. Less would end the wait early.
@@ -413,6 +424,7 @@ void Reads::Advance() {
   while (OpenRequest* const open = by_freshness_.TakeIf(is_fresh)) DecideAgain(open);
   while (OpenRequest* const open = by_confirmation_.TakeIf(is_answered)) DecideAgain(open);
   while (by_time_.deadline() <= store_.now()) DecideAgain(by_time_.Find(by_time_.deadline()));
+  ReleaseHeld();
 }
 
 void Reads::EndWatchesOf(const std::string& client) {
@@ -441,6 +453,8 @@ void Reads::Stop() {
 
 Time Reads::deadline() const {
   Time first = by_time_.deadline();
+  // The Throttle admits more as time passes.
+  if (!held_.empty()) first = std::min(first, store_.now() + kRecallAfter);
   if (postponed_.empty()) return first;
   for (const RequestClass kind : server::kRequestClasses) {
     if (postponed_.Find(kind) != nullptr) first = std::min(first, clients_.For(kind).next_step());

@@ -24,6 +24,7 @@
 #include "node/replica/reads.h"
 #include "node/replica/reporter.h"
 #include "node/replica/subscription.h"
+#include "node/replica/throttle.h"
 #include "node/replica/upstreams.h"
 #include "node/server/answer_budget.h"
 #include "node/server/feeds/feeds.h"
@@ -126,9 +127,10 @@ class Replica final : private Subscription::Listener {
   Freshness freshness_{&options_, &store_, self_.incarnation};
   Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
   Polls polls_{&options_, &store_, &changes_, &freshness_, &subscription_};
-  Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_};
-  Reads reads_{&options_,   &store_,        &changes_, clients_,   &upstreams_,
-               &freshness_, &subscription_, &polls_,   &forwards_, lazy_.get()};
+  Throttle throttle_{&store_};
+  Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_, &throttle_};
+  Reads reads_{&options_,      &store_, &changes_,  clients_,   &upstreams_, &freshness_,
+               &subscription_, &polls_, &forwards_, &throttle_, lazy_.get()};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
   Failback failback_{&options_, &upstreams_, &subscription_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};

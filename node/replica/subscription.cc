@@ -47,10 +47,10 @@ void Subscription::UpstreamChanged() {
   probe_ = 0;
   credits_ = {};
   too_old_ = false;
-  lag_ = {};
   reached_leader_at_ = advanced_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
-  const Upstream* const feeder = upstreams_.feeder();
+  const Candidate* const feeder = upstreams_.feeder();
+  lag_ = Lag(feeder != nullptr && feeder->slow && lag_.is_fresh());
   // The trial of Failback has shown that it has the position.
   if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
     compacted_at_.reset();
@@ -121,8 +121,9 @@ bool Subscription::Handle(UpstreamReply& input) {
   if (input.connection != feed_) return false;
   auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
-    credits_.Received(store_.now(), server::AnswerBytes(reply.body),
-                      freshness_.shortest_round_trip());
+    const size_t bytes = server::AnswerBytes(reply.body);
+    bytes_received_ += bytes;
+    credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
     Take(*page);
   } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
     Take(*error);
@@ -206,8 +207,7 @@ void Subscription::Take(const protocol::Error& error) {
                               error.code == protocol::ErrorCode::kMalformed;
   if (compacted) upstreams_.Admitted();
   // The writes have outrun this feed, and would outrun a load on the same link too.
-  if (compacted && receives() && (loads() || lag_.IsDueToLink()))
-    upstreams_.feeder()->MarkAsSlow(store_.now());
+  if (compacted && receives() && (loads() || lag_.IsDueToLink())) upstreams_.MarkFeederAsSlow();
   // The upstream ends the subscription of a replica that was paused.
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
@@ -231,7 +231,8 @@ void Subscription::Drop(const std::string& why) {
 
 void Subscription::Advance() {
   if (copy_ != nullptr && copy_->untidy()) copy_->Defragment();
-  if (feed_ != 0 && upstreams_.FeederReachesLeader()) reached_leader_at_ = store_.now();
+  if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.feeder()))
+    reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
     const char* const why =
         probe_ != 0 ? "does not answer"
@@ -243,7 +244,7 @@ void Subscription::Advance() {
 
 void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   if (std::exchange(gains_keys_, false) || !receives()) {
-    lag_ = {};
+    lag_ = Lag(lag_.is_strict());
     return;
   }
   Lag::Sample sample{.entries = upstream_index - std::min(upstream_index, position().index),

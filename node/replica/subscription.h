@@ -63,6 +63,8 @@ class Subscription {
   const Limits& limits() const { return Target()->limits(); }
   // That of the copy which the feed is for. REQUIRES: receives().
   const protocol::Session& position() const { return *Target()->position(); }
+  // Of all pages since the start.
+  uint64_t bytes_received() const { return bytes_received_; }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
   void CheckInvariants() const;
@@ -98,6 +100,7 @@ class Subscription {
   std::optional<uint64_t> compacted_at_;
   bool must_load_ = false;
   uint64_t loads_completed_ = 0;
+  uint64_t bytes_received_ = 0;
   Time urgent_until_;
 
   // Of the present upstream.

@@ -20,6 +20,9 @@ constexpr Duration kQuietAfter = Duration::Millis(200);
 constexpr Duration kIdlePingAfter = Duration::Millis(2'000);
 constexpr Duration kBetweenChecks = Duration::Millis(250);
 constexpr Duration kLongestAllowance = Duration::Millis(2'000);
+constexpr Duration kJitter = Duration::Millis(50);
+// The idle round trip rises by a millisecond a second, because the route may have changed.
+constexpr int64_t kTimePerRise = 1'000;
 
 // A request may have to wait at a healthy upstream, and a ping does not.
 Duration PingAfter(Lane lane) { return Duration::Millis(lane == Lane::kControl ? 100 : 1'000); }
@@ -43,8 +46,13 @@ int64_t Upstream::Send(Lane lane, protocol::ClientRequest request) {
   const bool is_timed =
       request.hops > 0 && !std::holds_alternative<protocol::ChangesRequest>(request.body);
   const bool is_write = std::holds_alternative<protocol::WriteRequest>(request.body);
+  const bool asks_status = std::holds_alternative<protocol::StatusRequest>(request.body);
   std::string client = std::move(request.from.client);
   const int64_t number = port_.Send(connection.id, std::move(request));
+  if (asks_status && lane == Lane::kControl) {
+    timed_request_ = number;
+    timed_since_ = port_.now();
+  }
   if (is_timed) connection.check.Forwarded(number, port_.now());
   if (is_write) connection.writes.emplace_hint(connection.writes.end(), number, std::move(client));
   return number;
@@ -82,6 +90,7 @@ bool Upstream::Take(Lane lane, const protocol::Reply& reply) {
   if (connection.check.Take(reply, port_.now())) return true;
   if (lane != Lane::kControl) return is_ping;
   if (is_ping) timeouts_.RoundTripTook(port_.now(), port_.now() - connection.pinged_at);
+  if (reply.to.request == timed_request_) MeasureIdleRoundTrip(port_.now() - timed_since_);
   if (const auto* const status = std::get_if<protocol::StatusOk>(&reply.body);
       status && IsStatus(reply)) {
     status_request_ = 0;
@@ -90,6 +99,16 @@ bool Upstream::Take(Lane lane, const protocol::Reply& reply) {
   if (reply.to.request != check_) return is_ping;
   TakeCheck(reply);
   return true;
+}
+
+void Upstream::MeasureIdleRoundTrip(Duration took) {
+  const int64_t rise = (port_.now() - std::exchange(measured_at_, port_.now())).us / kTimePerRise;
+  idle_round_trip_ = std::min(took, Duration{idle_round_trip_.value_or(took).us + rise});
+}
+
+bool Upstream::HasQueued(Duration round_trip) {
+  MeasureIdleRoundTrip(round_trip);
+  return round_trip.us > idle_round_trip_->us * 5 / 4 + kJitter.us;
 }
 
 void Upstream::Ping(Lane lane, protocol::RequestBody request) {

@@ -68,6 +68,9 @@ class Upstream {
   bool IsQuiet() const { return port_.now() >= QuietAt(); }
   bool Hangs();
   Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
+  // Takes a measurement. Returns whether it is so much longer than those of the idle link that the
+  // reply must have waited in a queue.
+  bool HasQueued(Duration round_trip);
 
   // Does nothing while a status is awaited.
   void AskStatus();
@@ -127,6 +130,7 @@ class Upstream {
   Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
   const Connection& At(Lane lane) const { return connections_[static_cast<size_t>(lane)]; }
   void Ping(Lane lane, protocol::RequestBody request);
+  void MeasureIdleRoundTrip(Duration took);
   void BeginRound(Lane lane, ClusterId cluster);
   Time QuietAt() const;
   void TakeCheck(const protocol::Reply& reply);
@@ -139,6 +143,10 @@ class Upstream {
   Time heard_at_;  // on any of them
   Time shares_until_;
   raft::Timeouts timeouts_;
+  std::optional<Duration> idle_round_trip_;
+  Time measured_at_;
+  int64_t timed_request_ = 0;  // the last one for the status
+  Time timed_since_;
 
   int64_t status_request_ = 0;
   std::optional<protocol::StatusOk> status_;

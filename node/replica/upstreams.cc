@@ -21,8 +21,8 @@ constexpr Duration kSpreadPause = Duration::Millis(300);
 constexpr uint64_t kMaxDoublings = 5;
 constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
-constexpr Duration kFirstBackoff = Duration::Millis(15'000);
-constexpr uint32_t kMaxDoublingsOfBackoff = 4;
+constexpr Duration kFirstBackoff = Duration::Millis(30'000);
+constexpr uint32_t kMaxDoublingsOfBackoff = 3;
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
 
 std::string ClusterText(ClusterId cluster) {
@@ -32,13 +32,6 @@ std::string ClusterText(ClusterId cluster) {
 }
 
 }  // namespace
-
-void Candidate::MarkAsSlow(Time now) {
-  if (now >= backoff_ends + kForgetsBackoffAfter) backoff_doublings = 0;
-  slow = true;
-  backoff_ends = now + kFirstBackoff * (int64_t{1} << backoff_doublings);
-  backoff_doublings = std::min(backoff_doublings + 1, kMaxDoublingsOfBackoff);
-}
 
 Upstreams::Upstreams(const Options* options, const server::StoreView* store, Member self,
                      Random* random, OutputPort* port)
@@ -66,11 +59,15 @@ void Upstreams::Advance(bool renews, Duration late_after) {
 }
 
 void Upstreams::Begin() {
-  if (std::ranges::all_of(all_, &Candidate::tried)) {
+  // An upstream that reaches a leader but cannot feed yet may be waiting for the link to be free.
+  const bool stays = std::ranges::any_of(
+      all_, [this](const Candidate& one) { return !Avoids(one) && ReachesLeader(one); });
+  const auto is_skipped = [&](const Candidate& one) { return stays && Avoids(one); };
+  if (std::ranges::all_of(all_, [&](const auto& one) { return one.tried || is_skipped(one); })) {
     for (Candidate& candidate : all_) candidate.tried = false;
   }
-  at_ = &*std::ranges::min_element(all_, {}, [](const Candidate& one) {
-    return std::tuple(one.tried, one.slow, one.slow ? one.backoff_ends : Time());
+  at_ = &*std::ranges::min_element(all_, {}, [&](const Candidate& one) {
+    return std::tuple(is_skipped(one), one.tried, one.slow, one.slow ? one.backoff_ends : Time());
   });
   phase_ = Phase::kAsking;
   phase_ends_ = store_.now() + kStatusTimeout * patience();
@@ -116,6 +113,15 @@ void Upstreams::Choose() {
   if (status.cluster) cluster_ = status.cluster;
   phase_ = Phase::kChosen;
   feeder_changed_ = true;
+}
+
+// The jitter keeps the replicas of a region from all trying the link at once.
+void Upstreams::MarkFeederAsSlow() {
+  if (store_.now() >= at_->backoff_ends + kForgetsBackoffAfter) at_->backoff_doublings = 0;
+  const Duration longest = kFirstBackoff * (int64_t{1} << at_->backoff_doublings);
+  at_->slow = true;
+  at_->backoff_ends = store_.now() + Duration{random_.Between(longest.us / 2, longest.us)};
+  at_->backoff_doublings = std::min(at_->backoff_doublings + 1, kMaxDoublingsOfBackoff);
 }
 
 void Upstreams::MoveTo(Candidate* better) {

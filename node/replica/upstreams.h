@@ -15,7 +15,6 @@
 #include "common/base/random.h"
 #include "node/replica/io.h"
 #include "node/replica/options.h"
-#include "node/replica/speed_trial.h"
 #include "node/replica/upstream.h"
 #include "node/server/store_view.h"
 
@@ -31,7 +30,6 @@ struct Probation {
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
   uint32_t bad_answers = 0;  // in a row
-  std::optional<SpeedTrial> speed_trial;
 };
 
 struct Candidate : Upstream {
@@ -48,10 +46,10 @@ struct Candidate : Upstream {
   Time redial_at;
   Probation probation;
 
-  // Its link has not carried the writes. It comes last until it has shown that it does.
-  void MarkAsSlow(Time now);
+  // Its link has not carried the writes, or may be the same as one that has not. It comes last
+  // until a feed from it has kept up, and is avoided until its backoff ends.
   bool slow = false;
-  Time backoff_ends;  // no speed trial begins before
+  Time backoff_ends;
   uint32_t backoff_doublings = 0;
 };
 
@@ -87,7 +85,7 @@ class Upstreams {
   Upstream* route() const { return route_; }
   // Whether that is known to reach a leader.
   bool can_forward() const { return can_forward_; }
-  bool FeederReachesLeader() const { return at_->ReachesLeaderOf(cluster_); }
+  bool ReachesLeader(const Candidate& one) const { return one.ReachesLeaderOf(cluster_); }
   // Whether a connection of the route has failed, and its replacement has not reached a leader yet.
   bool IsRouteBroken() const;
   // Whether a write of this client could overtake one that is open on a replaced connection.
@@ -100,11 +98,13 @@ class Upstreams {
   // It has refused the access token, or has accepted it for the feed.
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
+  void MarkFeederAsSlow();
 
   // For Failback. The best one is first.
   std::list<Candidate>& all() { return all_; }
   // Connects to it from time to time. Returns whether it has shown a suitable status.
   bool Reach(Candidate* candidate, Duration between_dials);
+  bool Avoids(const Candidate& one) const { return one.slow && store_.now() < one.backoff_ends; }
   void MoveTo(Candidate* better);
   // Closes its connections unless they are in use. New ones may lead to another server.
   void Disconnect(Candidate* candidate);

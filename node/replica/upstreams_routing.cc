@@ -225,7 +225,7 @@ void Upstreams::UpdateRoute() {
     route->ClearSuspicion();
   } else if (has_worked_ && reaches(*at_)) {
     route = at_;
-  } else if (route_ != nullptr && reaches(*route_)) {
+  } else if (route_ != nullptr && reaches(*route_) && !Avoids(*route_)) {
     route = route_;
   } else if (const auto best = std::ranges::find_if(all_, reaches); best != all_.end()) {
     route = &*best;
