@@ -83,6 +83,7 @@ void Replica::Advance() {
   forwards_.Expire(store_.now(), upstreams_.problem());
   UpdateUpstream();
   failback_.Advance();
+  UpdateUpstream();
   if (reporter_.IsDue()) Report();
   data_limit_.Advance(subscription_.receives() ? upstreams_.feeder() : nullptr);
   reads_.Advance();
