@@ -42,10 +42,12 @@ void Failback::Advance() {
       is_better = false;
       continue;
     }
-    const bool may_help = !candidate.slow || (!upstreams_.Avoids(candidate) && !preferred);
+    // One that was slow has its turn after all others, and after the return to a preferred one.
+    const size_t turn = candidate.slow ? upstreams_.size() + 3 : ++others;
     // Only a copy that is fresh can show at once whether a link is still slow.
-    const bool is_wanted = may_help && (++others <= lag.lasting_seconds() ||
-                                        (is_better && (!candidate.slow || lag.is_fresh())));
+    const bool is_wanted =
+        !upstreams_.Avoids(candidate) &&
+        (turn <= lag.lasting_seconds() || (is_better && (!candidate.slow || lag.is_fresh())));
     Probation& probation = candidate.probation;
     if (candidate.connection(Lane::kFeed) != 0) {
       has_trial = true;
@@ -74,11 +76,12 @@ Candidate* Failback::FindPreferred() {
 // It may be a hub that is stale only because this feed and those of its siblings fill its link.
 void Failback::ReturnTo(Candidate* preferred) {
   BlameFeeder();
-  const Time until = upstreams_.feeder()->backoff_ends;
+  const Candidate& feeder = *upstreams_.feeder();
   for (Candidate& fallback : upstreams_.all() | std::views::reverse) {
     if (&fallback == preferred) break;
     fallback.slow = true;
-    fallback.backoff_ends = std::max(fallback.backoff_ends, until);
+    fallback.backoff_ends = feeder.backoff_ends;
+    fallback.backoff_doublings = feeder.backoff_doublings;
   }
   upstreams_.MoveTo(preferred);
 }

@@ -21,6 +21,7 @@ constexpr Duration kSpreadPause = Duration::Millis(300);
 constexpr uint64_t kMaxDoublings = 5;
 constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
+constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
 constexpr uint32_t kMaxDoublingsOfBackoff = 3;
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
@@ -122,6 +123,12 @@ void Upstreams::MarkFeederAsSlow() {
   at_->slow = true;
   at_->backoff_ends = store_.now() + Duration{random_.Between(longest.us / 2, longest.us)};
   at_->backoff_doublings = std::min(at_->backoff_doublings + 1, kMaxDoublingsOfBackoff);
+}
+
+// A slow link is better than a feeder without a leader.
+bool Upstreams::Avoids(const Candidate& one) const {
+  const bool feeder_fails = feeder() != nullptr && at_->IsSuspectFor(kStopsAvoidingIfSuspectFor);
+  return one.slow && store_.now() < one.backoff_ends && !feeder_fails;
 }
 
 void Upstreams::MoveTo(Candidate* better) {

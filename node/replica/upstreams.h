@@ -104,7 +104,7 @@ class Upstreams {
   std::list<Candidate>& all() { return all_; }
   // Connects to it from time to time. Returns whether it has shown a suitable status.
   bool Reach(Candidate* candidate, Duration between_dials);
-  bool Avoids(const Candidate& one) const { return one.slow && store_.now() < one.backoff_ends; }
+  bool Avoids(const Candidate& one) const;
   void MoveTo(Candidate* better);
   // Closes its connections unless they are in use. New ones may lead to another server.
   void Disconnect(Candidate* candidate);

@@ -14,7 +14,6 @@ class LaggingFeed : public Fixture {
       for (const Sent& sent : All(kSubscribe)) {
         const uint64_t from = sent.feed().resumes ? sent.feed().since->index : upstream_index_;
         feeds_[sent.upstream] = {sent, from};
-        if (!sent.feed().resumes && !sent.feed().loads) speed_trials_.push_back(halves_ / 2);
       }
       for (const Sent& sent : All(kCredit)) feeds_.at(sent.upstream).first = sent;
       Mark();
@@ -40,6 +39,22 @@ class LaggingFeed : public Fixture {
     Write(seconds);
     return statistics().upstream;
   }
+  // Returns after how many seconds the replica follows `upstream`, or `limit`.
+  int SecondsUntil(const std::string& upstream, int limit = 400) {
+    int seconds = 0;
+    while (statistics().upstream != upstream && seconds < limit) {
+      Write(1);
+      ++seconds;
+    }
+    return seconds;
+  }
+  // The hub "a" lags, and the link to the others does not carry another feed.
+  void FallBackInVain() {
+    Start();
+    lagging_ = {"a"};
+    rates_ = {{"b", 5}, {"c", 5}, {"d", 5}};
+    ASSERT_LE(SecondsUntil("b"), 15);
+  }
   std::string Log() const {
     std::string text;
     for (const Event& event : events_) ConcatTo(&text, event.text, "\n");
@@ -54,7 +69,6 @@ class LaggingFeed : public Fixture {
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
   bool sends_keys_ = false;
-  std::vector<int> speed_trials_;  // the seconds in which they began
 
  private:
   std::map<std::string, std::pair<Sent, uint64_t>> feeds_;
@@ -84,12 +98,69 @@ TEST_F(LaggingFeed, IsKeptIfAllUpstreamsLag) {
   EXPECT_EQ(statistics().upstream_changes, 0) << Log();
 }
 
-TEST_F(LaggingFeed, MovesOnlyOnceIfAllLinksAreSlow) {
+TEST_F(LaggingFeed, MovesLessAndLessOftenIfAllLinksAreSlow) {
   Start();
   rates_ = {{"a", 5}, {"b", 5}};
-  Write(200);
-  EXPECT_EQ(statistics().upstream_changes, 1) << Log();
+  Write(240);
+  const uint64_t changes = statistics().upstream_changes;
+  Write(240);
+  EXPECT_LE(statistics().upstream_changes - changes, 4) << Log();
   EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
+  options_.upstreams = {"a", "b", "c", "d"};
+  FallBackInVain();
+  for (const char* const next : {"c", "d", "a"}) EXPECT_LE(SecondsUntil(next), 16) << Log();
+  for (const int longest : {30, 60, 120, 240, 240}) {
+    int avoided = 0;
+    while (FeederAfter(1) == "a" && avoided < 400) ++avoided;
+    EXPECT_GE(avoided, longest / 2 - 2);
+    EXPECT_LE(avoided, longest);
+    EXPECT_LE(SecondsUntil("a"), 16) << "all fallbacks are avoided together";
+  }
+  EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, StaysAtASlowFallbackIfTheHubReachesNoLeader) {
+  FallBackInVain();
+  CutOff("a");
+  EXPECT_EQ(SecondsUntil("a", 60), 60);
+}
+
+TEST_F(LaggingFeed, WaitsForAHubThatLoadsAndThenLoadsFromIt) {
+  FallBackInVain();
+  lagging_.clear();
+  scripts_["a"].replies[kSubscribe] = scripts_["a"].replies[kQuestion] =
+      Unavailable(Reason::kBehind);
+  ASSERT_LE(SecondsUntil(""), 16);
+  Mark();
+  Advance(5'000);
+  EXPECT_EQ(Times(kSubscribe, "b"), "");
+  Send(Get("x", {Ms(1'000)}));
+  Outcome(last_request_);
+  EXPECT_EQ(Last(kForward).upstream, "a") << "the hub decides what its link carries";
+  EXPECT_EQ(Try(Get("x"), At(10)), "0 after 0") << "the old copy is kept";
+  scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
+  scripts_["a"].replies.erase(kQuestion);
+  Next(kSubscribe);
+  Next(kSubscribe);
+  scripts_.clear();
+  EXPECT_TRUE(Has(Next(kSubscribe), "a@"));
+  EXPECT_EQ(statistics().loads, 2);
+}
+
+TEST_F(LaggingFeed, FallsBackAgainAtOnceIfTheHubFails) {
+  for (const bool dies : {true, false}) {
+    scripts_.clear();
+    FallBackInVain();
+    // The second time, the fallback is avoided for at least 30 seconds.
+    for (const char* const next : {"a", "b", "a"}) ASSERT_LE(SecondsUntil(next), 32);
+    Write(18);
+    lagging_.clear();
+    dies ? Kill("a") : CutOff("a");
+    EXPECT_TRUE(AdvanceUntil([&] { return statistics().upstream == "b"; }, 2'000)) << Log();
+  }
 }
 
 TEST_F(LaggingFeed, IsKeptWhileItsBacklogShrinks) {
@@ -120,19 +191,19 @@ TEST_F(LaggingFeed, GetsANewConnectionIfThereIsNoOtherAddress) {
   EXPECT_EQ(WhyNotReady(), "");
 }
 
-TEST_F(LaggingFeed, GoesBackToASlowLinkOnlyWhenThatHasCarriedTheWrites) {
+TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSample) {
   Start();
-  rates_["a"] = 7;
+  rates_["a"] = 3;
   EXPECT_EQ(FeederAfter(15), "b");
   EXPECT_TRUE(Has(Log(), "a sends the changes more slowly than they are written"));
-  Write(800);
-  EXPECT_EQ(statistics().upstream_changes, 1);
-  std::vector<int> backoffs;
-  for (size_t i = 1; i < speed_trials_.size(); ++i)
-    backoffs.push_back(speed_trials_[i] - speed_trials_[i - 1]);
-  EXPECT_EQ(backoffs, (std::vector{30, 60, 120, 240, 240}));
+  for (const int longest : {30, 60, 120, 240, 240}) {
+    const int avoided = SecondsUntil("a");
+    EXPECT_GE(avoided, longest / 2);
+    EXPECT_LE(avoided, longest + 40);
+    EXPECT_LE(SecondsUntil("b"), 3);
+  }
   rates_.clear();
-  EXPECT_EQ(FeederAfter(260), "a");
+  EXPECT_EQ(FeederAfter(280), "a");
   EXPECT_EQ(statistics().loads, 1);
 }
 

@@ -149,7 +149,7 @@ TEST_F(ReadAtReplica, CausesQuestionsOnlyIfTheCopyMayServeIt) {
 }
 
 TEST_F(ReadAtReplica, WaitsLongerOnALongLink) {
-  for (const auto& [round_trip, waits] : {std::pair{10, 60}, {50, 100}}) {
+  for (const auto& [round_trip, waits] : {std::pair{10, 60}, {50, 150}}) {
     scripts_["a"].round_trip = Ms(round_trip);
     Start();
     Advance(200);

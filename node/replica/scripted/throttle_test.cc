@@ -1,0 +1,131 @@
+// How many reads a replica forwards while its copy is behind.
+#include "node/replica/scripted/fixture.h"
+
+namespace tidemark::replica::scripted {
+namespace {
+
+class ThrottledReads : public Fixture {
+ protected:
+  // The copy has a long value of "long", and lacks entry 12.
+  ThrottledReads() {
+    Start();
+    Push("long", long_);
+    ++upstream_index_;
+    Advance(2'000);
+    Mark();
+  }
+
+  // The answers about freshness wait in a queue.
+  void FillLink() {
+    scripts_["a"].round_trip = Ms(90);
+    Advance(400);
+    Mark();
+  }
+  void SendMany(int count, const RequestBody& read, const Token& token = At(12)) {
+    for (int i = 0; i < count; ++i) Send(read, token);
+  }
+  // Returns how many reads have been forwarded since the last call, and answers them.
+  size_t AnswerForwarded() {
+    const std::vector<Sent> forwarded = All(kForward);
+    Mark();
+    for (const Sent& sent : forwarded) Answer(sent, protocol::RywReadOk{.value = long_}, At(12));
+    return forwarded.size();
+  }
+
+  const std::string long_ = Quoted(std::string(10'000, 'v'));
+};
+
+TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
+  SendMany(400, Get("long"));
+  Advance(20);
+  for (const size_t expected : {25, 25, 50, 100}) EXPECT_EQ(AnswerForwarded(), expected);
+}
+
+TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
+  SendMany(25, Get("long"));
+  Advance(200);
+  Push("x");
+  Advance(400);
+  EXPECT_EQ(Result(last_request_), long_);
+  ++upstream_index_;
+  SendMany(25, Get("long"), At(13));
+  Advance(200);
+  EXPECT_EQ(AnswerForwarded(), 25);
+  EXPECT_EQ(AnswerForwarded(), 25);
+}
+
+TEST_F(ThrottledReads, GetASmallShareDuringABacklogAndAreThenServedByTheCopy) {
+  upstream_index_ = 100;
+  FillLink();
+  SendMany(50, Get("long"), At(14));
+  Advance(110);
+  EXPECT_EQ(AnswerForwarded(), 1);
+  Push("y", Quoted(std::string(400'000, 'v')));
+  EXPECT_EQ(AnswerForwarded(), 3);
+  Push("y");
+  EXPECT_EQ(Result(1), long_) << "the first was forwarded";
+  EXPECT_EQ(Result(2), "open");
+  Push("y");
+  EXPECT_EQ(Result(2), long_);
+  EXPECT_EQ(ForwardReasons(), "behind=4");
+}
+
+TEST_F(ThrottledReads, AreForwardedWhenTheBacklogHasEnded) {
+  FillLink();
+  SendMany(20, Get("long", {Ms(1'000)}), {});
+  Advance(200);
+  EXPECT_EQ(AnswerForwarded(), 1);
+  scripts_["a"].round_trip = Ms(0);
+  Advance(300);
+  EXPECT_EQ(AnswerForwarded(), 19);
+}
+
+TEST_F(ThrottledReads, AreNotThoseThatAreShortOrWhoseClientChose) {
+  FillLink();
+  SendMany(20, Get("long"));
+  Advance(200);
+  protocol::RywReadRequest at_leader = Get("long");
+  at_leader.prefer_follower = false;
+  for (const protocol::RywReadRequest& read :
+       {Get("x"), Get(""), Get("long", {}, Ms(5)), Get("long", {.if_behind = IfBehind::kRedirect}),
+        at_leader}) {
+    EXPECT_TRUE(Has(Try(read, At(12)), "forwarded")) << read.key;
+    EXPECT_LE(Elapsed(), 100);
+  }
+}
+
+TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
+  Push("huge", Quoted(std::string(300'000, 'v')));
+  ++upstream_index_;
+  FillLink();
+  EXPECT_EQ(Try(Get("huge"), At(13)), "timed_out after 10000");
+  EXPECT_TRUE(Has(error().text, "the link to its upstream has no room"));
+  Mark();
+  EXPECT_EQ(Outcome(SendWhole({.body = Get("huge"), .session = At(13), .hops = 1})),
+            "timed_out after 2000");
+}
+
+TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {
+  SendMany(26, Get("long"));
+  Advance(20);
+  const Sent last = Last(kForward);
+  Mark();
+  Break(last);
+  Advance(100);
+  EXPECT_EQ(All(kForward).size(), 25);
+}
+
+TEST_F(ThrottledReads, WaitARoundTripLongerUnlessTheOperatorHasSetTheWait) {
+  for (const bool from_reply : {true, false}) {
+    options_.wait_from_reply = from_reply;
+    scripts_["a"].round_trip = Ms(250);
+    upstream_index_ = 10;
+    Start();
+    Advance(2'010);
+    ++upstream_index_;
+    EXPECT_EQ(Try(Get("x"), At(11)), from_reply ? "forwarded after 350" : "forwarded after 100");
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::replica::scripted
