@@ -19,38 +19,44 @@ class Lag {
     bool upstream_lags = false;   // the upstream's own data is too old
   };
 
-  // `is_strict`: the first sample that is behind counts as a lasting lag, until the feed keeps up.
-  explicit Lag(bool is_strict = false) : is_strict_(is_strict) {}
+  // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
+  explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
 
+  // The verdict on the next feed comes sooner if it may be as slow as an earlier one.
+  Lag ForNextFeed(bool was_slow) const {
+    if (was_slow && is_fresh()) return Lag(0);
+    return Lag(IsDueToLink() ? kSecondsAfterSlowLink : kSeconds);
+  }
   // The copy is fresh.
   void AddFresh() {
     behind_.clear();
     lasting_seconds_ = 0;
     ++fresh_seconds_;
-    is_strict_ = is_strict_ && !KeepsUp();
+    if (seconds_ > 0 || KeepsUp()) seconds_ = kSeconds;
   }
   // The copy is too old, or a load has gained no key.
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
-    const bool is_long = behind_.size() > kSeconds;
-    const bool lasts = is_strict_ || (is_long && !Gains(behind_.front(), now));
-    lasting_seconds_ = lasts ? lasting_seconds_ + 1 : 0;
-    if (is_long) behind_.pop_front();
+    if (behind_.size() <= seconds_) return;
+    const bool gains = seconds_ > 0 && Gains(behind_.front(), now);
+    lasting_seconds_ = gains ? 0 : lasting_seconds_ + 1;
+    if (gains) seconds_ = kSeconds;
+    if (behind_.size() > kSeconds) behind_.pop_front();
   }
 
   // For how many samples in a row the copy has gained nothing on what it was ten seconds before.
   size_t lasting_seconds() const { return lasting_seconds_; }
   // Whether the copy has been behind for some seconds, although the upstream is not.
   bool IsDueToLink() const {
-    return behind_.size() >= (is_strict_ ? 1 : 3) && !behind_.back().upstream_lags;
+    return (behind_.size() >= 3 || lasting_seconds_ > 0) && !behind_.back().upstream_lags;
   }
   bool is_fresh() const { return fresh_seconds_ > 0; }
-  bool is_strict() const { return is_strict_; }
   bool KeepsUp() const { return fresh_seconds_ >= kSeconds; }
 
  private:
   static constexpr size_t kSeconds = 10;
+  static constexpr size_t kSecondsAfterSlowLink = 3;
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
   // large entry may take any time.
@@ -59,7 +65,7 @@ class Lag {
     return !now.upstream_lags && (now.entries <= 1 || now.entries < before.entries);
   }
 
-  bool is_strict_;
+  size_t seconds_;
   std::deque<Sample> behind_;
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;

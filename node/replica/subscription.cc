@@ -50,7 +50,7 @@ void Subscription::UpstreamChanged() {
   reached_leader_at_ = advanced_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   const Candidate* const feeder = upstreams_.feeder();
-  lag_ = Lag(feeder != nullptr && feeder->slow && lag_.is_fresh());
+  lag_ = feeder != nullptr ? lag_.ForNextFeed(feeder->slow) : Lag();
   // The trial of Failback has shown that it has the position.
   if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
     compacted_at_.reset();
@@ -192,6 +192,7 @@ void Subscription::Take(int64_t request, protocol::FreshnessOk&& answer) {
       if (receives()) upstreams_.Succeeded(cluster);
       break;
     case Freshness::Finding::kTooOld:
+      upstreams_.AnsweredStale();
       break;
     case Freshness::Finding::kCycle:
       return upstreams_.Leave(Event::Kind::kUpstreamLost, "is itself fed by this replica");
@@ -243,10 +244,11 @@ void Subscription::Advance() {
 }
 
 void Subscription::SampleLag(protocol::LogIndex upstream_index) {
-  if (std::exchange(gains_keys_, false) || !receives()) {
-    lag_ = Lag(lag_.is_strict());
+  if (std::exchange(gains_keys_, false)) {
+    lag_ = Lag();
     return;
   }
+  if (!receives()) return;
   Lag::Sample sample{.entries = upstream_index - std::min(upstream_index, position().index),
                      .upstream_lags = too_old_};
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())

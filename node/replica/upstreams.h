@@ -95,6 +95,8 @@ class Upstreams {
   void Leave(Event::Kind kind, const std::string& why, Then then = Then::kNext);
   // The feeder does all that it should, as a server of `cluster`.
   void Succeeded(ClusterId cluster);
+  // It has answered that its data is too old, and that this replica does not feed it.
+  void AnsweredStale() { answered_stale_in_ = attempts_; }
   // It has refused the access token, or has accepted it for the feed.
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
@@ -176,6 +178,7 @@ class Upstreams {
   uint64_t failures_ = 0;              // since the last success
   bool has_worked_ = false;            // the present feeder
   std::optional<uint64_t> denied_at_;  // `attempts_` when the access token was first refused
+  std::optional<uint64_t> answered_stale_in_;  // `attempts_` when a feeder last did
   bool in_conflict_ = false;
   bool misconfigured_ = false;  // one of the upstreams was, in the last round
   uint64_t failures_at_misconfigured_ = 0;

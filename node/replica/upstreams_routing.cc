@@ -213,8 +213,9 @@ void Upstreams::CheckLeaders(Duration allowance) {
   }
 }
 
-// A new feeder gets the requests only when it has renewed the freshness, because it may reach the
-// leader through this very replica.
+// A new feeder gets the requests only when it has answered about its freshness, because it may
+// reach the leader through this very replica. A stale hub gets them too, because only the hub knows
+// whether its link has room for them.
 void Upstreams::UpdateRoute() {
   const auto reaches = [this](const Candidate& one) {
     return one.status() && one.suitable && one.ReachesLeaderOf(cluster_);
@@ -223,7 +224,8 @@ void Upstreams::UpdateRoute() {
   bool can_forward = true;
   if (route != nullptr && renews_) {
     route->ClearSuspicion();
-  } else if (has_worked_ && reaches(*at_)) {
+  } else if (route != nullptr && (has_worked_ || answered_stale_in_ == attempts_) &&
+             reaches(*at_)) {
     route = at_;
   } else if (route_ != nullptr && reaches(*route_) && !Avoids(*route_)) {
     route = route_;

@@ -111,7 +111,8 @@ TEST_F(LaggingFeed, MovesLessAndLessOftenIfAllLinksAreSlow) {
 TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
   options_.upstreams = {"a", "b", "c", "d"};
   FallBackInVain();
-  for (const char* const next : {"c", "d", "a"}) EXPECT_LE(SecondsUntil(next), 16) << Log();
+  EXPECT_LE(SecondsUntil("c"), 16) << Log();
+  for (const char* const next : {"d", "a"}) EXPECT_LE(SecondsUntil(next), 7) << Log();
   for (const int longest : {30, 60, 120, 240, 240}) {
     int avoided = 0;
     while (FeederAfter(1) == "a" && avoided < 400) ++avoided;

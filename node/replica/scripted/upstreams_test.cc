@@ -225,6 +225,21 @@ TEST_F(ChoiceOfUpstream, RoutesToANewFeederOnlyWhenThatHasRenewed) {
   EXPECT_EQ(Route(), "b");
 }
 
+TEST_F(ChoiceOfUpstream, RoutesThroughAStaleHubInsteadOfAcrossItsLink) {
+  Start();
+  CutOff("a");
+  CutOff("b");
+  Advance(1'000);
+  scripts_["b"].replies.clear();
+  ASSERT_TRUE(AwaitFeeder("b"));
+  ASSERT_EQ(Route(), "b");
+  scripts_["a"] = {.freshness = {.age = Ms(5'000), .level = 3}};
+  Feed(Unavailable(Reason::kOverloaded));
+  ASSERT_TRUE(AwaitFeeder("a"));
+  Advance(500);
+  EXPECT_EQ(Route(), "a");
+}
+
 TEST_F(ChoiceOfUpstream, GivesUpAHungOneEarlyOnlyIfAnotherCanTakeTheRetries) {
   Start();
   Advance(3'010);
