@@ -124,7 +124,13 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
   // A copy that falls further and further behind will have to be loaded again anyway.
   const bool loads = lags() && error != nullptr && error->reason == protocol::Reason::kCompacted;
-  if (!better->status() || (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
+  // The lag may have ended meanwhile.
+  const auto is_either = [&](const Candidate& one) {
+    return &one == better || &one == upstreams_.feeder();
+  };
+  const bool is_wanted = lags() || &*std::ranges::find_if(upstreams_.all(), is_either) == better;
+  if (!is_wanted || !better->status() ||
+      (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
     return better->Close(Lane::kFeed);
   if (lags()) BlameFeeder();
   if (loads) subscription_.LoadAtNextUpstream();

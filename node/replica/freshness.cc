@@ -44,7 +44,6 @@ void Freshness::Use(Upstream* upstream) {
   chain_.clear();
   confirmation_asked_ = confirmed_;
   confirms_ = true;
-  link_has_backlog_ = false;
   if (upstream == nullptr) has_renewed_ = false;
   if (upstream != nullptr) round_trip_.reset();
 }
@@ -120,7 +119,9 @@ bool Freshness::IsCycle(const protocol::FreshnessOk& answer) const {
 
 void Freshness::Measure(Duration took, Duration waited) {
   const Duration sample{took.us - std::clamp(waited, Duration(), took).us};
+  upstream_->MeasureIdleRoundTrip(sample);
   link_has_backlog_ = upstream_->HasQueued(sample);
+  last_waited_ = Duration{took.us - sample.us};
   shortest_round_trip_ = round_trip_ ? std::min(shortest_round_trip_, sample) : sample;
   round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
   last_answer_time_ = std::min(took, kLongestUsualAnswer);
@@ -149,6 +150,12 @@ Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& 
   unrenewed_since_ = later == asked_.end() ? Time::Never() : later->second.asked_at;
   has_renewed_ = true;
   return Finding::kRenewed;
+}
+
+void Freshness::FeedArrived() {
+  if (asked_.empty() || link_has_backlog_) return;
+  const Time left_upstream = asked_.begin()->second.asked_at + last_waited_;
+  link_has_backlog_ = upstream_->HasQueued(store_.now() - left_upstream);
 }
 
 void Freshness::TakeCovered(const Copy& copy) {

@@ -38,6 +38,8 @@ class Freshness final : public server::FreshnessSource {
   Finding Answered(int64_t request, protocol::FreshnessOk&& answer);
   // Whether the upstream that has given this answer is fed by this replica.
   bool IsCycle(const protocol::FreshnessOk& answer) const;
+  // Bytes have come on the feed, ahead of the answers to the open questions.
+  void FeedArrived();
   // Takes the answers whose positions `copy` covers.
   void TakeCovered(const Copy& copy);
   // The copy was dropped.
@@ -65,7 +67,8 @@ class Freshness final : public server::FreshnessSource {
   Duration round_trip() const { return round_trip_.value_or(Duration()); }
   // Without the time that answers have waited for pages.
   Duration shortest_round_trip() const { return shortest_round_trip_; }
-  // Whether the last answer has waited for pages, or for other traffic on the link.
+  // Whether answers wait for pages, or for other traffic on the link. The next upstream may be
+  // behind the same link, so this holds until that has answered.
   bool link_has_backlog() const { return link_has_backlog_; }
   // What the upstream has last reported. The leader is empty unless freshness is renewed.
   uint32_t level() const { return level_; }
@@ -126,6 +129,7 @@ class Freshness final : public server::FreshnessSource {
   std::optional<Duration> round_trip_;
   Duration shortest_round_trip_;
   bool link_has_backlog_ = false;
+  Duration last_waited_;  // at the upstream
   Duration last_answer_time_;
   raft::DecayingMax answer_time_;
   Duration late_after_;

@@ -25,21 +25,21 @@ class Lag {
   // The verdict on the next feed comes sooner if it may be as slow as an earlier one.
   Lag ForNextFeed(bool was_slow) const {
     if (was_slow && is_fresh()) return Lag(0);
-    return Lag(IsDueToLink() ? kSecondsAfterSlowLink : kSeconds);
+    return Lag(was_slow || IsDueToLink() ? kSecondsAfterSlowLink : kSeconds);
   }
   // The copy is fresh.
   void AddFresh() {
     behind_.clear();
     lasting_seconds_ = 0;
     ++fresh_seconds_;
-    if (seconds_ > 0 || KeepsUp()) seconds_ = kSeconds;
+    if (!is_test() || KeepsUp()) seconds_ = kSeconds;
   }
   // The copy is too old, or a load has gained no key.
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
     if (behind_.size() <= seconds_) return;
-    const bool gains = seconds_ > 0 && Gains(behind_.front(), now);
+    const bool gains = !is_test() && Gains(behind_.front(), now);
     lasting_seconds_ = gains ? 0 : lasting_seconds_ + 1;
     if (gains) seconds_ = kSeconds;
     if (behind_.size() > kSeconds) behind_.pop_front();
@@ -51,6 +51,8 @@ class Lag {
   bool IsDueToLink() const {
     return (behind_.size() >= 3 || lasting_seconds_ > 0) && !behind_.back().upstream_lags;
   }
+  // Whether one sample that is behind is enough for a verdict.
+  bool is_test() const { return seconds_ == 0; }
   bool is_fresh() const { return fresh_seconds_ > 0; }
   bool KeepsUp() const { return fresh_seconds_ >= kSeconds; }
 

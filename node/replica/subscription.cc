@@ -123,6 +123,7 @@ bool Subscription::Handle(UpstreamReply& input) {
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
     const size_t bytes = server::AnswerBytes(reply.body);
     bytes_received_ += bytes;
+    freshness_.FeedArrived();
     credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
     Take(*page);
   } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
@@ -136,7 +137,9 @@ bool Subscription::Handle(UpstreamReply& input) {
 }
 
 void Subscription::Handle(const BytesArrived& bytes) {
-  if (bytes.connection == feed_) progress_at_ = store_.now();
+  if (bytes.connection != feed_) return;
+  progress_at_ = store_.now();
+  freshness_.FeedArrived();
 }
 
 void Subscription::Take(const protocol::FeedOk& page) {
@@ -253,8 +256,9 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
                      .upstream_lags = too_old_};
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
-  const Duration bound =
-      std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
+  Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
+  // The move itself has held up the feed.
+  if (lag_.is_test()) bound.us += freshness_.shortest_round_trip().us * 2;
   if (sample.age && *sample.age <= bound) {
     lag_.AddFresh();
   } else {

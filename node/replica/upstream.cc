@@ -106,9 +106,8 @@ void Upstream::MeasureIdleRoundTrip(Duration took) {
   idle_round_trip_ = std::min(took, Duration{idle_round_trip_.value_or(took).us + rise});
 }
 
-bool Upstream::HasQueued(Duration round_trip) {
-  MeasureIdleRoundTrip(round_trip);
-  return round_trip.us > idle_round_trip_->us * 5 / 4 + kJitter.us;
+bool Upstream::HasQueued(Duration took) const {
+  return idle_round_trip_ && took.us > idle_round_trip_->us * 5 / 4 + kJitter.us;
 }
 
 void Upstream::Ping(Lane lane, protocol::RequestBody request) {

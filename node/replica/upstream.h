@@ -68,9 +68,9 @@ class Upstream {
   bool IsQuiet() const { return port_.now() >= QuietAt(); }
   bool Hangs();
   Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
-  // Takes a measurement. Returns whether it is so much longer than those of the idle link that the
-  // reply must have waited in a queue.
-  bool HasQueued(Duration round_trip);
+  void MeasureIdleRoundTrip(Duration took);
+  // Whether a reply that takes this long must have waited in a queue.
+  bool HasQueued(Duration took) const;
 
   // Does nothing while a status is awaited.
   void AskStatus();
@@ -130,7 +130,6 @@ class Upstream {
   Connection& At(Lane lane) { return connections_[static_cast<size_t>(lane)]; }
   const Connection& At(Lane lane) const { return connections_[static_cast<size_t>(lane)]; }
   void Ping(Lane lane, protocol::RequestBody request);
-  void MeasureIdleRoundTrip(Duration took);
   void BeginRound(Lane lane, ClusterId cluster);
   Time QuietAt() const;
   void TakeCheck(const protocol::Reply& reply);

@@ -91,6 +91,20 @@ TEST_F(LaggingFeed, IsLeftAfterTenSecondsForTheBestUpstreamThatIsFresh) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
+TEST_F(LaggingFeed, IsKeptIfItCatchesUpDuringTheTrialOfAFallback) {
+  Start();
+  lagging_ = {"a"};
+  scripts_["b"].ignores = {kSubscribe};
+  Write(14);
+  const Sent trial = Last(kSubscribe);
+  ASSERT_EQ(trial.upstream, "b");
+  lagging_.clear();
+  scripts_.clear();
+  Write(2);
+  AnswerAsUsual(trial);
+  EXPECT_EQ(statistics().upstream_changes, 0);
+}
+
 TEST_F(LaggingFeed, IsKeptIfAllUpstreamsLag) {
   Start();
   lagging_ = {"a", "b"};

@@ -80,6 +80,16 @@ TEST_F(ThrottledReads, AreForwardedWhenTheBacklogHasEnded) {
   EXPECT_EQ(AnswerForwarded(), 19);
 }
 
+TEST_F(ThrottledReads, GetASmallShareAsSoonAsPagesHoldUpAnAnswer) {
+  upstream_index_ = 100;
+  scripts_["a"].ignores = {kQuestion};
+  Advance(400);
+  Push("y");
+  SendMany(20, Get("long"), At(100));
+  Advance(110);
+  EXPECT_EQ(AnswerForwarded(), 1);
+}
+
 TEST_F(ThrottledReads, AreNotThoseThatAreShortOrWhoseClientChose) {
   FillLink();
   SendMany(20, Get("long"));
