@@ -50,6 +50,8 @@ sh_test(
     data = SHARED + glob([
         "1d17fce3/*.tar.xz",
         "3293cd5b/*.tar.xz",
+        "426d0031/*.tar.xz",
+        "426d0031/transcripts/*.jsonl",
         "ab4b5c65/*.tar.xz",
         "b30c5f9d/*.tar.xz",
     ]) + [
@@ -104,6 +106,7 @@ sh_test(
     data = SHARED + glob([
         "*/*.yaml",
         "*/chart.txt",
+        "*/secrets.json",
     ]) + [
         "chart.py",
         "chart_test.py",
@@ -126,6 +129,7 @@ sh_test(
         ],
         data = SHARED + glob([
             "1d17fce3/*",
+            "426d0031/*",
             "ab4b5c65/*",
             "b30c5f9d/*",
             "*_lock.*",
@@ -138,11 +142,13 @@ sh_test(
             "//clients:files",
             "//packaging:server_files",
         ],
-        tags = ["external"],
+        # `tools/test` by itself does not install Fastify.
+        tags = ["external"] + (["long"] if framework == "fastify" else []),
     )
     for language, framework in [
         ("Python", "django"),
         ("JavaScript", "express"),
+        ("Fastify", "fastify"),
     ]
 ]
 
@@ -169,5 +175,6 @@ sh_test(
         ("rolling_1d17fce3_test", "1d17fce3"),
         ("rolling_ab4b5c65_test", "ab4b5c65"),
         ("rolling_b30c5f9d_test", "b30c5f9d"),
+        ("rolling_426d0031_test", "426d0031"),
     ]
 ]

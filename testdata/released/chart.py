@@ -5,6 +5,7 @@ import re
 import shutil
 import sys
 from pathlib import Path
+from typing import Any
 
 from offered import Facts
 
@@ -33,3 +34,12 @@ def objects(release: str, folder: Path, reuse_values: bool = False) -> Facts:
                    *(f"{field}={json.dumps(one['spec'].get(field), sort_keys=True, separators=(',', ':'))}"
                      for field in IMMUTABLE.get(one["kind"], ()))]
             for name, one in helm.parse(rendered.stdout).items()}
+
+
+def generated_secrets(installed: dict[str, Any]) -> dict[str, Any]:
+    """The Secrets of an upgrade that finds these, or of an installation if there are none."""
+    values = f"secretPrefix=,accessTokens.shop=write:shop/,bootstrapUntil={helm.PAST if installed else helm.in_hours(1)}"
+    volume = {"PersistentVolumeClaim/data-tidemark-0": {"metadata": {"name": "data-tidemark-0"}}} if installed else {}
+    with helm.api_server({"Namespace/default": {}, **volume, **installed}) as flags:
+        rendered = helm.render(values, *flags, *(["--is-upgrade"] if installed else []))
+    return {name: one for name, one in rendered.items() if one["kind"] == "Secret"}

@@ -79,5 +79,9 @@ class FeedWithDeltasAndReports(Feed):
     transcript = HERE / "b30c5f9d/feed.jsonl"
 
 
+class FeedWithSignOffs(Feed):
+    transcript = HERE / "426d0031/feed.jsonl"
+
+
 if __name__ == "__main__":
     unittest.main()

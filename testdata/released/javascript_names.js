@@ -16,10 +16,11 @@ function membersOf(object) {
 }
 
 const names = {};
-for (const entry of ["", "/express", "/openfeature", "-server"]) {
+for (const entry of ["", "/express", "/fastify", "/next", "/openfeature", "/web", "-server"]) {
   const exported = require(entry === "-server" ? SERVER : `../../clients/js${entry}`);
   for (const [name, value] of Object.entries(exported)) {
-    const bases = Object.keys(exported).filter((base) => exported[base].prototype && value.prototype instanceof exported[base]);
+    const bases = Object.keys(exported)
+      .filter((base) => base !== name && exported[base].prototype && value.prototype instanceof exported[base]);
     names[`tidemark${entry} ${name}`] = [typeof value, ...bases.map((base) => `is:${base}`), ...membersOf(value.prototype)];
   }
 }

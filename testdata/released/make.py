@@ -7,19 +7,20 @@ its `token`. From 1d17fce3 on, the packages in this tree must be those of the re
 `clients/testing/run` stands in place of `python3 -B`.
 """
 
+import functools
 import json
 import shutil
 import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
 import offered
 from nodes import Body, Cluster, Piped, Served, wait_for
-from packages import SITES, run_script, visit
+from packages import run_script, visit
 
 THREE = ["n1", "n2", "n3"]
 SNAPSHOTS = ("--snapshot-log-bytes", "65536")
@@ -284,13 +285,13 @@ def restored_single(programs: Path, folder: Path) -> Body:
     return known
 
 
-def web_sessions(programs: Path, folder: Path) -> Body:
+def web_sessions(programs: Path, folder: Path, sites: Iterable[str] = ("django", "express")) -> Body:
     session = {"user": "ada", "theme": "dark", "cart": [{"item": "ü😀", "count": 2}, None, 1.5]}
     known = {}
     with Served(programs / "node", folder, ["n1"], http=True) as cluster:
         cluster.start_all("--bootstrap")
         cluster.call("n1", type="read", key="first")
-        for site in SITES:
+        for site in sites:
             cookies: dict[str, str] = {}
             visit(site, cluster.address("n1", "http"), cookies, session)
             known[site] = {"cookies": cookies, "session": session}
@@ -348,6 +349,13 @@ def backup_folder(programs: Path, folder: Path) -> Body:
     return {"files": files}
 
 
+def dumped_backup(programs: Path, folder: Path) -> Body:
+    """Adds the keys of the backup, as `node dump --export` prints them, to versioned_single."""
+    known = versioned_single(programs, folder)
+    (folder / "dump.jsonl").write_bytes(subprocess.check_output([programs / "node", "dump", "backup", "--export"], cwd=folder))
+    return known
+
+
 def chart_objects(release: str, folder: Path) -> offered.Facts:
     import chart  # Only releases with a chart need helm.
 
@@ -370,6 +378,8 @@ def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings
 
 
 LISTINGS: dict[str, Listings] = {
+    "426d0031": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_6),
+                 "chart": lambda _, folder: chart_objects("426d0031", folder)},
     "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
                  "chart": lambda _, folder: chart_objects("b30c5f9d", folder)},
     "ab4b5c65": listings_with_replicas(offered.REQUESTS_OF_0_4, offered.COMMANDS_OF_0_4),
@@ -385,6 +395,8 @@ LISTINGS: dict[str, Listings] = {
 SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
                   "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
+    "426d0031": {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_folder,
+                 "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))},
     "b30c5f9d": {**SAMPLES_OF_0_4, "backups": backup_folder},
     "ab4b5c65": SAMPLES_OF_0_4,
     "1d17fce3": {"single": versioned_single, "cluster": versioned_cluster,

@@ -82,6 +82,10 @@ COMMANDS_OF_0_5 = [
     *COMMANDS_OF_0_4, "replicas", "members add n1 127.0.0.1:1 --if-missing",
     "backup folder --keep 2 --metrics-file backup.prom --fail-on-foreign",
 ]
+COMMANDS_OF_0_6 = [
+    *COMMANDS_OF_0_5, "limit 2GiB", "limit 1.5GB", "write e 1 --ttl 1h30m", "get e --max-wait 1.5s", "delete --help",
+    "lock job --ttl 1h --conflict-exit-code 9 -- true", "backup s3://bucket/file", "quit",
+]
 
 
 def save(facts: Facts, path: Path) -> None:

@@ -28,7 +28,7 @@ class Offered(InFolder):
         self.expect_all("replica_metrics.txt", offered.metrics(NODE, self.folder, at_replica=True))
 
     def test_commands_of_the_client(self):
-        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_5))
+        self.expect_all("commands.txt", offered.commands(NODE, CLIENT, self.folder, offered.COMMANDS_OF_0_6))
 
     def test_a_missing_name_or_fact_would_be_noticed(self):
         self.assertEqual(offered.dropped({"kept": ["a"], "changed": ["a", "b"], "gone": ["a"]},

@@ -11,11 +11,11 @@ from nodes import Body
 
 HERE = Path(__file__).absolute().parent
 PYTHON_PACKAGES = "clients/python", "packaging/server/python"
-SITES = {"django": "django_site.py", "express": "express_site.js"}
+SITES = {"django": "django_site.py", "express": "express_site.js", "fastify": "fastify_site.js"}
 
 
 def run_script(name: str, *arguments: str) -> Body:
-    """Returns the JSON that the script prints. clients/testing/run makes Django and Express available."""
+    """Returns the JSON that the script prints. clients/testing/run makes the frameworks available."""
     program = [sys.executable, "-B"] if name.endswith(".py") else ["node"]
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(str(HERE.parents[1] / one) for one in PYTHON_PACKAGES)}
     return json.loads(subprocess.check_output([*program, HERE / name, *arguments], env=environment))

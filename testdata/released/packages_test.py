@@ -1,17 +1,18 @@
 """Today's Python and JavaScript packages have the names of the releases, and use their web sessions and locks."""
 
 import unittest
+import urllib.parse
 
 import offered
 from nodes import Served
-from packages import run_script, visit
+from packages import SITES, run_script, visit
 from samples import HERE, NODE, InFolder
 
 
 class Package(InFolder):
     def expect_names(self, listing, script):
         today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65", "b30c5f9d":
+        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031":
             released = offered.load(HERE / release / listing)
             self.assertGreater(len(released), 10)
             self.assertEqual(offered.dropped(released, today), {})
@@ -32,8 +33,8 @@ class Package(InFolder):
         with Served(NODE, self.folder, ["n1"], http=True) as cluster:
             cluster.start_all()
             endpoint = cluster.address("n1", "http")
-            # The two packages accept each other's cookie.
-            for cookie in (known[one]["cookies"]["tidemark"] for one in ("django", "express")):
+            # The packages accept each other's cookie.
+            for cookie in (known[one]["cookies"]["tidemark"] for one in SITES if one in known):
                 found = visit(site, endpoint, cookies | {"tidemark": cookie}, {})
                 self.assertEqual((found["session"], found["token"]), (session, cookie.partition(".")[0]))
             visit(site, endpoint, cookies, {"theme": "light", "new": 1})
@@ -62,6 +63,12 @@ class Python(Package):
     def test_a_lock_excludes_one_of_0_5(self):
         self.expect_same_lock_keys("b30c5f9d", "python_lock.py")
 
+    def test_django_sessions_of_0_6(self):
+        self.expect_sessions("426d0031", "django")
+
+    def test_a_lock_excludes_one_of_0_6(self):
+        self.expect_same_lock_keys("426d0031", "python_lock.py")
+
 
 class JavaScript(Package):
     def test_names(self):
@@ -81,6 +88,24 @@ class JavaScript(Package):
 
     def test_a_lock_excludes_one_of_0_5(self):
         self.expect_same_lock_keys("b30c5f9d", "javascript_lock.js")
+
+    def test_express_sessions_of_0_6(self):
+        self.expect_sessions("426d0031", "express")
+
+    def test_a_cookie_that_next_js_has_percent_encoded(self):
+        cookie = self.unpack("426d0031/web")["express"]["cookies"]["tidemark"]
+        with Served(NODE, self.folder, ["n1"], http=True) as cluster:
+            cluster.start_all()
+            found = visit("express", cluster.address("n1", "http"), {"tidemark": urllib.parse.quote(cookie, safe="")}, {})
+        self.assertEqual(found["token"], cookie.partition(".")[0])
+
+    def test_a_lock_excludes_one_of_0_6(self):
+        self.expect_same_lock_keys("426d0031", "javascript_lock.js")
+
+
+class Fastify(Package):
+    def test_sessions_of_0_6(self):
+        self.expect_sessions("426d0031", "fastify")
 
 
 if __name__ == "__main__":

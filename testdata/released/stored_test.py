@@ -5,7 +5,7 @@ import unittest
 
 import offered
 from nodes import Piped, Served, wait_for
-from samples import CLIENT, EXAMPLE, HARNESS, NODE, THREE, InFolder
+from samples import CLIENT, EXAMPLE, HARNESS, HERE, NODE, THREE, InFolder
 
 
 def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
@@ -93,6 +93,12 @@ class Directories(InFolder):
     def test_of_a_cluster_of_0_5(self):
         self.expect_versions_and_lifetimes("b30c5f9d/cluster", THREE)
 
+    def test_of_a_single_node_of_0_6(self):
+        self.expect_versions_and_lifetimes("426d0031/single", ["n1"])
+
+    def test_of_a_cluster_of_0_6(self):
+        self.expect_versions_and_lifetimes("426d0031/cluster", THREE)
+
     def test_of_a_single_node_with_versions_and_lifetimes(self):
         self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
 
@@ -132,11 +138,14 @@ class Backups(InFolder):
         self.expect_restored(self.unpack(f"{self.release}/restored"))
 
     def test_an_export_is_imported(self):
+        self.expect_imported("export.jsonl")
+
+    def expect_imported(self, file):
         known = self.unpack(f"{self.release}/single")
         self.data.rename(self.folder / "gone")
         with Served(NODE, self.folder, ["n1"]) as cluster:
             cluster.start_all("--bootstrap")
-            self.run_program(CLIENT, "--connect", cluster.address("n1"), "import", "export.jsonl")
+            self.run_program(CLIENT, "--connect", cluster.address("n1"), "import", file)
             expect_items(self, cluster, "n1", known, fields=["key", "value"])
 
 
@@ -166,7 +175,31 @@ class BackupsWithFolders(Backups):
         self.assertEqual((len(released), offered.dropped(released, today)), (3, {}))
 
 
+class BackupsOf06(BackupsWithFolders):
+    release = "426d0031"
+
+    def test_the_dump_of_a_backup_is_imported(self):
+        self.expect_imported("dump.jsonl")
+
+
+class Transcripts(InFolder):
+    def test_with_roles_checks_and_held_messages(self):
+        transcripts = sorted(HERE.glob("426d0031/transcripts/*.jsonl"))
+        self.assertIn("9 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+
+
 class Recordings(InFolder):
+    def test_of_a_single_node_of_0_6(self):
+        self.unpack("426d0031/single")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_node_whose_replica_signs_off(self):
+        self.unpack("426d0031/feeding")
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_cluster_of_0_6(self):
+        self.expect_cluster("426d0031/cluster")
+
     def test_of_a_single_node_of_0_5(self):
         self.unpack("b30c5f9d/single")
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
@@ -260,6 +293,10 @@ class RightsAndLocks(InFolder):
 
 class RightsAndLocksOf05(RightsAndLocks):
     release = "b30c5f9d"
+
+
+class RightsAndLocksOf06(RightsAndLocks):
+    release = "426d0031"
 
 
 if __name__ == "__main__":
