@@ -171,6 +171,7 @@ bundled_library(
         "terminal/signals.h",
         "terminal/terminal_input.h",
         "waiting_caller.h",
+        "window.h",
     ],
     deps = [
         ":language",
@@ -189,9 +190,11 @@ bundled_library(
     name = "shell",
     srcs = [
         "backup/check.cc",
+        "backup/further_pieces.cc",
         "backup/rotation.cc",
         "backup/shell_backup.cc",
         "cluster_control.cc",
+        "commands/roll_call.cc",
         "commands/shell.cc",
         "commands/shell_cluster.cc",
         "commands/shell_health.cc",
@@ -223,8 +226,10 @@ bundled_library(
     ],
     hdrs = [
         "backup/check.h",
+        "backup/further_pieces.h",
         "backup/rotation.h",
         "cluster_control.h",
+        "commands/roll_call.h",
         "commands/shell.h",
         "conversation.h",
         "default_port.h",
@@ -314,6 +319,7 @@ sh_test(
         "//cluster:loopback.py",
     ] + (["//clients:files"] if name == "lock_test" else []),
 ) for name in [
+    "distance_test",
     "files_test",
     "lock_test",
     "newcomer_test",

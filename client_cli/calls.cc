@@ -1,6 +1,7 @@
 #include "client_cli/calls.h"
 
 #include <algorithm>
+#include <variant>
 
 namespace tidemark::cli {
 
@@ -26,6 +27,11 @@ void Calls::Cancel(uint64_t call) {
   CarryOut();
 }
 
+Time Calls::ConnectedAt(size_t endpoint) const {
+  const auto found = connected_at_.find(endpoint);
+  return found == connected_at_.end() ? Time::Never() : found->second;
+}
+
 std::optional<client::CallResult> Calls::TakeResult(uint64_t call) {
   auto result = results_.extract(call);
   if (result.empty()) return std::nullopt;
@@ -37,6 +43,9 @@ Time Calls::NextDue() const { return std::min(nodes_->NextDue(), core_.NextTime(
 bool Calls::Work() {
   const std::vector<client::Event> events = nodes_->TakeEvents();
   for (const client::Event& event : events) {
+    if (const auto* const made = std::get_if<client::Connected>(&event)) {
+      connected_at_[made->endpoint] = Now();
+    }
     core_.Handle(event, Now());
     CarryOut();
   }
@@ -49,7 +58,10 @@ bool Calls::Work() {
 void Calls::CarryOut() {
   client::ClientCore::Output output = core_.TakeOutput();
   for (const size_t endpoint : output.to_disconnect) nodes_->Disconnect(endpoint);
-  for (const size_t endpoint : output.to_connect) nodes_->Connect(endpoint);
+  for (const size_t endpoint : output.to_connect) {
+    connected_at_.erase(endpoint);
+    nodes_->Connect(endpoint);
+  }
   if (!output.messages.empty()) nodes_->Send(std::move(output.messages));
   for (client::CallResult& result : output.results) {
     results_.emplace(result.call, std::move(result));

@@ -27,6 +27,8 @@ class Calls final : public Background {
   std::vector<uint64_t> StartAll(std::vector<client::Call> calls);
   void Cancel(uint64_t call);
   bool HasEnded(uint64_t call) const { return results_.contains(call); }
+  // Returns Time::Never() while a connection is being made.
+  Time ConnectedAt(size_t endpoint) const;
   // Returns nullopt as long as the call is in progress. Each result is returned once.
   std::optional<client::CallResult> TakeResult(uint64_t call);
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
@@ -45,6 +47,7 @@ class Calls final : public Background {
   client::ClientCore core_;
   std::map<uint64_t, client::CallResult> results_;
   std::vector<client::LateReply> late_replies_;
+  std::map<size_t, Time> connected_at_;
 };
 
 }  // namespace tidemark::cli

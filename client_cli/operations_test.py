@@ -49,9 +49,9 @@ class Commands(Served):
         self.client("txn", '[["delete", "n", 1]]', status=2)
 
     def test_delete_prefix(self):
-        self.client("import", given=lines_of({"key": key, "value": 1} for key in ["b", *(f"a/{i}" for i in range(2001))]))
+        self.client("import", given=lines_of({"key": key, "value": 1} for key in ["b", *(f"a/{i}" for i in range(10_001))]))
         self.client("delete-prefix", "", status=2)
-        self.assertEqual(self.client("delete-prefix", "a/"), "2001\n")
+        self.assertEqual(self.client("delete-prefix", "a/"), "10001\n")
         self.assertEqual(json.loads(self.client("delete-prefix", "a/", "--json")), {"type": "delete_prefix_ok", "count": 0})
         self.assertEqual(self.client("keys"), '"b"\n')
 

@@ -9,20 +9,20 @@ constexpr Duration kSlow = Duration::Millis(1000);
 }  // namespace
 
 client::CallResult WaitingCaller::Await(uint64_t call) {
-  const bool reports = on_slow_ != nullptr && !reporting_slow_;
+  const bool reports = on_slow_ != nullptr && !slow_call_;
   Time slow_at = reports ? Now() + kSlow : Time::Never();
   while (true) {
     if (std::optional<client::CallResult> result = calls_->TakeResult(call)) {
       return *std::move(result);
     }
-    if (!reporting_slow_ && std::exchange(interrupted_, false)) {
+    if (slow_call_ ? HasEnded(*slow_call_) : std::exchange(interrupted_, false)) {
       calls_->Cancel(call);
       continue;
     }
     switch (pump_->Wait(-1, slow_at)) {
       case Pump::Woken::kInterrupted:
       case Pump::Woken::kEnding:
-        interrupted_ = reporting_slow_;
+        interrupted_ = slow_call_.has_value();
         calls_->Cancel(call);
         break;
       case Pump::Woken::kDeadline:
@@ -35,6 +35,30 @@ client::CallResult WaitingCaller::Await(uint64_t call) {
         break;
     }
   }
+}
+
+bool WaitingCaller::WaitForEnd(uint64_t call, const Limit& limit) {
+  calls_->Work();  // the answer may be here already, although the limit has passed
+  while (!HasEnded(call) && Now() < limit()) {
+    const Pump::Woken woken = pump_->Wait(-1, limit());
+    if (woken == Pump::Woken::kInterrupted || woken == Pump::Woken::kEnding) return false;
+  }
+  return true;
+}
+
+client::CallResult WaitingCaller::AwaitUntil(uint64_t call, const Limit& limit) {
+  const bool interrupted = !WaitForEnd(call, limit);
+  const bool times_out = !interrupted && !HasEnded(call);
+  calls_->Cancel(call);
+  client::CallResult result = Await(call);
+  if (times_out) result.attempts.cancelled = false;
+  return result;
+}
+
+bool WaitingCaller::IsStillSlowAt(Time time) {
+  const uint64_t call = slow_call_.value();
+  interrupted_ = interrupted_ || !WaitForEnd(call, [time] { return time; });
+  return !interrupted_ && !HasEnded(call);
 }
 
 bool WaitingCaller::WaitFor(int fd, Time time) {
@@ -54,9 +78,9 @@ bool WaitingCaller::WaitFor(int fd, Time time) {
 }
 
 void WaitingCaller::ReportSlow(uint64_t call) {
-  reporting_slow_ = true;
+  slow_call_ = call;
   on_slow_(calls_->core().AwaitedBy(call));
-  reporting_slow_ = false;
+  slow_call_.reset();
 }
 
 }  // namespace tidemark::cli

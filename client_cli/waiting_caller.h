@@ -21,10 +21,13 @@ class WaitingCaller final : public Caller {
 
   // Sets a callback that is called once for each call that takes longer than a second, with the
   // endpoints that it is waiting for. It is called from within Await, and may itself carry out
-  // calls.
+  // calls. These are cancelled when the slow call ends.
   void set_on_slow(std::function<void(const std::vector<size_t>& endpoints)> on_slow) {
     on_slow_ = std::move(on_slow);
   }
+
+  // For that callback: waits up to this time, and returns whether the slow call is still awaited.
+  bool IsStillSlowAt(Time time);
 
   // There is one more node from now on.
   void AddNode() { calls_->AddNode(); }
@@ -38,6 +41,15 @@ class WaitingCaller final : public Caller {
     return calls_->StartAll(std::move(calls));
   }
   bool HasEnded(uint64_t call) const { return calls_->HasEnded(call); }
+  Time ConnectedAt(size_t endpoint) const { return calls_->ConnectedAt(endpoint); }
+
+  // Returns a time, which may change with each event.
+  using Limit = std::function<Time()>;
+  // Waits until the call has ended, but not beyond `limit`. Returns false if the user interrupts.
+  // The call must still be awaited.
+  bool WaitForEnd(uint64_t call, const Limit& limit);
+  // Like Await, but the call times out at `limit`, and is not reported as slow.
+  client::CallResult AwaitUntil(uint64_t call, const Limit& limit);
 
   // Ends a call now. It must still be awaited.
   void Cancel(uint64_t call) { calls_->Cancel(call); }
@@ -60,7 +72,7 @@ class WaitingCaller final : public Caller {
   Calls* const calls_;
   Pump* const pump_;
   std::function<void(const std::vector<size_t>& endpoints)> on_slow_;
-  bool reporting_slow_ = false;
+  std::optional<uint64_t> slow_call_;  // while on_slow_ runs
   // A signal came while on_slow_ ran. It ends the wait from which on_slow_ was called.
   bool interrupted_ = false;
 };

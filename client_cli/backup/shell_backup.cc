@@ -10,6 +10,7 @@
 
 #include "client/request_text.h"
 #include "client_cli/backup/check.h"
+#include "client_cli/backup/further_pieces.h"
 #include "client_cli/backup/rotation.h"
 #include "client_cli/commands/shell.h"
 #include "client_cli/output/progress_bar.h"
@@ -111,22 +112,26 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
     return std::nullopt;
   }
   protocol::BackupPieces pieces;
-  std::optional<size_t> source;
+  const auto fetch_first = [&] {
+    client::Call call = PlannedRead({.body = protocol::RequestText(pieces.request())},
+                                    options_.change_timeout.value_or(kSnapshotTimeout));
+    call.plan.attempt_timeout = options_.timeout;
+    call.level = 2;  // passes over nodes of earlier releases
+    return RunAtMember(std::move(call));
+  };
+  std::optional<FurtherPieces> further;
   std::optional<ProgressBar> bar;
   protocol::BackupOk last;
   while (file.status().ok() && !pieces.complete()) {
-    client::Call call{.body = protocol::RequestText(pieces.request())};
-    if (source) {
-      // Only that node has the file. A piece can be asked for again if the connection breaks.
-      call.plan = caller_->PlanFor({*source}, options_.timeout);
-      call.plan.repeat = true;
-    } else {
-      call = PlannedRead(std::move(call), options_.change_timeout.value_or(kSnapshotTimeout));
-      call.plan.attempt_timeout = options_.timeout;
-      call.level = 2;  // passes over nodes of earlier releases
+    // If the file is slower than the link, no piece has to be waited for.
+    if (further && !caller_->PauseUntil(caller_->Now())) {
+      bar.reset();
+      ReportFailure("interrupted", Concat("interrupted; ", kNoBackup), std::nullopt);
+      out_.RaiseExitStatus(kFailed);
+      return std::nullopt;
     }
     const client::AttemptsResult attempts =
-        source ? caller_->Run(std::move(call)).attempts : RunAtMember(std::move(call));
+        further ? further->Fetch(pieces.request()) : fetch_first();
     const auto* const piece = ReplyAs<protocol::BackupOk>(attempts);
     if (piece == nullptr) {
       bar.reset();
@@ -152,10 +157,13 @@ std::optional<protocol::BackupOk> Shell::DownloadBackup(const std::string& path,
       return std::nullopt;
     }
     file.Write(*bytes);
-    if (!source) bar.emplace(options_.watched, piece->bytes);
+    if (!further) {
+      bar.emplace(options_.watched, piece->bytes);
+      further.emplace(caller_, attempts.reply->endpoint, piece->bytes, bytes->size(),
+                      options_.timeout);
+    }
     bar->Show(pieces.request().offset, Concat(pieces.request().offset >> 20, " MiB"),
               caller_->Now());
-    source = attempts.reply->endpoint;
     last = {piece->covers, piece->bytes};
   }
   bar.reset();

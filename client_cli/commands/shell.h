@@ -22,6 +22,7 @@
 #include "client_cli/commands/line.h"
 #include "client_cli/commands/members_wait.h"
 #include "client_cli/commands/read_ahead.h"
+#include "client_cli/commands/roll_call.h"
 #include "client_cli/exit_status.h"
 #include "client_cli/output/health.h"
 #include "client_cli/output/printer.h"
@@ -96,13 +97,6 @@ class Shell final : public Host, private Reporter {
   using PageHandler = std::function<bool(const Page& page, client::Scan* next)>;
   // What commands have written to stdout, beside the printer's lines.
   enum class Streamed { kNothing, kText, kBackup };
-  // What all endpoints have answered.
-  struct Round {
-    std::vector<Probe> probes;
-    std::vector<client::AttemptsResult> answers;  // of each probe, to the round's request
-    bool reached = false;                         // one at least
-    bool interrupted = false;
-  };
 
   bool Execute(const Line& line);
   void Refuse(const Line& line);
@@ -215,11 +209,9 @@ class Shell final : public Host, private Reporter {
   void RefuseStdout();
 
   // Sends `request` to all endpoints, and to the members that are not among them.
-  Round AskMembers(const std::string& request, Duration default_time);
-  // `request` may be empty.
-  Round AskAll(Time deadline, const std::string& request);
-  // Adds endpoints for the members that have none.
-  void ReachMembers(const std::vector<Probe>& probes, Time deadline);
+  Round AskMembers(const std::string& request);
+  // Asks the endpoints for the names of their nodes, which far ones have not told at the start.
+  void LearnNames();
   // Returns a row for each member that has none. `rows` are those of all endpoints.
   std::vector<NodeStatus> OtherMembers(const std::vector<NodeStatus>& rows);
 
@@ -227,7 +219,8 @@ class Shell final : public Host, private Reporter {
   void PrintSession(std::string_view first = "", Printer::Members more = {});
 
   void ReportSlow(const std::vector<size_t>& endpoints);
-  std::string WhatItWaitsFor(size_t endpoint);
+  // `attempts` are those to get the endpoint's status.
+  std::string WhatItWaitsFor(const client::AttemptsResult& attempts);
 
   bool IsReadReplica(size_t endpoint);
   // For an administrative request. Passes over the read replicas, which refuse it.

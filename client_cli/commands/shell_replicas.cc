@@ -41,7 +41,7 @@ std::vector<Probe> MembersWithoutReports(const std::vector<Probe>& probes) {
 }  // namespace
 
 void Shell::Do(const ShowReplicas& /*replicas*/) {
-  Round round = AskMembers(R"({"type": "feed", "kind": "replicas"})", Duration::Millis(4'000));
+  Round round = AskMembers(R"({"type": "feed", "kind": "replicas"})");
   if (round.interrupted) return out_.Fail("interrupted", "interrupted");
   std::vector<Probe>& probes = round.probes;
   std::vector<protocol::ReplicaReport> reports;

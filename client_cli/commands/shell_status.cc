@@ -93,22 +93,33 @@ void Shell::UpdateWiped() {
 
 void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
   if (expects_silence_) return;
+  // To connect, with TLS and an access token, and to answer, a far node needs four round trips.
+  const Duration timeout = Duration::Millis(!caller_->is_remote() ? 200
+                                            : options_.has_prompt ? 1'200
+                                                                  : 3'500);
+  const Time begun_at = caller_->Now() - Duration::Millis(1'000);
   for (const size_t endpoint : endpoints) {
-    const std::string why = WhatItWaitsFor(endpoint);  // nodes() may grow meanwhile
-    const std::string text =
-        Concat(out_.Where(), nodes()[endpoint], " has not answered for a second: ", why,
-               options_.terminal ? "; still waiting (Ctrl-C gives up)" : "; still waiting");
-    out_.PrintNote(text);
+    std::string why;
+    Time due = caller_->Now();
+    if (probing_ || delivery_.has_plain_nodes()) {
+      why = "it may be waiting for other nodes" + cluster_->WhatIsWrong();
+    } else {
+      const client::AttemptsResult status =
+          caller_->Run(StatusCall(endpoint, *caller_, timeout)).attempts;
+      // At a distance, a first write takes eight round trips although nothing is wrong.
+      if (status.reply && caller_->is_remote()) due = due + status.took * 8;
+      why = WhatItWaitsFor(status);
+    }
+    if (!caller_->IsStillSlowAt(due)) return;
+    const int64_t seconds = (caller_->Now() - begun_at).ToMillis() / 1'000;
+    out_.PrintNote(Concat(
+        out_.Where(), nodes()[endpoint], " has not answered for ",
+        seconds < 2 || !caller_->is_remote() ? "a second" : Concat(seconds, " seconds"), ": ", why,
+        options_.terminal ? "; still waiting (Ctrl-C gives up)" : "; still waiting"));
   }
 }
 
-std::string Shell::WhatItWaitsFor(size_t endpoint) {
-  if (probing_ || delivery_.has_plain_nodes()) {
-    return "it may be waiting for other nodes" + cluster_->WhatIsWrong();
-  }
-  constexpr Duration kTimeout = Duration::Millis(200);
-  const client::AttemptsResult attempts =
-      caller_->Run(StatusCall(endpoint, *caller_, kTimeout)).attempts;
+std::string Shell::WhatItWaitsFor(const client::AttemptsResult& attempts) {
   if (!attempts.reply) {
     return ReasonOf(attempts) == "no_answer"
                ? "it answers no other request either, so it hangs or is very busy"

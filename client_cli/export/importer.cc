@@ -24,6 +24,8 @@ constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 constexpr size_t kMaxBatchKeys = 5'000;  // with their lifetimes, all that a txn may have
 constexpr size_t kMinBatchBytes = 4'096;
 constexpr Duration kMaxCollecting = Duration::Millis(100);
+// If a transaction takes less, a second one would only make the node's other clients wait longer.
+constexpr Duration kLongLink = Duration::Millis(150);
 
 }  // namespace
 
@@ -44,7 +46,7 @@ void Importer::Take(const KeyText& object) {
   // Large values gain more from being under way together than from sharing a transaction.
   if (bytes > max_batch_bytes_ / 4) {
     SendBatch();
-    AwaitBatch();
+    AwaitBatches();
     return StartWrite(last_, *std::move(write));
   }
   if (collected_.empty()) collected_since_ = caller_->Now();
@@ -64,7 +66,7 @@ void Importer::Stop(std::string reason, std::string why) {
 
 void Importer::Finish() {
   SendBatch();
-  AwaitBatch();
+  AwaitBatches();
   AwaitWrites();
 }
 
@@ -72,40 +74,51 @@ void Importer::Finish() {
 
 void Importer::SendBatch() {
   if (collected_.empty()) return;
-  AwaitBatch();
-  AwaitWrites();
-  if (!failed()) {
-    std::swap(sent_, collected_);
-    client::Call call = sent_.ToCall(session_);
-    call.plan = Plan();
-    // A cluster that is being upgraded would refuse it until the time is over.
-    if (sent_.has_lifetimes() && !has_set_lifetimes_) call.plan.repeat = false;
-    batch_call_ = caller_->Start(std::move(call));
+  // Transactions that are under way together have no order, and the last object of a key must win.
+  const auto conflicts = [this](const SentBatch& one) {
+    return one.keys.SharesAKeyWith(collected_);
+  };
+  while (sent_.size() >= window_.size() || std::ranges::any_of(sent_, conflicts)) {
+    AwaitOldestBatch();
   }
-  collected_.Clear();
+  AwaitWrites();
+  KeyBatch keys = std::exchange(collected_, {});
+  if (failed()) return;
+  client::Call call = keys.ToCall(session_);
+  call.plan = Plan();
+  // A cluster that is being upgraded would refuse it until the time is over.
+  const bool is_trial = keys.has_lifetimes() && !has_set_lifetimes_;
+  if (is_trial) call.plan.repeat = false;
+  sent_.push_back({caller_->Start(std::move(call)), std::move(keys), is_trial, sent_.size() + 1});
 }
 
-void Importer::AwaitBatch() {
-  if (sent_.empty()) return;
-  const client::CallResult result = caller_->Await(batch_call_);
+void Importer::AwaitBatches() {
+  while (!sent_.empty()) AwaitOldestBatch();
+}
+
+void Importer::AwaitOldestBatch() {
+  const SentBatch oldest = std::move(sent_.front());
+  sent_.pop_front();
+  const KeyBatch& keys = oldest.keys;
+  const client::CallResult result = caller_->Await(oldest.call);
   const client::AttemptsResult& attempts = result.attempts;
   const client::WriteResult written = client::ToWriteResult(result, words_);
   const bool unknown = std::holds_alternative<client::Unsettled>(written);
-  const bool may_pass_singly =
-      attempts.decided || (sent_.has_lifetimes() && !has_set_lifetimes_ && !attempts.cancelled);
+  const bool may_pass_singly = attempts.decided || (oldest.is_trial && !attempts.cancelled);
   if (std::holds_alternative<client::WriteOk>(written)) {
-    has_set_lifetimes_ |= sent_.has_lifetimes();
-    Succeed(sent_.place(0), attempts.reply->endpoint, sent_.size());
+    has_set_lifetimes_ |= keys.has_lifetimes();
+    if (attempts.took >= kLongLink) window_.OnAnswer(attempts.took, oldest.in_flight);
+    Succeed(keys.place(0), attempts.reply->endpoint, keys.size());
   } else if (unknown || !may_pass_singly) {
-    if (unknown) unknown_ += sent_.size();
-    FailWrite(sent_.place(0), attempts);
+    if (unknown) unknown_ += keys.size();
+    FailWrite(keys.place(0), attempts);
   } else if (failed()) {
-    Fail({sent_.place(0), failure_.reason, failure_.text});  // nothing more is sent after Stop
+    Fail({keys.place(0), failure_.reason, failure_.text});  // nothing more is sent after Stop
   } else {
     LearnFrom(attempts);
-    for (size_t i = 0; i < sent_.size(); ++i) StartWrite(sent_.place(i), sent_.write(i));
+    for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.place(i), keys.write(i));
+    AwaitWrites();  // whether later keys count as imported after a failure depends on these
   }
-  sent_.Clear();
 }
 
 // So that later transactions are not refused for the same reason.

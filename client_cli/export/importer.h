@@ -1,8 +1,8 @@
 // Writes the keys of an import, and knows how far it has got.
 //
-// Keys go in transactions, one at a time, and the next one is collected meanwhile. A key that is
-// too large for that has a write of its own, and so has each key of a transaction that was refused:
-// the failure is then that of one line.
+// Keys go in transactions, and the next one is collected meanwhile. Over a long link, several are
+// under way together. A key that is too large for that has a write of its own, and so has each key
+// of a transaction that was refused: the failure is then that of one line.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 
@@ -20,6 +20,7 @@
 #include "client_cli/exit_status.h"
 #include "client_cli/export/key_batch.h"
 #include "client_cli/export/key_reader.h"
+#include "client_cli/window.h"
 
 namespace tidemark::cli {
 
@@ -32,7 +33,8 @@ class Importer {
         session_(session),
         words_(*words),
         endpoints_(std::move(endpoints)),
-        timeout_(timeout) {}
+        timeout_(timeout),
+        window_(kMaxSentBatches, timeout) {}
 
   // Does nothing if the import has failed.
   void Take(const KeyText& object);
@@ -53,7 +55,15 @@ class Importer {
   std::string Describe() const;
 
  private:
+  static constexpr size_t kMaxSentBatches = 4;  // as many bytes as single writes have under way
+
   using Place = KeyPlace;
+  struct SentBatch {
+    uint64_t call = 0;
+    KeyBatch keys;
+    bool is_trial = false;  // it has lifetimes, and no such transaction has succeeded before
+    size_t in_flight = 0;   // see Window
+  };
   struct Pending {
     uint64_t call = 0;
     Place place;
@@ -68,7 +78,8 @@ class Importer {
 
   client::AttemptsPlan Plan() const;
   void SendBatch();
-  void AwaitBatch();
+  void AwaitBatches();
+  void AwaitOldestBatch();
   void LearnFrom(const client::AttemptsResult& refusal);
   void StartWrite(const Place& place, client::Write write);
   void AwaitWrites();
@@ -84,13 +95,13 @@ class Importer {
   const client::EndpointWords& words_;
   std::vector<size_t> endpoints_;
   const Duration timeout_;
+  Window window_;
   // Half of what a cluster with the default limits takes. 0: transactions do not work.
   size_t max_batch_bytes_ = size_t{1} << 19;
   bool has_set_lifetimes_ = false;  // in a transaction
   KeyBatch collected_;
   Time collected_since_;
-  KeyBatch sent_;  // is empty unless `pending_` is
-  uint64_t batch_call_ = 0;
+  std::deque<SentBatch> sent_;  // share no key with each other, or with `pending_`
   std::deque<Pending> pending_;
   std::set<std::string> pending_keys_;
   size_t pending_bytes_ = 0;

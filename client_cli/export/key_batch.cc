@@ -1,6 +1,8 @@
 #include "client_cli/export/key_batch.h"
 
+#include <algorithm>
 #include <chrono>
+#include <unordered_set>
 
 #include "client/request_text.h"
 #include "common/base/concat.h"
@@ -27,13 +29,6 @@ void KeyBatch::Add(const KeyPlace& place, const client::Write& write) {
   has_lifetimes_ |= write.ttl.has_value();
 }
 
-void KeyBatch::Clear() {
-  operations_.clear();
-  keys_.clear();
-  bytes_ = 0;
-  has_lifetimes_ = false;
-}
-
 client::Write KeyBatch::write(size_t i) const {
   const Key& one = keys_[i];
   client::Write write{
@@ -41,6 +36,13 @@ client::Write KeyBatch::write(size_t i) const {
       client::Json::FromText(operations_.substr(one.at + one.key_bytes + 1, one.value_bytes))};
   if (one.ttl_ms > 0) write.ttl = std::chrono::milliseconds(one.ttl_ms);
   return write;
+}
+
+bool KeyBatch::SharesAKeyWith(const KeyBatch& other) const {
+  std::unordered_set<std::string_view> own(size());
+  for (const Key& key : keys_) own.insert(TextOf(key));
+  return std::ranges::any_of(other.keys_,
+                             [&](const Key& key) { return own.contains(other.TextOf(key)); });
 }
 
 client::Call KeyBatch::ToCall(client::SessionState* session) const {

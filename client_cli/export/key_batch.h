@@ -27,7 +27,6 @@ class KeyBatch {
   static size_t BytesOf(const client::Write& write);
 
   void Add(const KeyPlace& place, const client::Write& write);
-  void Clear();
 
   bool empty() const { return keys_.empty(); }
   size_t size() const { return keys_.size(); }
@@ -35,6 +34,7 @@ class KeyBatch {
   bool has_lifetimes() const { return has_lifetimes_; }
   const KeyPlace& place(size_t i) const { return keys_[i].place; }
   client::Write write(size_t i) const;
+  bool SharesAKeyWith(const KeyBatch& other) const;
 
   // The call only lacks its plan.
   client::Call ToCall(client::SessionState* session) const;
@@ -47,6 +47,10 @@ class KeyBatch {
     size_t value_bytes = 0;
     int64_t ttl_ms = 0;  // 0: none
   };
+
+  std::string_view TextOf(const Key& key) const {
+    return std::string_view(operations_).substr(key.at, key.key_bytes);
+  }
 
   std::string operations_;  // as in the request
   std::vector<Key> keys_;

@@ -1,0 +1,51 @@
+// Fetches the pieces of a backup that follow the first one, several at a time.
+#ifndef TIDEMARK_CLIENT_CLI_BACKUP_FURTHER_PIECES_H_
+#define TIDEMARK_CLIENT_CLI_BACKUP_FURTHER_PIECES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+
+#include "client/attempts.h"
+#include "client_cli/waiting_caller.h"
+#include "client_cli/window.h"
+#include "common/base/time.h"
+#include "protocol/requests.h"
+
+namespace tidemark::cli {
+
+class FurtherPieces {
+ public:
+  // Only `source`, which has sent the first piece, has the file. Each piece may take `timeout`,
+  // counted from the one before it.
+  FurtherPieces(WaitingCaller* caller, size_t source, uint64_t file_bytes, uint64_t piece_bytes,
+                Duration timeout);
+  ~FurtherPieces() { CancelAll(); }
+  FurtherPieces(const FurtherPieces&) = delete;
+  FurtherPieces& operator=(const FurtherPieces&) = delete;
+
+  // Returns the answer to `request`, and asks for the pieces that follow it meanwhile.
+  client::AttemptsResult Fetch(const protocol::BackupRequest& request);
+
+ private:
+  struct Asked {
+    uint64_t offset = 0;
+    uint64_t call = 0;
+    size_t in_flight = 0;  // see Window
+  };
+
+  void Ask(const protocol::BackupRequest& request);
+  void CancelAll();
+
+  WaitingCaller* const caller_;
+  const size_t source_;
+  const uint64_t file_bytes_;
+  const uint64_t piece_bytes_;
+  const Duration timeout_;
+  Window window_;
+  std::deque<Asked> asked_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_BACKUP_FURTHER_PIECES_H_

@@ -1,0 +1,166 @@
+"""The client's commands over a long link."""
+
+import contextlib
+import json
+import random
+import re
+import signal
+import socket
+import socketserver
+import subprocess
+import threading
+import unittest
+
+from loopback import TIMEOUT, Node, Relay, Stack, in_background, members, wait_for
+from served import CLIENT, Served
+
+
+class DefaultTimeouts(unittest.TestCase):
+    def setUp(self):
+        stack = self.enterContext(Stack())
+        self.nodes = [Node(stack, name) for name in ("n1", "n2")]
+        self.relays = [self.enterContext(contextlib.closing(Relay(node.client_port))) for node in self.nodes]
+        for node, relay in zip(self.nodes, self.relays):
+            node.start("--cluster", members(self.nodes), "--learners=n2", "--bootstrap", "--in-memory",
+                       f"--advertise-client=127.0.0.1:{relay.port}")
+        wait_for(lambda: self.client("health").returncode == 0, "a healthy cluster")
+
+    def client(self, *words):
+        return subprocess.run([CLIENT, f"--connect=127.0.0.1:{self.relays[0].port}", *words], capture_output=True,
+                              text=True, check=False, timeout=TIMEOUT)
+
+    def move_away(self):
+        for relay in self.relays:
+            relay.delay = relay.delay_back = 0.3
+            relay.connect_delay = 0.6
+
+    def test_a_far_cluster_is_healthy(self):
+        self.move_away()
+        wait_for(lambda: "\nhealthy: " in self.client("health").stdout, "the state healthy")
+
+    def test_a_far_node_is_not_said_to_hang(self):
+        self.move_away()
+        done = self.client("write", "x", "1")
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+
+    def test_a_member_that_hangs_is_given_up_early(self):
+        self.nodes[1].process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.nodes[1].kill)
+        wanted = r"n2 +learner +not ready: .* has not answered within [2-4]\d\d\d ms\ndegraded: "
+        wait_for(lambda: re.search(wanted, self.client("health").stdout), "the state degraded")
+
+
+class Intercepted(Served):
+    def intercept(self, kind, on_answer):
+        """Puts a proxy before the node. `on_answer` gets each request of this type before the client gets its answer,
+        and returns False to cut the connection. `asked` lists each such request with those that were open then."""
+        node, asked = self.nodes[0], []
+        self.asked = asked
+
+        class Proxy(socketserver.StreamRequestHandler):
+            def handle(self):
+                self.open = {}
+                with (contextlib.suppress(OSError), socket.create_connection((node.host, node.client_port)) as far,
+                      far.makefile("rb") as answers):
+                    in_background(self.pass_requests, far)
+                    for line in answers:
+                        number = json.loads(line)["body"]["in_reply_to"]
+                        if number in self.open and on_answer(self.open[number]) is False:
+                            break
+                        self.open.pop(number, None)
+                        self.wfile.write(line)
+                with contextlib.suppress(OSError):
+                    self.connection.shutdown(socket.SHUT_RD)
+
+            def pass_requests(self, far):
+                with contextlib.suppress(OSError, ValueError):
+                    for line in self.rfile:
+                        request = json.loads(line)["body"]
+                        if request["type"] == kind:
+                            asked.append((request, list(self.open.values())))
+                            self.open[request["msg_id"]] = request
+                        far.sendall(line)
+                    far.shutdown(socket.SHUT_WR)
+
+        server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Proxy))
+        server.daemon_threads = True
+        in_background(server.serve_forever, 0.01)
+        self.addCleanup(server.shutdown)
+        self.connect = f"127.0.0.1:{server.server_address[1]}"
+
+    def hold_until_another_is_asked(self, request, number):
+        """The client must send the request after this one without the answer."""
+        if len(self.asked) > number and request is self.asked[number][0]:
+            wait_for(lambda: len(self.asked) > number + 1, "a second request in flight")
+
+
+class Backup(Intercepted):
+    def setUp(self):
+        self.serve(1)
+        noise = random.Random(1)
+        self.client("import", given="\n".join(json.dumps({"key": i, "value": noise.randbytes(100_000).hex()}) for i in range(16)))
+        self.file = self.stack.dir / "backup"
+        self.client("backup", self.file)
+        self.whole = self.file.read_bytes()
+        self.file.write_bytes(b"old")
+
+    def test_several_pieces_are_in_flight_but_never_the_last(self):
+        self.intercept("backup", lambda request: self.hold_until_another_is_asked(request, 2))
+        self.client("backup", self.file)
+        self.assertEqual(self.file.read_bytes(), self.whole)
+        self.assertEqual((len(self.asked[3][1]), self.asked[-1][1]), (1, []))
+
+    def test_the_pieces_of_a_broken_connection_are_fetched_again(self):
+        cut = set()
+
+        def cuts_each_piece_once(request):
+            offset = request.get("offset", 0)
+            is_between = offset > 0 and offset + self.asked[1][0]["offset"] < len(self.whole)
+            passes = not is_between or offset in cut
+            cut.add(offset)
+            return passes
+
+        self.intercept("backup", cuts_each_piece_once)
+        self.client("backup", self.file)
+        self.assertEqual(self.file.read_bytes(), self.whole)
+        self.assertGreater(len(self.asked), len(cut) + 4)
+
+    def test_a_node_that_hangs_halfway_leaves_the_old_file(self):
+        ends = threading.Event()
+        self.intercept("backup", lambda request: request.get("offset", 0) < 500_000 or ends.wait())
+        self.addCleanup(ends.set)
+        done = subprocess.run([CLIENT, "--connect", self.connect, "--timeout-ms=1500", "backup", self.file],
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
+        self.assertRegex(done.stderr, r"has not answered within \d+ ms; no backup was made")
+        self.assertEqual((done.returncode, self.file.read_bytes()), (1, b"old"))
+
+
+class Import(Intercepted):
+    def import_from_afar(self, rows, status=0):
+        def is_far(request):
+            threading.Event().wait(0.2)  # the link's delay
+            self.hold_until_another_is_asked(request, 1)
+
+        file = self.stack.dir / "keys.jsonl"
+        file.write_text("".join(json.dumps({"key": key, "value": value}) + "\n" for key, value in rows))
+        self.intercept("txn", is_far)
+        self.client("import", file, status=status)
+
+    def test_transactions_are_in_flight_together_unless_they_share_a_key(self):
+        self.serve(1)
+        self.import_from_afar([(key, line) for line, key in enumerate([*range(15_000), *range(14_000, 15_000)])])
+        self.assertEqual((self.client("count"), self.client("read", "14999")), ("15000\n", "15999\n"))
+        self.assertEqual(len(self.asked[2][1]), 1)
+        for request, others in self.asked:
+            keys = [key for one in (request, *others) for key in {operation[1] for operation in one["txn"]}]
+            self.assertEqual(len(keys), len(set(keys)))
+
+    def test_a_failure_counts_the_keys_that_were_in_flight(self):
+        self.serve(1, "--max-value-bytes=100")
+        self.import_from_afar([(line, "x" * (200 if line == 10_000 else 1)) for line in range(1, 15_001)], status=1)
+        found = re.search(r"line 10000: .* \(9999 keys\), and (?:none|(\d+) keys?) after it", self.errors)
+        self.assertEqual(self.client("count"), f"{9999 + int(found[1] or 0)}\n")
+
+
+if __name__ == "__main__":
+    unittest.main()

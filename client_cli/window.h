@@ -1,0 +1,40 @@
+// Says how many large requests of a similar size a command keeps in flight.
+//
+// The window has as many requests as are answered in twice the time of the fastest one. So it
+// doubles with each round trip until a long link is full, and on a thin link or at a busy node only
+// one request waits.
+#ifndef TIDEMARK_CLIENT_CLI_WINDOW_H_
+#define TIDEMARK_CLIENT_CLI_WINDOW_H_
+
+#include <algorithm>
+#include <cstddef>
+
+#include "common/base/time.h"
+
+namespace tidemark::cli {
+
+class Window {
+ public:
+  // `timeout` is that of one request, which waiting behind others must not use up.
+  Window(size_t max_size, Duration timeout) : max_size_(max_size), timeout_(timeout) {}
+
+  size_t size() const { return size_; }
+
+  // `in_flight` is the number of open requests just after this one was sent.
+  void OnAnswer(Duration took, size_t in_flight) {
+    took = std::max(took, Duration{1});
+    fastest_ = std::min(fastest_, took);
+    const auto wanted_us = static_cast<size_t>(std::min(fastest_.us * 2, timeout_.us / 2));
+    size_ = std::clamp<size_t>(in_flight * wanted_us / static_cast<size_t>(took.us), 1, max_size_);
+  }
+
+ private:
+  const size_t max_size_;
+  const Duration timeout_;
+  size_t size_ = 1;
+  Duration fastest_ = timeout_;
+};
+
+}  // namespace tidemark::cli
+
+#endif  // TIDEMARK_CLIENT_CLI_WINDOW_H_
