@@ -129,6 +129,7 @@ ONLY_WITH_BROWSER_SETUP = [
                 "js/tests/operations.test.js",
                 "js/tests/outage.test.js",
                 "js/tests/proxies.test.js",
+                "js/tests/routing.test.js",
                 "js/tests/sessions.test.js",
                 "js/tests/signing.test.js",
                 "js/tests/web.test.js",
@@ -227,6 +228,21 @@ sh_test(
         "//client_cli:without_harness",
         "//docs:watching.md",
     ],
+    tags = [
+        "external",
+        "long",
+    ],
+)
+
+sh_test(
+    name = "routing_test",
+    size = "medium",
+    srcs = ["testing/run"],
+    args = [
+        "--with node",
+        "clients/testing/routing_test.py",
+    ],
+    data = DATA,
     tags = [
         "external",
         "long",

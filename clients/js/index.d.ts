@@ -4,7 +4,17 @@ declare global {
   }
 }
 
+/** The endpoint that a client uses, and why it went there. */
+export interface Route {
+  endpoint: string;
+  reason: "first" | "nearest" | "failed" | "returned" | "unready" | "faster" | "forwards" | "congested" | "spread";
+}
+
 export interface ClientOptions {
+  /** "ordered", the default, uses the first endpoint that works. "nearest" uses one of the nearest that are healthy. */
+  route?: "ordered" | "nearest";
+  /** Is called whenever the client moves to another endpoint, and when "nearest" has chosen the first. */
+  onRoute?: (route: Route) => unknown;
   accessToken?: string;
   /** A file with the access token. It is read again whenever a node refuses the token. */
   tokenFile?: string;
@@ -230,7 +240,7 @@ export interface Lock {
 /** One client serves all users of a process. Values are JSON; an integer that a number cannot hold is a bigint. */
 export class Client {
   /**
-   * Connects only when it is used. Name the nearest endpoint first. Without endpoints it reads TIDEMARK_URL,
+   * Connects only when it is used. Without endpoints it reads TIDEMARK_URL, TIDEMARK_ROUTE,
    * TIDEMARK_TOKEN_FILE and TIDEMARK_CA, and the default is 127.0.0.1:7410.
    */
   constructor(endpoints?: string | readonly string[], options?: ClientOptions);

@@ -6,7 +6,9 @@ const { Access } = require("./access.js");
 const { Endpoint } = require("./endpoint.js");
 const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refusal } = require("./errors.js");
 const { parse } = require("./json.js");
+const { Routing } = require("./routing.js");
 const { Session, parseToken } = require("./session.js");
+const { Tries } = require("./tries.js");
 
 /**
  * @typedef {import("./session.js").Token} Token
@@ -24,7 +26,7 @@ const { Session, parseToken } = require("./session.js");
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
- * @property {boolean} [hasFallback] it has one try, after which its sender goes another way
+ * @property {boolean} [hasFallback] it is not repeated after a failure, because its sender then goes another way
  * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
  * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
@@ -32,6 +34,9 @@ const { Session, parseToken } = require("./session.js");
  *
  * `judged` are the session's tokens, which `token` proves.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
+ *
+ * What follows a try: "again" at the same endpoint, "elsewhere" because it has failed, or "not here" although it works.
+ * @typedef {"again" | "elsewhere" | "not here"} Next
  *
  * @typedef {object} Writer the ids under which writes happen once
  * @property {number} client
@@ -88,13 +93,48 @@ function wrongPortIn(answer) {
   return "this port of the node does not speak HTTP; its HTTP port (--http-listen) is 7410 by default";
 }
 
+/** Whether a healthy node serves it by itself and at once, if it has a session token. @param {Request} request */
+const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
+
+/** What the tries of a request have shown, while none has succeeded. */
+class Findings {
+  /** A try may have been carried out. */
+  isOpen = false;
+  why = "the time was over";
+  /** @type {Record<string, any> | undefined} */
+  problem;
+  /** That of all tries. @type {TidemarkError | undefined} */
+  outcome;
+  /** That of one try, after which no other begins. @type {TidemarkError | undefined} */
+  refusal;
+  /** Another endpoint may still have those changes, so each is asked once. @type {TidemarkError | undefined} */
+  compacted;
+  /** @type {Set<number> | undefined} */
+  untrusted;
+  /** @type {Set<number> | undefined} */
+  lackKeyRoute;
+
+  /** @param {TidemarkError} error @returns {Next} */
+  refuse(error) {
+    this.refusal ??= error;
+    return "not here";
+  }
+
+  error() {
+    if (this.outcome) return this.outcome;
+    const { message: why, problem } = this.refusal ?? { message: this.why, problem: this.problem };
+    if (this.isOpen) return new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
+    return this.refusal ?? this.compacted ?? new Unavailable(`no node served the request; last, ${why}`, problem);
+  }
+}
+
 class Caller {
   /** Whether a lazy replica has answered. */
   isLazy = false;
   #endpoints;
   #access;
   #timeoutMs;
-  #preferred = { at: 0, until: 0 };
+  #routing;
   /** @type {Writer | undefined} */
   #writer;
   /** The one before close(), whose writes may still have to be forgotten. @type {Writer | undefined} */
@@ -103,7 +143,8 @@ class Caller {
   #opening;
 
   /** @param {string | readonly string[]} endpoints @param {import("../index.js").ClientOptions} options */
-  constructor(endpoints, { accessToken, tokenFile, ca, tls, timeoutMs = 10_000, maxConnections = 64 }) {
+  constructor(endpoints, options) {
+    const { accessToken, tokenFile, ca, tls, timeoutMs = 10_000, maxConnections = 64, route, onRoute } = options;
     const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
     if (!Array.isArray(texts) || !texts.length) throw new TypeError("endpoints must be a string or a list of strings");
     if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
@@ -112,9 +153,18 @@ class Caller {
     if (!Number.isInteger(maxConnections) || maxConnections < 1) {
       throw new TypeError("maxConnections must be a positive integer");
     }
+    if (![undefined, "ordered", "nearest"].includes(route)) throw new TypeError('route must be "ordered" or "nearest"');
+    if (onRoute !== undefined && typeof onRoute !== "function") throw new TypeError("onRoute must be a function");
     this.#access = new Access(accessToken, tokenFile);
-    this.#endpoints = texts.map((text) => new Endpoint(text.trim(), maxConnections, ca ? { ...tls, ca } : tls));
+    /** @param {number} most connections */
+    const endpointsWith = (most) => texts.map((text) => new Endpoint(text.trim(), most, ca ? { ...tls, ca } : tls));
+    this.#endpoints = endpointsWith(maxConnections);
+    this.#routing = new Routing(endpointsWith(1), route === "nearest", onRoute);
     this.#timeoutMs = timeoutMs;
+  }
+
+  get route() {
+    return this.#routing.route;
   }
 
   close() {
@@ -122,6 +172,7 @@ class Caller {
     this.#closedWriter = this.#writer ?? this.#closedWriter;
     this.#writer = undefined;
     for (const endpoint of this.#endpoints) endpoint.close();
+    this.#routing.close();
   }
 
   /** @param {Request} request @param {Session} session @returns {Promise<Reply>} */
@@ -272,135 +323,179 @@ class Caller {
    */
   async #try(request, own, deadline) {
     const { writes = false, waitsMs = 0, urgentMs, signal } = request;
+    const [{ router }, count] = [this.#routing, this.#endpoints.length];
+    let patienceMs = this.#timeoutOf(request) / 5;
+    signal?.throwIfAborted();
+    if (performance.now() >= router.probesAt) this.#routing.startProbes();
+    if (!router.isSettled) await this.#routing.settle(request, patienceMs);
     const headers = { ...this.#access.header, ...own, ...request.condition };
-    const count = this.#endpoints.length;
-    const untrusted = new Set();
-    const lackKeyRoute = new Set();
-    let at = performance.now() < this.#preferred.until ? this.#preferred.at : 0;
-    let isOpen = false; // an earlier try may have been carried out
-    let tryTimeoutMs = this.#timeoutOf(request) / 5;
-    let isRetry = false;
-    let failures = 0;
-    let why = "the time was over";
-    let problem;
-    let compacted; // another endpoint may still have those changes, so each is asked once
-    while (performance.now() < deadline && !(compacted && failures >= count)) {
-      signal?.throwIfAborted();
-      const endpoint = this.#endpoints[at];
-      // A long poll takes no slot, because idle watchers would hold them all.
-      const slots = waitsMs || urgentMs ? undefined : endpoint.slots;
-      const preferred = this.#preferred;
-      // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
-      if (slots && !(await slots.take(request, deadline - performance.now() - this.#timeoutMs / 10, isRetry))) {
+    const [found, tries] = [new Findings(), new Tries(this.#endpoints, this.#routing)];
+    /** In this round. @type {number[]} */
+    const asked = [];
+    let [rounds, nextAt] = [0, -Infinity];
+    let latest, again; // the second is an endpoint that is asked once more, because the last try has taught something
+    try {
+      for (let now; (now = performance.now()) < deadline;) {
         signal?.throwIfAborted();
-        why = `${endpoint.name}: all connections were busy (see maxConnections)`;
-        break;
-      }
-      const began = performance.now();
-      const byPath = request.pathTarget && (lackKeyRoute.has(at) || began < endpoint.usesPathsUntil);
-      const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
-      const wasLazy = this.isLazy;
-      let result;
-      try {
+        if (now >= nextAt) {
+          const at = again ?? (latest ? tries.choose(asked) : router.home);
+          // A long poll takes no slot, because idle watchers would hold them all.
+          const slots = waitsMs || urgentMs ? undefined : this.#endpoints[at].slots;
+          // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
+          const hasSlot = slots?.take(request, deadline - now - this.#timeoutMs / 10, Boolean(latest)) ?? true;
+          if (hasSlot !== true) {
+            if (tries.giveUp(deadline)) found.isOpen ||= writes; // they hold slots themselves
+            if (!(await hasSlot)) {
+              found.why = `${this.#endpoints[at].name}: all connections were busy (see maxConnections)`;
+              break;
+            }
+            // The endpoint may have failed others while this request waited.
+            if (signal?.aborted || (!latest && router.home !== at)) {
+              slots?.release();
+              continue;
+            }
+            now = performance.now();
+          }
+          const overdueMs = Math.min(deadline - now, waitsMs + patienceMs);
+          nextAt = Math.min(deadline, now + waitsMs + patienceMs);
+          latest = this.#prepare(request, at, slots, found, now, nextAt);
+          tries.start(latest, this.#adapted(request, latest), headers, overdueMs);
+          asked.push(at);
+          again = undefined;
+        }
+        await tries.wait(Math.min(nextAt, deadline), request);
         signal?.throwIfAborted();
-        if (!isRetry && this.#preferred !== preferred && this.#preferred.at !== at) {
-          at = this.#preferred.at; // the endpoint has failed others while this request waited
+        const ended = tries.take();
+        if (!ended) {
+          if (nextAt >= deadline || (found.compacted && new Set(asked).size === count)) break;
+          if (latest && tries.open.includes(latest)) patienceMs *= 2 ** (1 / count);
+          nextAt = -Infinity;
           continue;
         }
-        isRetry = true;
-        let target = byPath ? String(request.pathTarget) : request.target;
-        if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
-        if (request.hasSoftBound && wasLazy) target = target.replace(/&max_staleness_ms=\d+/, "");
-        const sent = target === request.target ? request : { ...request, target };
-        result = await endpoint.exchange(sent, headers, Math.min(deadline - began, waitsMs + tryTimeoutMs));
-      } finally {
-        slots?.release();
-      }
-      signal?.throwIfAborted();
-      problem = undefined;
-      if ("error" in result) {
-        isOpen ||= writes && result.sent;
-        const { message, code, rawPacket } = /** @type {any} */ (result.error);
-        why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
-        if (code === "ECONNREFUSED" && count === 1 && endpoint.name === LOCAL_ENDPOINT) {
-          why += "; to start a node there, run `tidemark-node serve --dev`";
+        const outcome = this.#assess(request, headers, ended, found);
+        if (typeof outcome === "object") {
+          tries.decidedBy(ended);
+          if (writes) router.wroteAt = performance.now();
+          else if (ended.began >= router.sampleAt && own["Tidemark-Session"] && isQuickRead(request)) {
+            this.#routing.sample(ended.at, ended.began, outcome.headers);
+          }
+          return outcome;
         }
-        if (result.timedOut) {
-          tryTimeoutMs *= 2 ** (1 / count);
-        } else if (result.wasKept) {
-          endpoint.close();
-          continue;
-        } else if (result.untrusted && untrusted.add(at).size === count) {
+        if (outcome === "elsewhere") tries.failed(ended.at);
+        const isRoundOver = new Set(asked).size === count && ended === latest && outcome !== "again";
+        if (found.outcome || (found.compacted && isRoundOver) || (request.hasFallback && found.refusal)) {
+          tries.decidedBy(ended);
           break;
         }
-      } else {
-        const answer = understand(result, writes);
-        if (answer.reply) {
-          this.isLazy ||= "tidemark-lazy" in result.headers;
-          if (request.hasSoftBound && this.isLazy && !wasLazy) continue;
-          // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
-          if (lackKeyRoute.has(at)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
-          return answer.reply;
-        }
-        if (result.status === 404 && request.pathTarget && !byPath) {
-          lackKeyRoute.add(at);
-          continue;
-        }
-        if (withStale && String(answer.problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
-          endpoint.lacksStaleUntil = performance.now() + OLDER_NODE_MS;
-          continue;
-        }
-        problem = answer.problem;
-        if (!problem) {
-          isOpen ||= writes;
-          const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
-          why = `${endpoint.name}: ${what}`;
-          if (result.status < 500 && ![408, 429].includes(result.status)) {
-            throw new (isOpen ? MayHaveHappened : NoEffect)(why, { status: result.status });
-          }
-        } else {
-          why = `${endpoint.name}: ${problem.detail}`;
-          if (writes && UNUSABLE_ID.includes(problem.reason)) {
-            throw new (isOpen ? MayHaveHappened : UnusableId)(why, problem);
-          }
-          isOpen ||= writes && problem.effect !== "none";
-          if (problem.reason === "access_denied" && this.#access.renew(headers)) {
-            Object.assign(headers, this.#access.header);
-            continue;
-          }
-          if (problem.reason === "compacted") {
-            compacted = problem;
-            at = (at + 1) % count;
-            ++failures;
-            continue;
-          }
-          // Neither is a reason for other requests to leave this endpoint.
-          if (request.hasFallback && ["level_too_low", "behind"].includes(problem.reason)) throw refusal(problem);
-          if (!BUSY.includes(problem.code) && result.status !== 408) {
-            if (isOpen && !OUTCOMES.includes(problem.code)) break;
-            throw refusal(problem);
-          }
+        if (request.hasFallback && outcome === "elsewhere" && !tries.open.length) break;
+        if (found.refusal || found.untrusted?.size === count) {
+          // Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
+          if (!tries.open.some((one) => writes || one.began < ended.began)) break;
+          nextAt = Infinity;
+        } else if (outcome === "again") {
+          [again, nextAt] = [ended.at, -Infinity];
+        } else if (ended === latest && !isRoundOver) {
+          nextAt = -Infinity;
+        } else if (ended === latest) {
+          const backoffMs = Math.min(10 * 2 ** ++rounds, 500) * (0.5 + Math.random() / 2);
+          // If that is past the deadline, there is no try without time, which would leave only doubt.
+          nextAt = performance.now() + Math.max(backoffMs, found.problem?.retry_after_ms ?? 0);
         }
       }
-      endpoint.leave();
-      at = (at + 1) % count;
-      // The more a failure has cost, the later is the first endpoint tried again.
-      const stayMs = Math.min(Math.max(20 * (performance.now() - began - waitsMs), 1000), 60_000);
-      this.#preferred = { at, until: Math.max(this.#preferred.until, performance.now() + stayMs) };
-      if (request.hasFallback) break;
-      if (++failures % count === 0) {
-        const backoffMs = Math.min(10 * 2 ** (failures / count), 500) * (0.5 + Math.random() / 2);
-        const pauseMs = Math.max(backoffMs, problem?.retry_after_ms ?? 0);
-        const leftMs = Math.max(deadline - performance.now(), 0);
-        await sleep(Math.min(pauseMs, leftMs), undefined, { ref: !request.inBackground, signal }).catch(() => {});
-        signal?.throwIfAborted();
-        // A timer may be early, and a try without any time would only leave a refused write in doubt.
-        if (pauseMs >= leftMs) break;
+      signal?.throwIfAborted();
+      if (latest && tries.open.includes(latest) && !found.refusal) {
+        [found.why, found.problem] = [`${this.#endpoints[latest.at].name}: no answer in time`, undefined];
       }
+      if (tries.giveUp(deadline)) found.isOpen ||= writes;
+    } finally {
+      tries.close();
     }
-    if (compacted) throw refusal(compacted);
-    if (isOpen) throw new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
-    throw new Unavailable(`no node served the request; last, ${why}`, problem);
+    throw found.error();
+  }
+
+  /**
+   * @param {Request} request @param {number} at @param {import("./slots.js").Slots | undefined} slots
+   * @param {Findings} found @param {number} began @param {number} overdueAt @returns {import("./tries.js").Try}
+   */
+  #prepare({ pathTarget, staleIfErrorMs }, at, slots, found, began, overdueAt) {
+    const { usesPathsUntil, lacksStaleUntil } = this.#endpoints[at];
+    const byPath = Boolean(pathTarget && (found.lackKeyRoute?.has(at) || began < usesPathsUntil));
+    const withStale = staleIfErrorMs !== undefined && began >= lacksStaleUntil;
+    return { at, began, overdueAt, slots, byPath, withStale, wasLazy: this.isLazy };
+  }
+
+  /** Returns the request as this try sends it. @param {Request} request @param {import("./tries.js").Try} one */
+  #adapted(request, { byPath, withStale, wasLazy }) {
+    let target = byPath ? String(request.pathTarget) : request.target;
+    if (withStale) target += `${target.includes("?") ? "&" : "?"}stale_if_error_ms=${request.staleIfErrorMs}`;
+    if (request.hasSoftBound && wasLazy) target = target.replace(/&max_staleness_ms=\d+/, "");
+    return target === request.target ? request : { ...request, target };
+  }
+
+  /**
+   * Returns the reply of a try that has succeeded. Otherwise it adds to the findings.
+   * @param {Request} request @param {Headers} headers
+   * @param {import("./tries.js").Try & {result: import("./tries.js").Result}} ended @param {Findings} found
+   * @returns {Reply | Next}
+   */
+  #assess(request, headers, { at, result, byPath, withStale, wasLazy }, found) {
+    const [endpoint, writes] = [this.#endpoints[at], Boolean(request.writes)];
+    found.problem = undefined;
+    if ("error" in result) {
+      found.isOpen ||= writes && result.sent;
+      const { message, code, rawPacket } = /** @type {any} */ (result.error);
+      found.why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
+      if (code === "ECONNREFUSED" && this.#endpoints.length === 1 && endpoint.name === LOCAL_ENDPOINT) {
+        found.why += "; to start a node there, run `tidemark-node serve --dev`";
+      }
+      if (result.untrusted) (found.untrusted ??= new Set()).add(at);
+      if (!result.wasKept) return "elsewhere";
+      endpoint.close();
+      return "again";
+    }
+    const { reply, problem } = understand(result, writes);
+    if (reply) {
+      if ("tidemark-lazy" in result.headers) {
+        this.isLazy = true;
+        this.#routing.router.foundLazy(at);
+      }
+      if (request.hasSoftBound && this.isLazy && !wasLazy) return "again";
+      // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
+      if (found.lackKeyRoute?.has(at)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
+      return reply;
+    }
+    if (result.status === 404 && request.pathTarget && !byPath) {
+      (found.lackKeyRoute ??= new Set()).add(at);
+      return "again";
+    }
+    if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
+      endpoint.lacksStaleUntil = performance.now() + OLDER_NODE_MS;
+      return "again";
+    }
+    if (!problem) {
+      found.isOpen ||= writes;
+      const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
+      found.why = `${endpoint.name}: ${what}`;
+      if (result.status >= 500 || [408, 429].includes(result.status)) return "elsewhere";
+      return found.refuse(new NoEffect(found.why, { status: result.status }));
+    }
+    [found.why, found.problem] = [`${endpoint.name}: ${problem.detail}`, problem];
+    if (writes && UNUSABLE_ID.includes(problem.reason)) return found.refuse(new UnusableId(found.why, problem));
+    found.isOpen ||= writes && problem.effect !== "none";
+    if (problem.reason === "access_denied" && this.#access.renew(headers)) {
+      Object.assign(headers, this.#access.header);
+      return "again";
+    }
+    if (problem.reason === "compacted") {
+      found.compacted = refusal(problem);
+      return "not here";
+    }
+    // Neither is a reason for other requests to leave this endpoint.
+    const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
+    if (!needsFallback && (BUSY.includes(problem.code) || result.status === 408)) return "elsewhere";
+    if (!OUTCOMES.includes(problem.code)) return found.refuse(refusal(problem));
+    found.outcome = refusal(problem);
+    return "not here";
   }
 }
 

@@ -11,6 +11,11 @@ const { ResponseParser } = require("./response_parser.js");
  * @property {boolean} wasKept on a connection that the other side may have closed meanwhile
  * @property {boolean} timedOut
  * @property {boolean} untrusted the certificate was refused
+ *
+ * @typedef {object} Handle with which the owner of an exchange follows it
+ * @property {() => unknown} [onSend] if it is given, the timeout begins anew once there is a connection
+ * @property {() => unknown} [onTimeout] if it is given, the exchange stays open after its timeout
+ * @property {() => boolean} [cancel] is set by the exchange, and returns whether the request may have arrived
  */
 
 class Connection {
@@ -21,7 +26,7 @@ class Connection {
   #onIdle;
   // Until then the socket gets no byte. That is the proof that a request was not sent, whatever the runtime buffers.
   #isConnected = false;
-  /** @type {{text: string, parser: ResponseParser, finish: (result: Response | Broken) => void} | undefined} */
+  /** @type {{send: () => void, parser: ResponseParser, finish: (result: Response | Broken) => void} | undefined} */
   #request;
 
   /**
@@ -34,7 +39,8 @@ class Connection {
     socket.once(readyEvent, () => {
       if (!this.#request) return;
       this.#isConnected = true;
-      socket.setNoDelay(true).setKeepAlive(true, 1000).write(this.#request.text);
+      socket.setNoDelay(true).setKeepAlive(true, 1000);
+      this.#request.send();
     });
     socket.on("data", (bytes) => this.#receive(bytes));
     socket.on("end", () => this.#receive());
@@ -49,12 +55,13 @@ class Connection {
 
   /**
    * @param {string} text @param {{signal?: AbortSignal, inBackground?: boolean}} how @param {number} timeoutMs
-   * @returns {Promise<Response | Broken>}
+   * @param {Handle} handle @returns {Promise<Response | Broken>}
    */
-  exchange(text, { signal, inBackground }, timeoutMs) {
+  exchange(text, { signal, inBackground }, timeoutMs, handle) {
     return new Promise((resolve) => {
       const abort = () => this.#fail(new Error("the call was aborted"), { sent: true });
-      const timer = setTimeout(() => this.#fail(new Error("no answer in time"), { timedOut: true }), timeoutMs).unref();
+      const timeOut = () => this.#fail(new Error("no answer in time"), { timedOut: true });
+      const timer = setTimeout(handle.onTimeout ?? timeOut, timeoutMs).unref();
       signal?.addEventListener("abort", abort);
       /** @param {Response | Broken} result */
       const finish = (result) => {
@@ -63,10 +70,21 @@ class Connection {
         signal?.removeEventListener("abort", abort);
         resolve(result);
       };
-      this.#request = { text, parser: new ResponseParser(), finish };
+      const send = () => {
+        if (handle.onSend) {
+          handle.onSend();
+          timer.refresh();
+        }
+        this.#socket.write(text);
+      };
+      handle.cancel = () => {
+        if (this.#request?.finish === finish) timeOut(); // otherwise the connection may serve another call by now
+        return this.#isConnected;
+      };
+      this.#request = { send, parser: new ResponseParser(), finish };
       if (inBackground) this.#socket.unref();
       else this.#socket.ref();
-      if (this.#isConnected) this.#socket.write(text);
+      if (this.#isConnected) send();
     });
   }
 

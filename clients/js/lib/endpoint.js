@@ -17,6 +17,8 @@ class Endpoint {
   #authority;
   #maxIdle;
   #turn = 0; // among the addresses of the name
+  /** The lookup that is under way. @type {Promise<dns.LookupAddress[]> | undefined} */
+  #addresses;
   /** @type {Connection[]} */
   #idle = [];
   /** Until this time, it is taken to lack the route /v1/key. */
@@ -56,17 +58,23 @@ class Endpoint {
   }
 
   /** @type {import("node:net").LookupFunction} */
-  #lookup = (host, options, done) => dns.lookup(host, { ...options, all: true }, (error, addresses) => {
-    if (error) return done(error, "");
-    addresses.push(...addresses.splice(0, this.#turn % addresses.length));
-    return options.all ? done(null, addresses) : done(null, addresses[0].address, addresses[0].family);
-  });
+  #lookup = (host, options, done) => {
+    // Otherwise probes would fill the thread pool while a name server hangs.
+    this.#addresses ??= new Promise((resolve, reject) => {
+      dns.lookup(host, { ...options, all: true }, (error, found) => (error ? reject(error) : resolve(found)));
+    }).finally(() => (this.#addresses = undefined));
+    this.#addresses.then((found) => {
+      const addresses = found.map((_, i) => found[(i + this.#turn) % found.length]);
+      return options.all ? done(null, addresses) : done(null, addresses[0].address, addresses[0].family);
+    }, (error) => done(error, ""));
+  };
 
   /**
    * @param {{method: string, target: string, body?: string, signal?: AbortSignal, inBackground?: boolean}} request
    * @param {Record<string, string>} headers @param {number} timeoutMs
+   * @param {import("./connection.js").Handle} [handle]
    */
-  exchange(request, headers, timeoutMs) {
+  exchange(request, headers, timeoutMs, handle = {}) {
     const { method, target, body } = request;
     let text = `${method} ${this.#path}${target} HTTP/1.1\r\nHost: ${this.#authority}\r\n`;
     for (const name of Object.keys(headers)) {
@@ -74,7 +82,7 @@ class Endpoint {
       text += `${name}: ${headers[name]}\r\n`;
     }
     if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
-    return (this.#takeIdle() ?? this.#connect()).exchange(`${text}\r\n${body ?? ""}`, request, timeoutMs);
+    return (this.#takeIdle() ?? this.#connect()).exchange(`${text}\r\n${body ?? ""}`, request, timeoutMs, handle);
   }
 
   #takeIdle() {

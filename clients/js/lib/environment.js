@@ -35,10 +35,12 @@ function callerFromEnvironment(options) {
   const text = (options.accessToken ?? options.tokenFile) === undefined && fileOf("TIDEMARK_TOKEN_FILE");
   const access = text ? { accessToken: tokenIn(text), tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
   const ca = options.ca ?? /** @type {any} */ (options.tls)?.ca ?? fileOf("TIDEMARK_CA");
+  const route = options.route ?? /** @type {any} */ (process.env.TIDEMARK_ROUTE || undefined);
   try {
-    return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...access, ca });
+    return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...access, ca, route });
   } catch (error) {
-    const used = ["TIDEMARK_URL", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"].filter((variable) => process.env[variable]);
+    const used = ["TIDEMARK_URL", "TIDEMARK_ROUTE", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"]
+      .filter((variable) => process.env[variable]);
     if (!used.length) throw error;
     throw new TypeError(`${/** @type {Error} */ (error).message} (the environment has ${used.join(", ")})`);
   }

@@ -51,7 +51,7 @@ test("long polls leave the connections to other calls", async (t) => {
 test("calls that wait for an endpoint leave it when it fails", async (t) => {
   const { client, key } = await fixture(t);
   let asked = 0;
-  const silent = await listen(t, () => ++asked);
+  const silent = await listen(t, ({ url }) => url === "/readyz" || ++asked);
   const db = client([silent, nodes.endpoints[0]], { maxConnections: 1, timeoutMs: 10_000, batchReads: false });
   await Promise.all(times(20, () => db.get(key)));
   assert.equal(asked, 1);

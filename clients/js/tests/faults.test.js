@@ -7,7 +7,7 @@ const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Sess
   require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, monotonicClock, nodes, problem, send, then,
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, send, then,
 } = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
@@ -101,23 +101,13 @@ test("a forgotten id is replaced", async (t) => {
 test("dead and silent endpoints are passed over", async (t) => {
   const { client, proxy, key } = await fixture(t);
   let asked = 0;
-  const db = client([nodes.dead, await listen(t, () => ++asked), proxy.endpoint], { timeoutMs: 10_000 });
+  const silent = await listen(t, ({ url }) => url === "/readyz" || ++asked);
+  const db = client([nodes.dead, silent, proxy.endpoint], { timeoutMs: 10_000 });
   await db.put(key, 1);
   assert.deepEqual([await db.get(key), asked], [1, 1]);
 });
 
-test("the client returns to the first endpoint after a while", async (t) => {
-  const { client, proxy, key } = await fixture(t);
-  const [db, skip] = [client([proxy.endpoint, nodes.endpoints[0]]), monotonicClock(t)];
-  proxy.script("GET", BUSY);
-  /** Returns how often the first endpoint has been asked. */
-  const askAfter = async (ms) => (skip(ms), await db.get(key), proxy.seen.length);
-  assert.deepEqual([await askAfter(0), await askAfter(999), await askAfter(2)], [1, 1, 2]);
-  proxy.script("GET", () => (skip(10_000), BUSY));
-  assert.deepEqual([await askAfter(0), await askAfter(59_999), await askAfter(2)], [3, 3, 4]);
-});
-
-test("a try gets a fifth of the timeout, and an error has the node's description", async (t) => {
+test("a try is overdue after a fifth of the timeout, and an error has the node's description", async (t) => {
   const { client, proxy, key } = await fixture(t);
   const exchange = t.mock.method(Endpoint.prototype, "exchange", async () => DENIED);
   await assert.rejects(client(proxy.endpoint, { timeoutMs: undefined }).get(key), (error) => {

@@ -1,13 +1,13 @@
 """What a call does, and says, when answers are lost, late or not a node's."""
 
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import socket
 import time
 import unittest
 import urllib.parse
-from unittest import mock
 
 import nodes
 import tidemark
@@ -134,23 +134,11 @@ class Faults(Case):
             self.assertEqual(db.get(self.key), 1)
             silent.setblocking(False)
             silent.accept()[0].close()
-            self.assertRaises(BlockingIOError, silent.accept)  # it was asked only once
-
-    def test_the_client_returns_to_the_first_endpoint(self):
-        second, now = self.proxy(), time.monotonic
-        db = self.client([self.faults.endpoint, second.endpoint])
-        self.faults.script("GET", problem(503, 11))
-        with fake_clock(mock.Mock(return_value=now())) as clock:
-            for seconds, requests in (0, (1, 1)), (0.9, (1, 2)), (0.2, (2, 2)):
-                clock.return_value += seconds
-                db.get(self.key)
-                self.assertEqual((len(self.faults.seen), len(second.seen)), requests)
-            # A slow failure keeps the client away for longer, but at most for a minute.
-            self.faults.script("GET", lambda _: setattr(clock, "return_value", clock() + 10) or problem(503, 11))
-            for seconds, requests in (0, (3, 3)), (59, (3, 4)), (2, (4, 4)):
-                clock.return_value += seconds
-                db.get(self.key)
-                self.assertEqual((len(self.faults.seen), len(second.seen)), requests)
+            with contextlib.suppress(BlockingIOError):  # apart from probes, it was asked only once
+                while True:
+                    with silent.accept()[0] as later:
+                        db.close()
+                        self.assertIn(later.recv(11), (b"GET /readyz", b""))
 
     def test_a_kept_connection_to_a_dead_node_leaves_no_doubt(self):
         single = nodes.single(self.enterContext(type(STACK)()))

@@ -14,6 +14,7 @@ from ._errors import (
     Unavailable,
 )
 from ._operations import Change, Entry
+from ._routing import Route
 from ._session import Session, current_session, session
 from ._sync import Changes, Client, HeldLock, Mirror, Scan
 
@@ -37,6 +38,7 @@ __all__ = [
     "MayHaveHappened",
     "Mirror",
     "NoEffect",
+    "Route",
     "Scan",
     "Session",
     "Unavailable",

@@ -4,6 +4,7 @@ import os
 import ssl
 import weakref
 from collections.abc import Iterable
+from typing import Literal
 
 from . import _environment
 from ._access import Access
@@ -11,6 +12,7 @@ from ._calls import Caller, Duration
 from ._lock import Lease, Locks
 from ._mirror import Follower
 from ._operations import Operations
+from ._routing import Route
 from ._session import Session, chosen, current_session
 from ._steps import PerProcess
 
@@ -24,20 +26,31 @@ class BaseClient:
     def __init__(self, endpoints: str | Iterable[str] | None = None, *, access_token: str | None = None,
                  ca: str | os.PathLike | None = None, tls: ssl.SSLContext | None = None, timeout: Duration = 10,
                  max_staleness: Duration | None = None, max_connections: int = 64,
-                 token_file: str | os.PathLike | None = None) -> None:
-        """Connects only when it is used. Name the nearest endpoint first. All times are in seconds.
+                 token_file: str | os.PathLike | None = None,
+                 route: Literal["ordered", "nearest"] | None = None) -> None:
+        """Connects only when it is used. All times are in seconds.
 
-        Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_TOKEN_FILE and TIDEMARK_CA.
+        It uses the first endpoint that works, or with `route="nearest"` one of the nearest that are healthy.
+        Without endpoints it reads TIDEMARK_URL (by default this machine), TIDEMARK_ROUTE, TIDEMARK_TOKEN_FILE and
+        TIDEMARK_CA.
         """
         access = Access(access_token, token_file)
+        default_route = "ordered"
         if endpoints is None:
+            default_route = route or _environment.route()
             endpoints = _environment.endpoints()
             access = access if access.header else _environment.access()
             tls = tls if ca or tls else _environment.tls()
-        self._operations = Operations(Caller(endpoints, access, ca, tls, timeout, max_connections), max_staleness)
+        caller = Caller(endpoints, access, ca, tls, timeout, max_connections, default_route if route is None else route)
+        self._operations = Operations(caller, max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
         self._locks = PerProcess(Locks)
         weakref.finalize(self, _close_all, self._followers).atexit = False
+
+    @property
+    def route(self) -> Route:
+        """The endpoint in use, and why. The logger "tidemark" reports each change, at the level INFO."""
+        return self._operations.caller.route
 
     def _follower(self, prefix: str, max_staleness: Duration | None) -> Follower:
         bound = self._operations.bound(max_staleness)

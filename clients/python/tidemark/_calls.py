@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import datetime
 import decimal
+import enum
 import functools
 import json
 import math
@@ -18,11 +19,13 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
 from ._access import Access
-from ._environment import LOCAL
+from ._environment import LOCAL, ROUTES
 from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
+from ._routing import Route, Routing
 from ._session import Session, Token
-from ._steps import Pause, PerProcess, Steps, may_start_threads, run
+from ._steps import Pause, PerProcess, Steps, Task, may_start_threads, run
+from ._tries import Tries, Try
 from ._waiting import Semaphore
 from ._writer import Writer
 
@@ -65,6 +68,11 @@ class Request:
             return "/v1/keys/" + key.replace(".", "%2E") + self.target
         return f"/v1/key?key={key}{self.target.replace('?', '&', 1)}"
 
+    def is_quick_read(self) -> bool:
+        """Whether a healthy node serves it by itself and at once, if it comes with a session token."""
+        is_read = not self.writes and (self.key is not None or self.target.startswith("/v1/batch-read"))
+        return is_read and "max_staleness_ms=0" not in self.target
+
 
 # A linearizable read. Any access token may ask for this key, whatever its prefixes.
 _PROBE = Request("GET", "?max_staleness_ms=0", key="")
@@ -84,11 +92,47 @@ class _UnusableId(NoEffect):
     """The write's id is of no use, and no try of it is open."""
 
 
+class _Next(enum.Enum):
+    AGAIN = enum.auto()  # at the same endpoint, at once
+    ELSEWHERE = enum.auto()  # because the endpoint has failed
+    NOT_HERE = enum.auto()  # although the endpoint works
+
+
+class _Findings:
+    """What the tries of a request have shown, while none has succeeded."""
+
+    is_open = False  # a try may have been carried out
+    why = "the time was over"
+    problem: dict[str, Any] | None = None
+    outcome: Error | None = None  # of all tries
+    refusal: Error | None = None  # of one try, after which no other begins
+    compacted: Error | None = None  # another endpoint may still have those changes, so each is asked once
+    untrusted: frozenset[int] = frozenset()
+    lacks_key_route: int | None = None  # the endpoint that has just said so
+
+    def refuse(self, error: Error) -> _Next:
+        self.refusal = self.refusal or error
+        return _Next.NOT_HERE
+
+    def error(self) -> Error:
+        if self.outcome:
+            return self.outcome
+        if self.is_open:
+            why, problem = (self.refusal, self.refusal.problem) if self.refusal else (self.why, self.problem)
+            return MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
+        unavailable = Unavailable(f"no node served the request; last, {self.why}", self.problem)
+        return self.refusal or self.compacted or unavailable
+
+
 class _Ids:
     def __init__(self) -> None:
         self.writer: Writer | None = None
         self.closed_writer: Writer | None = None  # the one before close(), whose writes may have to be forgotten
         self.opening_until = 0.0
+
+
+def _now() -> float:
+    return time.monotonic()
 
 
 def milliseconds(duration: Duration, name: str) -> int:
@@ -157,7 +201,7 @@ class Caller:
     """The part of a client that is the same for threads and asyncio."""
 
     def __init__(self, endpoints: str | Iterable[str], access: Access, ca: str | os.PathLike | None,
-                 tls: ssl.SSLContext | None, timeout: Duration, max_connections: int) -> None:
+                 tls: ssl.SSLContext | None, timeout: Duration, max_connections: int, route: str) -> None:
         texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not texts:
             raise ValueError("there is no endpoint")
@@ -167,11 +211,14 @@ class Caller:
             raise ValueError("timeout must not be 0")
         if isinstance(max_connections, bool) or not isinstance(max_connections, int) or max_connections < 1:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
+        if route not in ROUTES:
+            raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
         context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
         self._endpoints = [Endpoint(text, bool(ca or tls), context, max_connections) for text in texts]
         self._access = access
         self._timeout = milliseconds(timeout, "timeout") / 1000
-        self._preferred = (0, 0.0)  # an endpoint, and until when
+        probed = [Endpoint(text, bool(ca or tls), context, 1) for text in texts]
+        self._routing = PerProcess(lambda: Routing(probed, route == "nearest", _now))
         # Two processes with one id would get the outcomes of each other's writes.
         self._ids = PerProcess(_Ids)
         self.is_lazy = False  # whether a lazy replica has answered
@@ -180,12 +227,17 @@ class Caller:
     def timeout(self) -> float:
         return self._timeout
 
+    @property
+    def route(self) -> Route:
+        return self._routing.get().route
+
     def close(self) -> None:
         # Processes that are resumed from one memory snapshot have the same process id.
         ids = self._ids.get()
         ids.closed_writer, ids.writer = ids.writer or ids.closed_writer, None
         for endpoint in self._endpoints:
             endpoint.close()
+        self._routing.get().close()
 
     def call(self, request: Request, session: Session) -> Steps[Reply]:
         deadline = time.monotonic() + min(self._timeout, request.timeout) + request.waits
@@ -321,10 +373,6 @@ class Caller:
                 if has_deleted:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
-    def _first_choice(self) -> int:
-        at, until = self._preferred
-        return at if time.monotonic() < until else 0
-
     def _admit(self, at: int, deadline: float) -> Steps[tuple[int, Semaphore | None]]:
         """Waits until one more connection may be used. Returns the endpoint, and the semaphore if it gave a permit."""
         while True:
@@ -333,7 +381,7 @@ class Caller:
             if not (yield from permits.acquire(deadline)):
                 return at, None
             # If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
-            better = at if endpoint.failures == failures else self._first_choice()
+            better = at if endpoint.failures == failures else self._routing.get().router.home
             is_late = time.monotonic() >= deadline
             if better == at and not is_late:
                 return at, permits
@@ -342,102 +390,146 @@ class Caller:
                 return at, None
             at = better
 
-    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
-        """Sends the same request until a node decides it or the time is over."""
-        count, at = len(self._endpoints), self._first_choice()
-        is_open = False  # an earlier try may have been carried out
-        timeout, failures, untrusted = min(self._timeout, request.timeout) / 5, 0, set()
-        lacks_key_route = None  # the endpoint that has just said so
-        why, problem = "the time was over", None
-        headers = self._access.header | headers | (request.condition or {})
-        compacted = None  # another endpoint may still have those changes, so each is asked once
-        while time.monotonic() < deadline and not (compacted and failures >= count):
-            permits = None
-            # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
-            if not request.waits and not request.is_urgent:
-                permits = self._endpoints[at].permits.get()
-                if not permits.try_acquire():
-                    at, permits = yield from self._admit(at, deadline)
-                if not permits:
-                    why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"
-                    break
-            endpoint, now = self._endpoints[at], time.monotonic()
-            key_in_path = endpoint is lacks_key_route or now < endpoint.lacks_key_route_until
-            url, was_lazy = request.url(key_in_path), self.is_lazy
+    def _start(self, request: Request, headers: dict[str, str], at: int, permits: Semaphore | None,
+               key_in_path: bool, patience: float, deadline: float) -> Try:
+        endpoint, now, was_lazy = self._endpoints[at], time.monotonic(), self.is_lazy
+        key_in_path = key_in_path or now < endpoint.lacks_key_route_until
+        try:
+            url = request.url(key_in_path)
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
-            try:
-                result = yield from endpoint.exchange(request.method, url, headers, request.body,
-                                                      min(deadline, now + request.waits + timeout))
-            finally:
-                if permits:
-                    permits.release()
-            if isinstance(result, Response):
-                answer = _understand(result, request.writes)
-                if request.key is not None and not key_in_path and _is_unknown_route(result, answer):
-                    is_open |= request.writes and (not isinstance(answer, dict) or answer["effect"] != "none")
-                    why, lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
-                    continue
-                # A proxy that answers 404 to everything says nothing about the nodes.
-                if endpoint is lacks_key_route and answer is not None:
-                    endpoint.lacks_key_route_until = now + _KEY_ROUTE_RETRY_SECONDS
-            lacks_key_route = None
-            problem = None
-            if isinstance(result, Broken):
-                is_open |= request.writes and result.sent
-                why = f"{endpoint.name}: {result.error}"
-                if isinstance(result.error, ConnectionRefusedError) and count == 1 and endpoint.name == LOCAL:
-                    why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
-                if isinstance(result.error, TimeoutError):
-                    timeout *= 2 ** (1 / count)
-                elif result.was_kept:
-                    endpoint.close()
-                    continue
-                elif isinstance(result.error, ssl.SSLCertVerificationError):
-                    untrusted.add(at)
-                    if len(untrusted) == count:
+            task = Task(endpoint.exchange(request.method, url, headers, request.body, deadline))
+        except BaseException:
+            if permits:
+                permits.release()
+            raise
+        return Try(at, now, now + request.waits + patience, permits, key_in_path, was_lazy, task)
+
+    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+        """Sends the same request until a node decides it or the time is over."""
+        routing, count = self._routing.get(), len(self._endpoints)
+        router, patience = routing.router, min(self._timeout, request.timeout) / 5
+        if not router.is_settled:
+            yield from routing.settle(patience)
+        headers = self._access.header | headers | (request.condition or {})
+        found, rounds, latest = _Findings(), 0, None
+        asked: list[int] = []  # in this round
+        again: int | None = None  # the endpoint that is asked once more, because the last try has taught something
+        now = next_at = time.monotonic()
+        tries = Tries(self._endpoints, routing, now)
+        try:
+            while now < deadline:
+                if now >= next_at:
+                    at = again if again is not None else tries.choose(asked) if latest else router.home
+                    permits, again = None, None
+                    # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
+                    if not request.waits and not request.is_urgent:
+                        permits = self._endpoints[at].permits.get()
+                        if not permits.try_acquire():
+                            found.is_open |= tries.give_up() and request.writes  # they hold permits themselves
+                            tries.stop_watching()
+                            at, permits = yield from self._admit(at, deadline)
+                        if not permits:
+                            found.why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"
+                            break
+                    latest = self._start(request, headers, at, permits, at == found.lacks_key_route, patience, deadline)
+                    tries.open.append(latest)
+                    asked.append(at)
+                    next_at = latest.overdue_at
+                ended = yield from tries.wait(min(next_at, deadline))
+                if not ended:
+                    if next_at >= deadline or (found.compacted and len(set(asked)) == count):
                         break
-            elif isinstance(answer, Reply):
-                if answer.headers.get("tidemark-lazy"):
-                    self.is_lazy = True
-                    if request.has_soft_bound and not was_lazy:
-                        continue
-                return answer
-            elif answer is None:
-                is_open |= request.writes
-                why = f"{endpoint.name}: {_describe_foreign(result)}"
-                if result.status < 500 and result.status not in (408, 429):
-                    raise (MayHaveHappened if is_open else NoEffect)(why, {"status": result.status})
-            else:
-                problem, why = answer, f"{endpoint.name}: {answer.get('detail')}"
-                if request.writes and answer.get("reason") in _UNUSABLE_ID:
-                    raise (MayHaveHappened if is_open else _UnusableId)(why, problem)
-                is_open |= request.writes and answer["effect"] != "none"
-                if answer.get("reason") == "access_denied" and self._access.renew(headers):
-                    headers |= self._access.header
+                    if latest in tries.open:
+                        patience *= 2 ** (1 / count)
+                    now = next_at = time.monotonic()
                     continue
-                if answer.get("reason") == "compacted":
-                    compacted, at, failures = answer, (at + 1) % count, failures + 1
-                    continue
-                if answer.get("code") not in _BUSY and result.status != 408:
-                    if is_open and answer.get("code") not in _OUTCOMES:
-                        break
-                    raise refusal(answer)
-            endpoint.leave()
-            at = (at + 1) % count
-            # The more a failure has cost, the later is the first endpoint tried again.
-            stay = min(max(20 * (time.monotonic() - now - request.waits), 1), 60)
-            self._preferred = (at, max(self._preferred[1], time.monotonic() + stay))
-            failures += 1
-            if failures % count == 0:
-                pause = max(backoff(failures // count), (problem or {}).get("retry_after_ms", 0) / 1000)
-                left = max(0, deadline - time.monotonic())
-                yield Pause(min(pause, left))
-                # A timer may be early, and a try without any time would only leave a refused write in doubt.
-                if pause >= left:
+                outcome = self._assess(request, headers, ended, found)
+                if isinstance(outcome, Reply):
+                    tries.decided_by(ended)
+                    if request.writes:
+                        router.wrote_at = time.monotonic()
+                    elif ended.began >= router.sample_at and "Tidemark-Session" in headers and request.is_quick_read():
+                        routing.sample(ended.at, ended.began, outcome.headers)
+                    return outcome
+                now = time.monotonic()
+                if outcome is _Next.ELSEWHERE:
+                    tries.failed(ended.at)
+                is_round_over = len(set(asked)) == count and ended is latest and outcome is not _Next.AGAIN
+                if found.outcome or (found.compacted and is_round_over):
+                    tries.decided_by(ended)
                     break
-        if compacted:
-            raise refusal(compacted)
-        if is_open:
-            raise MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
-        raise Unavailable(f"no node served the request; last, {why}", problem)
+                if found.refusal or len(found.untrusted) == count:
+                    # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
+                    if not any(request.writes or one.began < ended.began for one in tries.open):
+                        break
+                    next_at = math.inf
+                elif outcome is _Next.AGAIN:
+                    again, next_at = ended.at, now
+                elif ended is latest:
+                    next_at = now
+                    if is_round_over:
+                        rounds += 1
+                        # If that is past the deadline, there is no try without time, which would leave only doubt.
+                        next_at += max(backoff(rounds), (found.problem or {}).get("retry_after_ms", 0) / 1000)
+            is_cut_short = latest in tries.open and not found.refusal
+            found.is_open |= tries.give_up() and request.writes
+            if latest and is_cut_short:
+                found.why, found.problem = f"{self._endpoints[latest.at].name}: {latest.failure}", None
+        finally:
+            tries.close()
+        raise found.error()
+
+    def _assess(self, request: Request, headers: dict[str, str], ended: Try, found: _Findings) -> Reply | _Next:
+        """Returns the reply of a try that has succeeded. Otherwise it adds to the findings."""
+        endpoint, result = self._endpoints[ended.at], ended.task.result
+        lacks_key_route, found.lacks_key_route = found.lacks_key_route == ended.at, None
+        if isinstance(result, Broken):
+            found.is_open |= request.writes and result.sent
+            found.why, found.problem = f"{endpoint.name}: {result.error}", None
+            is_default = len(self._endpoints) == 1 and endpoint.name == LOCAL
+            if isinstance(result.error, ConnectionRefusedError) and is_default:
+                found.why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
+            if result.was_kept and not isinstance(result.error, TimeoutError):
+                endpoint.close()
+                return _Next.AGAIN
+            if isinstance(result.error, ssl.SSLCertVerificationError):
+                found.untrusted |= {ended.at}
+            return _Next.ELSEWHERE
+        answer = _understand(result, request.writes)
+        if request.key is not None and not ended.key_in_path and _is_unknown_route(result, answer):
+            found.is_open |= request.writes and (not isinstance(answer, dict) or answer["effect"] != "none")
+            found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", ended.at
+            return _Next.AGAIN
+        # A proxy that answers 404 to everything says nothing about the nodes.
+        if lacks_key_route and answer is not None:
+            endpoint.lacks_key_route_until = ended.began + _KEY_ROUTE_RETRY_SECONDS
+        if isinstance(answer, Reply):
+            if answer.headers.get("tidemark-lazy"):
+                self.is_lazy = True
+                self._routing.get().router.found_lazy(ended.at)
+                if request.has_soft_bound and not ended.was_lazy:
+                    return _Next.AGAIN
+            return answer
+        if answer is None:
+            found.is_open |= request.writes
+            found.why, found.problem = f"{endpoint.name}: {_describe_foreign(result)}", None
+            if result.status >= 500 or result.status in (408, 429):
+                return _Next.ELSEWHERE
+            return found.refuse(NoEffect(found.why, {"status": result.status}))
+        found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
+        if request.writes and answer.get("reason") in _UNUSABLE_ID:
+            return found.refuse(_UnusableId(found.why, answer))
+        found.is_open |= request.writes and answer["effect"] != "none"
+        if answer.get("reason") == "access_denied" and self._access.renew(headers):
+            headers |= self._access.header
+            return _Next.AGAIN
+        if answer.get("reason") == "compacted":
+            found.compacted = refusal(answer)
+            return _Next.NOT_HERE
+        if answer.get("code") in _BUSY or result.status == 408:
+            return _Next.ELSEWHERE
+        if answer.get("code") in _OUTCOMES:
+            found.outcome = refusal(answer)
+            return _Next.NOT_HERE
+        return found.refuse(refusal(answer))

@@ -7,6 +7,7 @@ import ssl
 from ._access import Access
 
 LOCAL = "127.0.0.1:7410"
+ROUTES = ("ordered", "nearest")
 _LOCAL_LINE_PORTS = {"127.0.0.1", "127.0.0.1:7411", "localhost", "localhost:7411"}
 _log = logging.getLogger("tidemark")
 
@@ -22,6 +23,12 @@ def endpoints() -> str:
             raise ValueError(advice)
         _log.warning("%s; using %s", advice, LOCAL)
     return LOCAL
+
+
+def route() -> str:
+    if (name := os.environ.get("TIDEMARK_ROUTE") or "ordered") not in ROUTES:
+        raise ValueError(f'TIDEMARK_ROUTE must be "ordered" or "nearest", not {name!r}')
+    return name
 
 
 def access() -> Access:

@@ -219,8 +219,8 @@ class Endpoint:
         self.failures += 1
         self.close()
 
-    def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None,
-                 deadline: float) -> Steps[Response | Broken]:
+    def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None, deadline: float,
+                 on_send: Callable[[], object] | None = None) -> Steps[Response | Broken]:
         head = f"{method} {self._path}{target} HTTP/1.1\r\nHost: {self._authority}\r\n"
         for name, value in headers.items():
             head += f"{name}: {value}\r\n"
@@ -233,6 +233,8 @@ class Endpoint:
         try:
             connection = connection or (yield from self._connect(deadline))
             connection.deadline = deadline
+            if on_send:
+                on_send()
             yield from connection.send(request)
             response, keeps = yield from connection.response()
             return response

@@ -8,18 +8,19 @@ import select
 import socket
 import sys
 import time
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable, Generator, Sequence
 from typing import Any, Generic, NamedTuple, TypeVar
 
 T = TypeVar("T")
 
 
 class Ready(NamedTuple):
-    """Is answered with whether the socket became ready in time."""
+    """Is answered with whether the socket, or one of the others, became ready in time."""
 
     sock: socket.socket
     to_write: bool
     seconds: float
+    others: Sequence[tuple[socket.socket, bool]] = ()
 
 
 class Pause(NamedTuple):
@@ -42,13 +43,65 @@ class Await(NamedTuple):
 Steps = Generator[Ready | Pause | Wait | Await, Any, T]
 
 
-def is_ready(sock: socket.socket, to_write: bool, seconds: float) -> bool:
+def is_ready(sock: socket.socket, to_write: bool, seconds: float,
+             others: Sequence[tuple[socket.socket, bool]] = ()) -> bool:
     if not hasattr(select, "poll"):  # on Windows
-        return any(select.select([] if to_write else [sock], [sock] if to_write else [], [sock], seconds))
+        writes = dict([(sock, to_write), *others])
+        return any(select.select([one for one in writes if not writes[one]], [one for one in writes if writes[one]],
+                                 list(writes), seconds))
     # Unlike select, poll takes any descriptor, and unlike epoll it needs none of its own.
     poll = select.poll()
     poll.register(sock, select.POLLOUT if to_write else select.POLLIN)
+    for other, other_writes in others:
+        poll.register(other, select.POLLOUT if other_writes else select.POLLIN)
     return bool(poll.poll(seconds * 1000))
+
+
+class Task(Generic[T]):
+    """Steps that run beside others. They wait only for sockets and futures, and their owner keeps the time."""
+
+    __slots__ = ("_steps", "result", "step")
+    result: T
+    step: Ready | Pause | Wait | Await | None  # None once there is a result
+
+    def __init__(self, steps: Steps[T]) -> None:
+        self._steps = steps
+        self.advance(None)
+
+    def advance(self, answer: bool | None) -> None:
+        try:
+            self.step = self._steps.send(answer)
+        except StopIteration as end:
+            self.step, self.result = None, end.value
+
+    def poll(self) -> bool:
+        """Goes on if it can, and returns whether it has."""
+        step = self.step
+        if isinstance(step, Ready):
+            can_go_on = is_ready(step.sock, step.to_write, 0)
+        else:
+            can_go_on = isinstance(step, Wait) and step.future.done()
+        if can_go_on:
+            self.advance(True)
+        return can_go_on
+
+    def expire(self) -> None:
+        while self.step:
+            self.advance(False)
+
+    def close(self) -> None:
+        self._steps.close()
+
+
+def any_of(tasks: Sequence[Task], seconds: float) -> Ready | Pause | Wait:
+    """Returns a step that ends when one of the tasks can go on, or earlier."""
+    seconds = max(seconds, 0)
+    if len(tasks) == 1 and isinstance(step := tasks[0].step, Wait):
+        return Wait(step.future, seconds)
+    sockets = [(task.step.sock, task.step.to_write) for task in tasks if isinstance(task.step, Ready)]
+    if len(sockets) < len(tasks):
+        seconds = min(seconds, 0.002)  # a thread cannot wait for a future and a socket at once
+    return Ready(*sockets[0], seconds, sockets[1:]) if sockets else Pause(seconds)
 
 
 def run(steps: Steps[T]) -> T:
@@ -79,14 +132,18 @@ async def _becomes_ready(step: Ready) -> bool:
         if not ready.done():
             ready.set_result(result)
 
-    descriptor = step.sock.fileno()
-    (loop.add_writer if step.to_write else loop.add_reader)(descriptor, finish, True)
+    descriptors = [(step.sock.fileno(), step.to_write)]
+    for sock, to_write in step.others:
+        descriptors.append((sock.fileno(), to_write))
+    for descriptor, to_write in descriptors:
+        (loop.add_writer if to_write else loop.add_reader)(descriptor, finish, True)
     timer = loop.call_later(step.seconds, finish, False)
     try:
         return await ready
     finally:
         timer.cancel()
-        (loop.remove_writer if step.to_write else loop.remove_reader)(descriptor)
+        for descriptor, to_write in descriptors:
+            (loop.remove_writer if to_write else loop.remove_reader)(descriptor)
 
 
 async def _becomes_done(step: Wait) -> None:

@@ -1,0 +1,98 @@
+"use strict";
+// What is particular to this package's routing. clients/testing/routing_test.py has the rules of all clients.
+
+const assert = require("node:assert/strict");
+const { execFile } = require("node:child_process");
+const { test } = require("node:test");
+const { promisify } = require("node:util");
+const { MayHaveHappened, Session } = require("../index.js");
+const { Caller } = require("../lib/caller.js");
+const { Endpoint } = require("../lib/endpoint.js");
+const { Router } = require("../lib/router.js");
+const { HOUR, Queue, bare, fixture, listen, monotonicClock, never, nodes, problem } = require("./support.js");
+
+const DENIED = problem(401, 10, "access_denied");
+const BUSY = problem(503, 11);
+const READ = { method: "GET", target: "/v1/key?key=k" };
+
+function callerOf(t, endpoints, options) {
+  const caller = new Caller(endpoints, { timeoutMs: HOUR, ...options });
+  t.after(() => caller.close());
+  return caller;
+}
+
+test("a plain list returns even to a proxy that hides the health check, and reports its moves", async (t) => {
+  const { proxy } = await fixture(t);
+  const [skip, routes, failures] = [monotonicClock(t), [], [BUSY]];
+  const caller = callerOf(t, [proxy.endpoint, nodes.endpoints[0]], { onRoute: (route) => routes.push(route) });
+  proxy.meddle = (request) => (request.url === "/readyz" ? bare(404) : failures.pop() ?? request.forward());
+  assert.deepEqual(caller.route, { endpoint: proxy.endpoint, reason: "first" });
+  for (let reads = 0; routes.length < 2 && reads < 10_000; ++reads, skip(500)) await caller.call(READ, new Session());
+  assert.deepEqual(routes, [
+    { endpoint: nodes.endpoints[0], reason: "failed" }, { endpoint: proxy.endpoint, reason: "returned" }]);
+});
+
+test("an error of onRoute fails no call, and wrong options are refused", async (t) => {
+  const warnings = new Queue();
+  t.mock.method(process, "emitWarning", (text) => warnings.put(text));
+  await callerOf(t, [nodes.dead, nodes.endpoints[0]], { onRoute: () => assert.fail("mine") }).call(READ, new Session());
+  assert.match(await warnings.get(), /onRoute.*mine/);
+  for (const route of ["", "Nearest", true, null]) assert.throws(() => callerOf(t, "a", { route }), /"ordered" or/);
+  assert.throws(() => callerOf(t, "a", { onRoute: 1 }), /onRoute/);
+});
+
+test("only token reads that a node should serve by itself are sampled", async (t) => {
+  const [caller, session] = [callerOf(t, nodes.endpoints, { route: "nearest" }), new Session("new")];
+  const { mock } = t.mock.method(Router.prototype, "sampled", () => {});
+  await caller.call({ ...READ, method: "PUT", body: "1", writes: true }, session);
+  await caller.call(READ, new Session());
+  await caller.call({ ...READ, target: `${READ.target}&max_staleness_ms=0` }, session);
+  await caller.call({ ...READ, target: "/v1/keys?prefix=k" }, session);
+  assert.equal(mock.calls.length, 0);
+  await caller.call(READ, session);
+  await caller.call({ method: "POST", target: "/v1/batch-read", body: '["k"]' }, session);
+  assert.equal(mock.calls.length, 2);
+});
+
+test("a refusal by the next endpoint does not fail a slow try", async (t) => {
+  const [{ client, proxy, key }, { proxy: second }] = [await fixture(t), await fixture(t)];
+  const [db, refusals] = [client([proxy.endpoint, second.endpoint], { timeoutMs: 10_000 }), new Queue()];
+  await db.put(key, 0);
+  const { exchange } = Endpoint.prototype;
+  t.mock.method(Endpoint.prototype, "exchange", function (...all) {
+    return exchange.apply(this, all).finally(() => this.name === second.endpoint && refusals.put());
+  });
+  proxy.meddle = (request) => refusals.get().then(request.forward);
+  second.meddle = () => DENIED;
+  await db.put(key, 1);
+  assert.deepEqual([await db.get(key), second.seen.length], [1, 2]);
+});
+
+test("a write stays in doubt while one try is unanswered", async (t) => {
+  const [{ client, proxy, key }, { proxy: second }] = [await fixture(t), await fixture(t)];
+  const opened = { status: 200, body: '{"client": 1, "key": "00"}' };
+  proxy.meddle = ({ method }) => (method === "PUT" ? never() : opened);
+  second.meddle = ({ method }) => (method === "PUT" ? DENIED : opened);
+  await assert.rejects(client([proxy.endpoint, second.endpoint], { timeoutMs: 3000 }).put(key, 1), MayHaveHappened);
+});
+
+test("an aborted call ends all its tries and frees their connections", async (t) => {
+  const [{ client, proxy, key }, { proxy: second }] = [await fixture(t), await fixture(t)];
+  const db = client([proxy.endpoint, second.endpoint], { timeoutMs: 10_000, maxConnections: 1 });
+  const stop = new AbortController();
+  proxy.script("GET", never, BUSY);
+  second.script("GET", () => (stop.abort(), never()));
+  await assert.rejects(db.get(key, { signal: stop.signal }), { name: "AbortError" });
+  await db.get(key);
+  assert.deepEqual([proxy.seen.length, second.seen.length], [2, 2]);
+});
+
+test("a process waits for its first probes, and ends although one is unanswered", async (t) => {
+  const env = { ...process.env, TIDEMARK_ROUTE: "nearest", TIDEMARK_URL: `${await listen(t, never)},${nodes.other}` };
+  const index = JSON.stringify(require.resolve("../index.js"));
+  const script = `new (require(${index}).Client)().count("none").then(console.log)`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["-e", script], { env });
+  assert.match(stdout, /0/);
+  env.TIDEMARK_ROUTE = "near";
+  await assert.rejects(promisify(execFile)(process.execPath, ["-e", script], { env }), /"nearest".*TIDEMARK_ROUTE/);
+});
