@@ -113,13 +113,14 @@ class Router {
    * @param {number} now
    */
   probed(at, isReady, ms, now) {
+    if (!this.#isNearest && at >= this.home) return; // it was sent before the client returned
     const [state, time] = [this.#states[at], isReady ? ms : Infinity];
     state.times = [state.isProbed ? state.times[1] : time, time];
     state.isProbed = true;
     state.unloaded = Math.min(state.unloaded, ms);
     state.lags = !isReady && ms < Infinity;
     if (!this.#isNearest) {
-      if (at >= this.home || !state.isUsable(now)) return;
+      if (!state.isUsable(now)) return;
       this.#move(at, "returned", now);
       for (const later of this.#states.slice(at + 1)) later.times = [0, 0]; // no probe would correct an old failure
     } else if (this.isSettled && this.#isFree(now)) {

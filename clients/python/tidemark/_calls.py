@@ -157,10 +157,13 @@ def backoff(failures: int) -> float:
 def _decode(body: bytes) -> Any:
     text = body.decode()
     try:
-        return _JSON.decode(text)
+        value, end = _JSON.raw_decode(text)
+        if text[end:] in ("", "\n"):
+            return value
     except ValueError:
-        # Python refuses to parse longer integers, which takes quadratic time.
-        return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
+        pass
+    # Python refuses to parse longer integers, which takes quadratic time.
+    return json.loads(text, parse_int=lambda word: int(word) if len(word) <= 4300 else decimal.Decimal(word))
 
 
 def _understand(response: Response, writes: bool) -> Reply | dict[str, Any] | None:
@@ -187,10 +190,6 @@ def _describe_foreign(response: Response) -> str:
     if b"does not speak HTTP here" in response.body:
         return WRONG_PORT
     return f"an answer with status {response.status} that is not a node's"
-
-
-def _is_unknown_route(response: Response, answer: Reply | dict[str, Any] | None) -> bool:
-    return response.status == 404 and not isinstance(answer, Reply)
 
 
 def _has_deleted_value(reply: Reply) -> bool:
@@ -497,7 +496,7 @@ class Caller:
                 found.untrusted |= {ended.at}
             return _Next.ELSEWHERE
         answer = _understand(result, request.writes)
-        if request.key is not None and not ended.key_in_path and _is_unknown_route(result, answer):
+        if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
             found.is_open |= request.writes and (not isinstance(answer, dict) or answer["effect"] != "none")
             found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", ended.at
             return _Next.AGAIN
@@ -505,7 +504,7 @@ class Caller:
         if lacks_key_route and answer is not None:
             endpoint.lacks_key_route_until = ended.began + _KEY_ROUTE_RETRY_SECONDS
         if isinstance(answer, Reply):
-            if answer.headers.get("tidemark-lazy"):
+            if "tidemark-lazy" in answer.headers.lower and answer.headers.get("tidemark-lazy"):
                 self.is_lazy = True
                 self._routing.get().router.found_lazy(ended.at)
                 if request.has_soft_bound and not ended.was_lazy:

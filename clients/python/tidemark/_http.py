@@ -28,14 +28,15 @@ _STATUS = re.compile(r"HTTP/1\.[01] ([0-9]{3})")
 class Headers:
     """Finds a header when it is asked for. Parsing all of them would be the largest part of a read's CPU time."""
 
-    __slots__ = ("_head", "_lower")
+    __slots__ = ("_head", "lower")
 
     def __init__(self, head: str) -> None:
-        self._head, self._lower = head, head.lower()
+        self._head = head
+        self.lower = head.lower()  # a search in it is the cheapest way to see that a rare header is missing
 
     def get(self, name: str) -> str:
         """The name is in lower case. A missing header is empty."""
-        start = self._lower.rfind(f"\n{name}:")
+        start = self.lower.rfind(f"\n{name}:")
         return "" if start < 0 else self._head[start + len(name) + 2:].partition("\r")[0].strip()
 
 
@@ -118,7 +119,15 @@ class _Connection:
 
     def response(self) -> Steps[tuple[Response, bool]]:
         """Also returns whether the connection can be used again."""
-        status = 100
+        status, data = 100, (yield from self._read())
+        # Mostly the whole answer comes at once, and needs no buffer.
+        first, has_head, rest = data.partition(b"\r\n\r\n")
+        if has_head and first.startswith((b"HTTP/1.1 2", b"HTTP/1.1 4")):
+            headers = Headers(first.decode("latin-1"))
+            is_plain = "close" not in headers.lower and "chunked" not in headers.lower and first[9:12].isdigit()
+            if is_plain and headers.get("content-length") == str(len(rest)):
+                return Response(int(first[9:12]), headers, rest), True
+        self._input += data
         while status < 200:
             head = yield from self._until(b"\r\n\r\n")
             if not (match := _STATUS.match(head)):

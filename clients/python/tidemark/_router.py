@@ -86,6 +86,8 @@ class Router:
 
     def probed(self, at: int, is_ready: bool, least: float, most: float, now: float) -> None:
         """The answer took between `least` and `most` seconds. `most` is infinite if there was none."""
+        if not self._is_nearest and at >= self.home:
+            return  # it was sent before the client returned
         state = self._states[at]
         # What was known before still holds unless these bounds contradict it.
         known = min(state.times) if state.times != _DOWN else state.unloaded
@@ -93,7 +95,7 @@ class Router:
         state.times, state.is_probed = (state.times[1] if state.is_probed else time, time), True
         state.unloaded, state.lags = min(state.unloaded, most), not is_ready and most < math.inf
         if not self._is_nearest:
-            if at < self.home and state.is_usable(now):
+            if state.is_usable(now):
                 self._move(at, "returned", now)
                 for later in self._states[at + 1:]:
                     later.times = (0, 0)  # no probe would correct an old failure
