@@ -3,6 +3,8 @@
 Each title states a finding, which is computed from the figures. The figures are rounded as in the tables.
 """
 import html
+import itertools
+import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
@@ -131,6 +133,39 @@ def sizes(rates: Mapping[str, float]) -> str:
     return bars(f"With {largest}, the write rate is {percent:.0f} % of that with {smallest}",
                 "Durable writes each second. Three nodes on one machine, with 1,024 writes of 128 bytes under way.",
                 {"": [Bar(name, rate, TIDEMARK) for name, rate in rates.items()]})
+
+
+def bad_day(reads: int, returns_s: Sequence[float | None], step_s: float,
+            series: Mapping[str, Sequence[float | None]], faults: Sequence[tuple[str, float, float]]) -> str:
+    """`returns_s` has for each fault how long after its repair the reads were local again, if they were in time."""
+    left, right, top, decade, decades = 64, WIDTH - 12, TOP + 40, 48, range(-1, 5)
+    bottom, length_s = top + decade * (len(decades) - 1), step_s * max(1, *map(len, series.values()))
+
+    def x(seconds: float) -> float:
+        return left + (right - left) * seconds / length_s
+
+    def y(ms: float) -> float:
+        return bottom - decade * (min(math.log10(max(ms, 10.0**decades[0])), decades[-1]) - decades[0])
+
+    parts = []
+    for name, began, repaired in faults:
+        parts += [box(x(began), top, x(repaired) - x(began), bottom - top, INK, 0.2),
+                  text(x((began + repaired) / 2), top - 6, name, ' text-anchor="middle" font-size="11"')]
+    for ms in (10.0**power for power in decades):
+        parts += [box(left, y(ms), right - left, 1, INK, 0.3),
+                  text(left - 6, y(ms) + 4, f"{ms:g} ms" if ms < 1000 else f"{ms / 1000:g} s", ' text-anchor="end"')]
+    parts += [text(x(seconds), bottom + 16, f"{seconds} s", ' text-anchor="middle"')
+              for seconds in range(0, math.ceil(length_s * 0.97), 30)]
+    for i, ((name, values), colour) in enumerate(zip(series.items(), (TIDEMARK, "#1f9e77", "#a371f7"))):
+        parts.append(text(left + 90 * i, TOP + 14, name, f' fill="{colour}" font-weight="bold"'))
+        for _, run in itertools.groupby(enumerate(values), lambda point: point[1] is None):
+            if points := " ".join(f"{x((at + 0.5) * step_s):.1f},{y(ms):.1f}" for at, ms in run if ms is not None):
+                parts.append(f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="1.5"/>')
+    known = [seconds for seconds in returns_s if seconds is not None]
+    finding = (f"Reads are local again at most {short(max(known))} s after each repair" if known == list(returns_s)
+               else f"Reads are local again in time after {len(known)} of {len(returns_s)} repairs")
+    return document(finding, f"The 90th percentile of the time of a token read. None of {reads:,} missed its write.",
+                    parts, bottom + 16)
 
 
 def ratios(rows: Sequence[tuple[str, str, float]]) -> str:

@@ -16,8 +16,8 @@ import charts
 IMAGES = pathlib.Path("docs/images")
 
 
-def table(scenario):
-    page = pathlib.Path("docs/performance.md").read_text(encoding="utf-8")
+def table(scenario, file="docs/performance.md"):
+    page = pathlib.Path(file).read_text(encoding="utf-8")
     text = re.search(f"<!-- compare {scenario} -->(.*?)<!-- end -->", page, re.DOTALL)[1]
     return [[cell.strip() for cell in line.split("|")[1:-1]] for line in text.splitlines() if line.startswith("| ")]
 
@@ -53,8 +53,17 @@ def texts(chart):
 
 class Charts(unittest.TestCase):
     def test_the_images_have_the_figures_of_the_tables(self):
-        self.assertEqual({file.name: file.read_text(encoding="utf-8") for file in IMAGES.glob("*.svg")},
-                         charts_of_the_tables())
+        images = {file.name: file.read_text(encoding="utf-8") for file in IMAGES.glob("*.svg")}
+        bad_day = texts(images.pop("bad-day.svg"))  # no table has its curves
+        self.assertEqual(images, charts_of_the_tables())
+        _, *faults = table("bad-day", "docs/internals/benchmarks.md")
+        self.assertIn(f" {max(numbers(row[2] for row in faults)):g} s ", bad_day[0])
+        self.assertLessEqual({row[0] for row in faults}, set(bad_day))
+
+    def test_a_bad_day_claims_no_return_that_was_late_and_draws_no_line_where_nothing_was_read(self):
+        chart = charts.bad_day(9, [3, None], 1, {"A": [1, 2, None, 3, 4]}, [("x", 0, 1), ("y", 2, 3)])
+        self.assertEqual((texts(chart)[0], chart.count("<polyline")),
+                         ("Reads are local again in time after 1 of 2 repairs", 2))
 
     def test_a_read_that_may_be_stale_does_not_win(self):
         shown = texts(charts.distance([50], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))

@@ -20,6 +20,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import applications
+import bad_day
 import feeds
 import followers
 import rates
@@ -55,6 +56,8 @@ SCENARIOS = {
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
     "regions": Scenario(regions.measure_regions, regions.report_regions,
                         "each kind of request, mirrors and a catch-up, with 80 ms between the sites"),
+    "bad-day": Scenario(bad_day.measure_bad_day, bad_day.report_bad_day,
+                        "where reads are served while one fault after another hits three regions", has_rounds=False),
     "replicas": Scenario(followers.measure_replicas, followers.report_replicas, "the reads of 1, 3, 5 and 7 voters"),
     "read-replicas": Scenario(replicas.measure_read_replicas, replicas.report_read_replicas,
                               "what --replicas read replicas serve and cost, beside learners"),

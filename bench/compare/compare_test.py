@@ -43,7 +43,7 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 15)
+        self.assertEqual(done.stdout.count("\n|---|"), 16)
         table = json.loads((results / "table.json").read_text())["results"]
         self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
 
@@ -53,7 +53,7 @@ class CompareTest(unittest.TestCase):
         self.assertRegex(page.read_text(), r"(?s)^before\n.*\(images/sizes.svg\).*\| 1,500 keys \|.*<!-- end -->\nafter\n$")
         self.assertNotIn("\nold\n", page.read_text())
         charts = {file.name: ElementTree.parse(file) for file in self.folder.glob("images/*.svg")}
-        self.assertEqual(sorted(charts), ["distance.svg", "replicas.svg", "sizes.svg", "voters.svg"])
+        self.assertEqual(sorted(charts), ["bad-day.svg", "distance.svg", "replicas.svg", "sizes.svg", "voters.svg"])
         self.assertIn("7 voters", charts["voters.svg"].getroot().itertext())
         self.assertLessEqual({"3 replicas", "2 learners"}, set(charts["replicas.svg"].getroot().itertext()))
 

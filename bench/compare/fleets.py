@@ -56,10 +56,11 @@ class Fleet(Tidemark):
     def follower_ports(self) -> list[int]:
         return [self.ports[node] for node in self.order[1:] if node < VOTERS]
 
-    def add_replica(self, upstream_port: int, *flags: object) -> int:
+    def add_replica(self, upstream_port: int | Sequence[int], *flags: object) -> int:
         node = len(self.ports)
         self.ports.append(reserve_port(self.stack))
-        self.replicas[node] = ["--from", f"{HOST}:{upstream_port}", *flags]
+        upstreams = [upstream_port] if isinstance(upstream_port, int) else upstream_port
+        self.replicas[node] = ["--from", ",".join(f"{HOST}:{port}" for port in upstreams), *flags]
         self.start(node)
         return node
 

@@ -4,7 +4,7 @@ import http.client
 import json
 import math
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from fleets import Fleet
 from settings import TOP, Failed, Settings
@@ -23,7 +23,7 @@ class Sites(Fleet):
     def command(self, node: int) -> list[object]:
         return [*super().command(node), "--http-listen", f"{HOST}:{self.http_ports[node]}"]
 
-    def add_replica(self, upstream_port: int, *flags: object) -> int:
+    def add_replica(self, upstream_port: int | Sequence[int], *flags: object) -> int:
         self.http_ports.append(reserve_port(self.stack))
         return super().add_replica(upstream_port, *flags)
 
