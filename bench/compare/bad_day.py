@@ -5,7 +5,10 @@ import dataclasses
 import functools
 import json
 import math
+import os
+import pathlib
 import re
+import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -109,7 +112,7 @@ def faults_of(sites: Sites, wan: Wan) -> list[Fault]:
 
     return [Fault("a link stalls", lambda is_on: wan.stall("A", "B", is_on)),
             Fault("the leader dies", lambda is_on: (sites.kill if is_on else sites.start)(leader())),
-            Fault("a near node is slow", slow_down),
+            Fault("a node is slow", slow_down),
             Fault("a hub restarts", lambda is_on: (sites.kill if is_on else sites.start)(HUB), ALLOWED_FOR_HUB),
             Fault("a region is cut off", lambda is_on: wan.stall("C", "AB", is_on))]
 
@@ -122,17 +125,24 @@ def local_share(reads: Sequence[Read], begin: float, end: float) -> float:
 
 
 def latencies(reads: Sequence[Read], step: float, steps: int) -> list[float | None]:
-    """For each step, the 90th percentile of the reads that were under way in it."""
+    """For each step, the median time of the reads that were under way in it."""
     times = collections.defaultdict(list)
     for read in reads:
         for i in range(math.floor(read.began / step), math.floor((read.began + read.ms / 1000) / step) + 1):
             times[i].append(read.ms)
-    return [sorted(times[i])[len(times[i]) * 9 // 10] if times[i] else None for i in range(steps)]
+    return [statistics.median(times[i]) if times[i] else None for i in range(steps)]
+
+
+def cpu_of_others() -> float:
+    """The seconds that the machine has worked, but not for this process and the children that it has waited for."""
+    user, nice, system = map(int, pathlib.Path("/proc/stat").read_text(encoding="utf-8").split()[1:4])
+    return (user + nice + system) / os.sysconf("SC_CLK_TCK") - sum(os.times()[:4])
 
 
 def measure_bad_day(settings: Settings) -> Json:
     unit, periods = settings.seconds, []
     reads: list[Read] = []
+    started, others = time.monotonic(), cpu_of_others()
     with (contextlib.closing(Wan(REGIONS, ROUND_TRIP_MS / 1000, LINK_BYTES_PER_S)) as wan,
           three_regions(settings, wan) as sites, users(sites, wan, reads)):
         zero = time.time()
@@ -146,6 +156,7 @@ def measure_bad_day(settings: Settings) -> Json:
             periods.append((fault, began, time.time() - zero))
             time.sleep((fault.allowed + WINDOW) * unit)
         length = time.time() - zero
+    other_cores = (cpu_of_others() - others) / (time.monotonic() - started)
     if missed := [read for read in reads if read.outcome == "missed"]:
         raise Failed(f"{len(missed)} reads have missed their user's write, the first in region {missed[0].region}")
     reads = [read._replace(began=read.began - zero) for read in reads if read.began >= zero]
@@ -158,7 +169,7 @@ def measure_bad_day(settings: Settings) -> Json:
         rows.append({"name": fault.name, "began": began, "repaired": repaired, "allowed": fault.allowed * unit,
                      "back": back, "share": local_share(own, due, due + WINDOW * unit),
                      "failed": sum(read.outcome == "failed" for read in own)})
-    return {"reads": len(reads), "faults": rows, "step": step, "latencies": [
+    return {"reads": len(reads), "faults": rows, "other_cores": other_cores, "step": step, "latencies": [
         latencies([read for read in reads if read.region == region], step, int(length / step)) for region in REGIONS]}
 
 

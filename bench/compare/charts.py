@@ -164,7 +164,7 @@ def bad_day(reads: int, returns_s: Sequence[float | None], step_s: float,
     known = [seconds for seconds in returns_s if seconds is not None]
     finding = (f"Reads are local again at most {short(max(known))} s after each repair" if known == list(returns_s)
                else f"Reads are local again in time after {len(known)} of {len(returns_s)} repairs")
-    return document(finding, f"The 90th percentile of the time of a token read. None of {reads:,} missed its write.",
+    return document(finding, f"The median time of a token read. None of {reads:,} missed its write.",
                     parts, bottom + 16)
 
 
