@@ -1,9 +1,9 @@
 "use strict";
 // Sessions for Fastify.
 
-const { Cookie } = require("./lib/cookie.js");
+const { Cookie, lineOf } = require("./lib/cookie.js");
 const { sessionStore } = require("./lib/fastify_store.js");
-const { attachSession } = require("./lib/middleware.js");
+const { attachSession, isHttps } = require("./lib/middleware.js");
 
 /** @typedef {(request: any, reply: any, done: () => void) => void} Hook */
 
@@ -12,15 +12,29 @@ async function plugin(app, options) {
   const cookie = new Cookie(options);
   if (app.hasRequestDecorator("sessionStore")) throw new Error("register Tidemark's plugin before @fastify/session");
   app.decorateRequest("tidemark", null);
+  /** The requests for which @fastify/websocket will write a handshake. @type {WeakMap<object, any>} */
+  const upgrades = new WeakMap();
   /** The cookie is added to the raw response, and so after every hook that saves a session. @type {Hook} */
   const enter = (request, reply, done) => {
     request.tidemark = attachSession(cookie, request.raw, reply.raw, request);
+    const exchange = request.tidemark._exchange;
+    if (app.websocketServer && exchange?.isWebSocket && !upgrades.has(request.raw)) {
+      upgrades.set(request.raw, request);
+      exchange.coveredUntil = Infinity;
+    }
     request.tidemark.run(done);
   };
   // A parser of bodies, or a callback that sends the reply, may have left the session.
   for (const hook of ["onRequest", "preValidation", "onSend"]) {
     app.addHook(hook, (/** @type {any[]} */ ...all) => enter(all[0], all[1], all.at(-1)));
   }
+  app.addHook("onReady", async () => {
+    app.websocketServer?.on("headers", (/** @type {string[]} */ lines, /** @type {any} */ req) => {
+      const request = upgrades.get(req);
+      const cookies = request?.tidemark._exchange.send(() => isHttps(req, request), true) ?? [];
+      for (const fields of cookies) lines.push(`Set-Cookie: ${lineOf(fields)}`);
+    });
+  });
 }
 
 // As fastify-plugin does, so that the hooks apply to the routes outside of this plugin.

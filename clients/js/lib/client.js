@@ -165,17 +165,19 @@ class Client {
    * @param {string} key @param {(value: any) => unknown} change
    * @param {import("../index.js").UpdateOptions} [options]
    */
-  async update(key, change, { ttlMs, session, signal, ...rest } = {}) {
+  async update(key, change, { ttlMs, session: given, signal, ...rest } = {}) {
     noOthers(rest);
     if (typeof change !== "function") throw new TypeError("update() needs a function that returns the new value");
-    return update(this, key, change, { ttlMs, session: chosen(session), signal });
+    const session = chosen(given);
+    return session._track(update(this, key, change, { ttlMs, session, signal }));
   }
 
   /** @param {string} prefix @param {import("../index.js").DeletePrefixOptions} [options] */
-  async deletePrefix(prefix, { session, signal, ...rest } = {}) {
+  async deletePrefix(prefix, { session: given, signal, ...rest } = {}) {
     noOthers(rest);
     if (!text(prefix, "prefix")) throw new RangeError("the prefix is empty, which would delete all keys");
-    const deleted = await deletePrefix(this, prefix, { session: chosen(session), signal });
+    const session = chosen(given);
+    const deleted = await session._track(deletePrefix(this, prefix, { session, signal }));
     if (deleted) await this.#caller.forgetWrites();
     return deleted;
   }

@@ -9,6 +9,9 @@ const { secretsOf, signToken, verifyToken } = require("./signing.js");
 // The cookie of a user who has written and has no token. Without one, that user might count as new.
 const NO_TOKEN = "none";
 const NO_TOKEN_MS = 3_600_000; // how long it is kept only for the sake of mirrors
+// While the second cookie lasts, an earlier request may write what the token lacks. It needs no signature, because it
+// only makes reads linearizable.
+const PENDING_MS = 30_000;
 // The defaults of common frameworks and libraries for logins.
 const LOGIN_COOKIES = [
   "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
@@ -19,10 +22,16 @@ const LOGIN_COOKIES = [
 const valuesIn = (header, name) => header.split(";").map((pair) => pair.trim())
   .filter((pair) => pair.startsWith(`${name}=`)).map((pair) => unescape(pair.slice(name.length + 1)));
 
+/** Returns the value for Set-Cookie. @param {ReturnType<Cookie["fieldsOf"]>} fields */
+const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
+  `${name}=${value}; Path=/; Max-Age=${maxAge}; HttpOnly; SameSite=${sameSite}` +
+  (domain ? `; Domain=${domain}` : "") + (secure ? "; Secure" : "");
+
 class Cookie {
   #secrets;
   #options;
   #hasWarned = false;
+  #hasWarnedOfLateWrite = false;
 
   /** @param {import("../web.js").CookieOptions} options */
   constructor({
@@ -53,28 +62,38 @@ class Cookie {
     const values = valuesIn(header ?? "", this.name);
     const isNew = this.#options.assumeNew && !values.length && !this.#hasLogin(header ?? "");
     const session = new Session(isNew ? "new" : this.#tokenIn(values), { onLost: reportLoss });
-    if (values.includes(NO_TOKEN)) ++session._doubts; // so that no mirror takes the user for new
+    // The token stays, so that a node can still tell whether its writes were lost. No mirror takes the user for new.
+    if (values.includes(NO_TOKEN) || header?.includes(`${this.name}_pending=1`)) ++session._doubts;
     return session;
   }
 
   /** @param {Session} session @param {boolean} isHttps */
   fieldsOf(session, isHttps) {
-    const { domain, sameSite, maxAgeMs, assumeNew, secure } = this.#options;
+    const { maxAgeMs, assumeNew } = this.#options;
     const value = signToken(session, this.#secrets) || (assumeNew || session._hasIncluded ? NO_TOKEN : "");
     const ageMs = value === NO_TOKEN && !assumeNew ? NO_TOKEN_MS : maxAgeMs;
-    return {
-      name: this.name, value, path: "/", maxAge: value ? Math.floor(ageMs / 1000) : 0, httpOnly: true, sameSite,
-      domain, secure: secure ?? (isHttps || /none/i.test(sameSite)),
-    };
+    return this.#fields(this.name, value, value ? ageMs : 0, isHttps);
   }
 
-  /** Returns the value for Set-Cookie, if the cookie is to be set. @param {Session} session @param {boolean} isHttps */
-  lineOf(session, isHttps) {
-    // Only after writes. Otherwise the late response to a read would replace the token of a write.
-    if (!session.wrote) return undefined;
-    const { name, value, maxAge, sameSite, domain, secure } = this.fieldsOf(session, isHttps);
-    return `${name}=${value}; Path=/; Max-Age=${maxAge}; HttpOnly; SameSite=${sameSite}` +
-      (domain ? `; Domain=${domain}` : "") + (secure ? "; Secure" : "");
+  /** @param {boolean} isHttps */
+  pendingFields(isHttps) {
+    return this.#fields(`${this.name}_pending`, "1", PENDING_MS, isHttps);
+  }
+
+  warnOfLateWrite() {
+    if (this.#hasWarnedOfLateWrite) return;
+    this.#hasWarnedOfLateWrite = true;
+    const what = "a write came too late for the cookie, so its user may miss it: write before the response begins";
+    process.emitWarning(`${what} (in Next.js, a page cannot set the cookie)`, "TidemarkWarning");
+  }
+
+  /** @param {string} name @param {string} value @param {number} ageMs @param {boolean} isHttps */
+  #fields(name, value, ageMs, isHttps) {
+    const { domain, sameSite, secure } = this.#options;
+    return {
+      name, value, path: "/", maxAge: Math.floor(ageMs / 1000), httpOnly: true, sameSite, domain,
+      secure: secure ?? (isHttps || /none/i.test(sameSite)),
+    };
   }
 
   /** @param {string} header */
@@ -97,4 +116,4 @@ class Cookie {
   }
 }
 
-module.exports = { Cookie };
+module.exports = { Cookie, PENDING_MS, lineOf };

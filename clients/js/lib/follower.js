@@ -138,6 +138,7 @@ class Follower {
     // One that has written and has no token is in doubt, or has lost its history.
     if (!this.#assumeNew || session.token || session.wrote || session._isUnsure()) return session;
     const assumed = assumedSessions.get(session) ?? new Session("new", { onLost() {} });
+    assumed._exchange = session._exchange;
     assumedSessions.set(session, assumed);
     return assumed;
   }

@@ -2,6 +2,7 @@
 // Carries each user's session token in a signed cookie.
 
 const { Cookie } = require("./cookie.js");
+const { Exchange } = require("./exchange.js");
 const { holdResponse } = require("./response.js");
 const { Session } = require("./session.js");
 const { shared } = require("./shared.js");
@@ -21,6 +22,9 @@ function bindEvents(emitter, session) {
   emitter.emit = (/** @type {unknown[]} */ ...all) => session.run(() => emit.apply(emitter, all));
 }
 
+/** @param {any} req @param {any} request the framework's own object */
+const isHttps = (req, request) => Boolean(req.secure || request.protocol === "https" || req.socket?.encrypted);
+
 /** @param {any} req @param {any} res */
 function noteOpen(req, res) {
   if (!res.socket || res.socket.destroyed) return; // no event would remove it
@@ -35,12 +39,15 @@ function noteOpen(req, res) {
  */
 function attachSession(cookie, req, res, request = req) {
   if (req.tidemark instanceof Session) return req.tidemark;
-  const session = (req.tidemark = cookie.sessionOf(req.headers.cookie, request));
+  const { method, headers: { cookie: cookies, upgrade } } = req;
+  // The session stores find a request by its session.
+  const exchange = new Exchange(cookie, request, { cookies, method, upgrade, needsOwnSession: true });
+  const session = (req.tidemark = exchange.session);
+  if (exchange.isWebSocket) exchange.coveredUntil = -Infinity; // the handshake bypasses the response
   noteOpen(req, res);
   bindEvents(req, session);
   bindEvents(res, session);
-  const isHttps = () => req.secure || request.protocol === "https" || req.socket?.encrypted;
-  holdResponse(res, session, () => cookie.lineOf(session, session.wrote && isHttps()));
+  holdResponse(res, exchange, () => isHttps(req, request));
   return session;
 }
 
@@ -56,4 +63,4 @@ function middleware(options) {
   };
 }
 
-module.exports = { IS_STORE, attachSession, middleware, openRequests };
+module.exports = { IS_STORE, attachSession, isHttps, middleware, openRequests };

@@ -6,6 +6,7 @@ const { Batches } = require("./batches.js");
 const { NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { parseToken } = require("./session.js");
+const { StreamReads } = require("./stream_reads.js");
 
 /**
  * @typedef {import("./session.js").Session} Session
@@ -90,6 +91,7 @@ function entryOfItem({ key, value, mod_index: modIndex, mod_stamp: stamp, ttl_ms
 class Reads {
   #caller;
   #batches;
+  #inStream;
   #maxStalenessMs;
   #closes = 0;
   /** Of the requests for changes that are in flight. @type {Set<AbortController>} */
@@ -99,6 +101,7 @@ class Reads {
   constructor(caller, { maxStalenessMs, batchReads }) {
     this.#caller = caller;
     this.#batches = batchReads ? new Batches(this.batch.bind(this)) : undefined;
+    this.#inStream = new StreamReads(caller);
     this.#maxStalenessMs = maxStalenessMs;
   }
 
@@ -116,7 +119,12 @@ class Reads {
    * Without `withMeta`, only the entry's value is certain to be there.
    * @param {string} key @param {How} how @returns {Promise<{entry?: Entry, token?: Token, judged: Token[]}>}
    */
-  async get(key, how) {
+  get(key, how) {
+    return this.#inStream.run(how, (own) => this.#get(key, own));
+  }
+
+  /** @param {string} key @param {How} how */
+  async #get(key, how) {
     const deadline = this.#caller.deadlineOf();
     // A lazy replica has to see each read's own token.
     const batches = this.isLazy ? undefined : this.#batches;
@@ -136,8 +144,10 @@ class Reads {
 
   /** @param {string[]} keys @param {How} how @param {Query} [query] */
   async batch(keys, how, query) {
-    const target = targetOf("/v1/batch-read", { ...query, ...this.#boundOf(how) });
-    const reply = await this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, how);
+    const reply = await this.#inStream.run(how, (own) => {
+      const target = targetOf("/v1/batch-read", { ...query, ...this.#boundOf(own) });
+      return this.#call({ method: "POST", target, body: JSON.stringify({ keys }) }, own);
+    });
     if (reply.body?.items?.length !== keys.length) throw new NoEffect("the answer to a batch read is not a node's");
     return reply;
   }
@@ -154,7 +164,7 @@ class Reads {
   async *pages(query, how, limit = Infinity) {
     for (let more = true; more && limit > 0;) {
       if (query.limit) query = { ...query, limit: Math.min(Number(query.limit), limit) };
-      const reply = await this.page("/v1/keys", query, how);
+      const reply = await this.#inStream.run(how, (own) => this.page("/v1/keys", query, own));
       yield reply;
       const { next, cursor, count } = reply.body;
       more = reply.body.more;

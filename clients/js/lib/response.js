@@ -1,6 +1,9 @@
 "use strict";
 // Holds a response back until the token's cookie covers the request's writes, and then adds that cookie.
 
+const { setImmediate: nextTurn } = require("node:timers/promises");
+const { lineOf } = require("./cookie.js");
+const { HeldResponse, headersSentError } = require("./held_response.js");
 const { shared } = require("./shared.js");
 
 /**
@@ -34,134 +37,142 @@ function forOneUser(name, value) {
   return [isSurrogate ? "no-store" : "private", ...directives.filter((one) => one && !forAll.test(one))].join(", ");
 }
 
+/** Returns the names and values of the headers among the arguments of writeHead. @param {any[]} all @returns {any[]} */
+function headersIn(all) {
+  const given = all.find((one) => one && typeof one === "object") ?? {};
+  if (!Array.isArray(given)) return Object.entries(given);
+  return Array.isArray(given[0]) ? given : given.flatMap((name, i) => (i % 2 ? [] : [[name, given[i + 1]]]));
+}
+
 /**
  * Sets the headers among the arguments of writeHead, which would replace ours. Returns the other arguments.
  * @param {any} res @param {any[]} all
  */
 function withoutHeaders(res, all) {
-  const given = all.length > 1 && typeof all.at(-1) === "object" ? all.at(-1) : null;
-  /** @type {any[]} */
-  let pairs = Object.entries(given ?? {});
-  if (Array.isArray(given)) {
-    pairs = Array.isArray(given[0]) ? given : given.flatMap((name, i) => (i % 2 ? [] : [[name, given[i + 1]]]));
-  }
+  const pairs = headersIn(all);
   for (const [name] of pairs) res.removeHeader(name);
   for (const [name, value] of pairs) {
     res.setHeader(name, res.hasHeader(name) ? [res.getHeader(name), value].flat() : value);
   }
-  return given ? all.slice(0, -1) : all;
+  return all.slice(0, typeof all[1] === "string" ? 2 : 1);
+}
+
+/** Whether Node.js throws at this call. The caller must get that error. @param {any} res @param {string} name @param {any[]} all */
+function isRefused(res, name, [first, second]) {
+  const isChunk = typeof first === "string" || ArrayBuffer.isView(first);
+  if (name === "write" && !isChunk) return true;
+  if (name === "end" && first && !isChunk && typeof first !== "function") return true;
+  const status = (name === "writeHead" ? first : res.statusCode) | 0;
+  const isBadMessage = name === "writeHead" && typeof second === "string" && /[^\t\x20-\x7e\x80-\xff]/.test(second);
+  return !res.headersSent && (status < 100 || status > 999 || isBadMessage);
 }
 
 /**
- * Returns a function that emits "drain". res.emit alone is not enough: compression() takes those listeners for its own
- * stream, which has never been full.
- * @param {any} res
+ * Reports the application's call of res.end. Middleware that stands after ours, such as compression() or
+ * express-session, replaces that method, and passes the call on only after it has sent the headers.
+ * @param {any} res @param {() => void} ended
  */
-function drainerOf(res) {
-  /** @type {Function[] | undefined} */
-  let listeners = [];
-  const { on } = res;
-  const isTaken = (/** @type {Function} */ listener) => !res.rawListeners("drain").includes(listener);
-  res.on = (/** @type {string} */ event, /** @type {Function} */ listener) => {
-    const result = on.call(res, event, listener);
-    if (event === "drain" && !res.writableEnded && listeners && isTaken(listener)) listeners.push(listener);
-    return result;
-  };
-  return (/** @type {boolean} */ isDue) => {
-    const taken = listeners?.filter(isTaken) ?? [];
-    listeners = undefined;
-    if (!isDue) return;
-    res.emit("drain");
-    for (const listener of taken) listener.call(res);
-  };
+function watchEnd(res, ended) {
+  /** @param {Function} end */
+  const watched = (end) => (/** @type {unknown[]} */ ...all) => (ended(), end.apply(res, all));
+  let end = watched(res.end);
+  Object.defineProperty(res, "end", {
+    get: () => end, set: (next) => (end = watched(next)), configurable: true, enumerable: true,
+  });
 }
 
 /**
  * Holds the headers back while a write of the session is in flight. Otherwise: express-session sends them before its
  * save has ended, and the browser follows the redirect with a token from before the login.
- * @param {any} res @param {Session} session @param {() => string | undefined} cookie
+ *
+ * After a request that is not GET or HEAD, it also holds them until the body begins, as Node.js does, and then for one
+ * turn of the event loop. That shows whether the handler has finished.
+ * @param {any} res @param {import("./exchange.js").Exchange} exchange @param {() => boolean} isHttps
  */
-function holdResponse(res, session, cookie) {
-  /** @type {[string, any[]][] | undefined} */
-  let held;
+function holdResponse(res, exchange, isHttps) {
+  const { session } = exchange;
+  const held = new HeldResponse(res);
   let hasBegun = false;
+  let isWaiting = false;
+  let isFinished = false;
   let hasCookie = false;
+  /** getHeader does not know those of writeHead. @type {unknown} */
+  let givenType;
+  exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
+  exchange.isBodyOpen = () => !res.writableEnded;
   /** @type {CookieCheck[]} */
   const checks = [];
   cookieChecks.set(session, checks);
-  const drain = drainerOf(res);
   const { writeHead, write, end, flushHeaders, flush } = res;
   /** @type {Record<string, (...all: any[]) => unknown>} */
+  const originals = { writeHead, write, end, flushHeaders, ...(flush && { flush }) }; // the last is of compression()
+  /** @type {typeof originals} */
   const inner = {
-    write, end, flushHeaders,
-    ...(flush && { flush }), // of compression()
+    ...originals,
     writeHead(...all) {
-      const value = res.headersSent ? undefined : cookie();
-      if (!value) return writeHead.apply(res, all);
+      if (res.headersSent) return writeHead.apply(res, all);
+      givenType = headersIn(all).find(([name]) => /^content-type$/i.test(name))?.[1];
+      const lines = exchange.send(isHttps, isFinished).map(lineOf);
+      if (!lines.length) return writeHead.apply(res, all);
       const rest = withoutHeaders(res, all);
-      res.setHeader("Set-Cookie", [...cookiesOf(res), value]);
+      res.setHeader("Set-Cookie", [...cookiesOf(res), ...lines]);
       // Otherwise a cache gives this token to other users, in place of their newer ones.
-      hasCookie = true;
-      for (const name of new Set(["Cache-Control", ...res.getHeaderNames()])) {
+      hasCookie = session.wrote;
+      for (const name of hasCookie ? new Set(["Cache-Control", ...res.getHeaderNames()]) : []) {
         if (/-control$|^x-accel-expires$/i.test(name)) res.setHeader(name, res.getHeader(name) ?? "");
       }
       return writeHead.apply(res, rest);
     },
   };
+  const mustWait = () => exchange.writesInFlight().length > 0 || !(exchange.isSafe || isFinished);
 
-  function begin() {
-    hasBegun = true;
+  function beginBody() {
+    isWaiting = true;
     const verdicts = (checks.length ? cookiesOf(res) : []).flatMap((line) =>
       checks.flatMap((check) => check(line)?.then((isValid) => (isValid ? undefined : line)) ?? []));
-    if (!session._writes.size && !verdicts.length) return drain(false);
-    held = [];
-    Object.defineProperty(res, "headersSent", { value: true, configurable: true });
-    return release(verdicts).catch((error) => res.destroy(error)); // its caller has long returned
+    if (!mustWait() && !verdicts.length) return void held.release(inner);
+    held.keepConnection();
+    return releaseLater(verdicts).catch((error) => res.destroy(error)); // its caller has long returned
   }
 
   /** @param {Promise<string | undefined>[]} verdicts the cookies that must not be sent */
-  async function release(verdicts) {
-    const { statusCode } = res;
-    // Not for writes that begin later, which a job in the background may add for ever. But express-session saves only
-    // in res.end, which may follow the headers.
-    const [obsolete] = await Promise.all([Promise.all(verdicts), ...session._writes]);
-    await Promise.all(session._saves);
-    const calls = held ?? [];
-    held = undefined;
-    delete res.headersSent;
-    res.statusCode = statusCode;
-    if (obsolete.some(Boolean)) res.setHeader("Set-Cookie", cookiesOf(res).filter((line) => !obsolete.includes(line)));
-    let hasRoom = false;
-    for (const [name, all] of calls) {
-      // Others ask for the headers again as long as none are stored.
-      if (name === "writeHead" && res.headersSent) continue;
-      const result = inner[name].apply(res, all);
-      if (name === "write") hasRoom = Boolean(result);
-    }
-    drain(hasRoom && !res.writableEnded);
+  async function releaseLater(verdicts) {
+    const [obsolete] = await Promise.all([Promise.all(verdicts), exchange.awaitWrites(), nextTurn()]);
+    await Promise.all(session._saves); // express-session saves only in res.end, which may follow the headers
+    isFinished ||= held.bytes >= Number(res.getHeader("Content-Length") ?? Infinity);
+    held.release(inner, () => {
+      if (obsolete.some(Boolean)) res.setHeader("Set-Cookie", cookiesOf(res).filter((one) => !obsolete.includes(one)));
+    });
   }
 
   for (const method of ["setHeader", "appendHeader", "removeHeader"].filter((one) => res[one])) {
     const change = res[method];
     res[method] = (/** @type {string} */ name, /** @type {unknown} */ value) => {
+      if (held.isHeld) throw headersSentError(method.replace("Header", ""));
       // Middleware that stands before ours sets its headers after ours.
-      if (!held) return change.call(res, name, hasCookie ? forOneUser(name, value) : value);
-      // To the application, the headers that are held have been sent.
-      const error = new Error(`Cannot ${method.replace("Header", "")} headers after they are sent to the client`);
-      throw Object.assign(error, { code: "ERR_HTTP_HEADERS_SENT" });
+      return change.call(res, name, hasCookie ? forOneUser(name, value) : value);
     };
   }
 
   for (const name of Object.keys(inner)) {
     res[name] = (/** @type {any[]} */ ...all) => {
+      if (hasBegun ? !held.isHeld : name === "flush") return inner[name].apply(res, all);
+      if (isRefused(res, name, all)) return originals[name].apply(res, all);
       // As Node.js would do, so that other middleware adds its headers in time.
-      if (!hasBegun && !res.headersSent && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
-      if (!hasBegun && name !== "flush") begin();
-      if (!held) return inner[name].apply(res, all);
-      held.push([name, all]);
-      return name === "write" ? false : res;
+      if (!res.headersSent && ["write", "flushHeaders"].includes(name)) res.writeHead(res.statusCode);
+      if (!hasBegun && !res.headersSent && (mustWait() || checks.length)) {
+        if (name === "writeHead") all = withoutHeaders(res, all);
+        held.begin();
+      }
+      hasBegun = true;
+      if (!held.isHeld) return (held.forgetListeners(), inner[name].apply(res, all));
+      const result = held.add(name, all);
+      // In HTTP/2, writeHead sends the headers by itself.
+      if (!isWaiting && name !== "flush" && (name !== "writeHead" || res.stream)) beginBody();
+      return result;
     };
   }
+  if (!exchange.isSafe) watchEnd(res, () => (isFinished = true));
 }
 
 module.exports = { addCookieCheck, forOneUser, holdResponse };

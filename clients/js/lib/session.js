@@ -2,6 +2,7 @@
 // Session tokens, and the session of the running request.
 
 const { AsyncLocalStorage } = require("node:async_hooks");
+const { NoEffect } = require("./errors.js");
 const { markClasses, shared } = require("./shared.js");
 
 /**
@@ -40,6 +41,8 @@ class Session {
   /** Those of the writes that a session store makes. @type {Set<Promise<unknown>>} */
   _saves = new Set();
   _hasIncluded = false;
+  /** If a wrapper has made the session for a request. @type {import("./exchange.js").Exchange | undefined} */
+  _exchange;
   wrote = false;
 
   /** @param {string | null} [token] @param {{onLost?: (error: any) => unknown}} [options] */
@@ -80,6 +83,7 @@ class Session {
     for (const token of theirs._held()) this._advance([], token);
     if (!areKnown || this.#tokens.size > MAX_INCLUDED_LINES) this._addDoubt();
     this.wrote = this._hasIncluded = true;
+    this._exchange?.noteWrite();
   }
 
   /** Whether it may have written more than its tokens say. */
@@ -124,13 +128,17 @@ class Session {
   }
 
   /**
-   * Notes a write in flight, for whose token a response has to wait.
+   * Notes a call in flight that may write, for whose token a response has to wait.
    * @template T @param {Promise<T>} write @param {{isSave?: boolean}} [options]
    */
   _track(write, { isSave = false } = {}) {
-    const ended = () => [this._writes, this._saves].forEach((set) => set.delete(tracked));
+    /** @param {boolean} mayHaveWritten */
+    const ended = (mayHaveWritten) => {
+      for (const set of [this._writes, this._saves]) set.delete(tracked);
+      if (mayHaveWritten && this.wrote && !isSave) this._exchange?.noteWrite();
+    };
     /** @type {Promise<unknown>} */
-    const tracked = write.then(ended, ended);
+    const tracked = write.then(() => ended(true), (error) => ended(!(error instanceof NoEffect)));
     this._writes.add(tracked);
     if (isSave) this._saves.add(tracked);
     return write.then((result) => result); // so that a rejection which nobody handles is still reported

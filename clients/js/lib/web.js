@@ -1,9 +1,10 @@
 "use strict";
 // Sessions for handlers from Request to Response.
 
-const { Cookie } = require("./cookie.js");
+const { Cookie, lineOf } = require("./cookie.js");
+const { Exchange } = require("./exchange.js");
+const { peek } = require("./peek.js");
 const { forOneUser } = require("./response.js");
-const { currentSession } = require("./session.js");
 const { shared } = require("./shared.js");
 
 /** @typedef {import("./session.js").Session} Session */
@@ -11,75 +12,114 @@ const { shared } = require("./shared.js");
 /** Wrappers share a request's session. Otherwise the last to end might set the older token. */
 const sessions = shared("requestSessions", () => /** @type {WeakMap<object, Map<string, Session>>} */ (new WeakMap()));
 
-/** From which cookies each was made. An application that is mounted in another gets a copy of the request. */
-const origins = shared("sessionOrigins", () => /** @type {WeakMap<Session, string>} */ (new WeakMap()));
-
-/** @param {Cookie} cookie @param {object} request @param {string | null} header its cookies @returns {Session} */
-function sessionOf(cookie, request, header) {
+/** @param {Cookie} cookie @param {object} request @param {ConstructorParameters<typeof Exchange>[2]} head */
+function exchangeOf(cookie, request, head) {
   const byName = sessions.get(request) ?? new Map();
-  if (!byName.has(cookie.name)) {
-    const [outer, origin] = [currentSession(), `${cookie.name} ${header}`];
-    const session = outer && origins.get(outer) === origin ? outer : cookie.sessionOf(header, request);
-    origins.set(session, origin);
-    sessions.set(request, byName.set(cookie.name, session));
-  }
-  return byName.get(cookie.name);
-}
-
-/** Also waits for the writes that `body` has not awaited. @template T @param {Session} session @param {() => T} body */
-async function runToEnd(session, body) {
-  try {
-    return await session.run(body);
-  } finally {
-    await Promise.all(session._writes);
-  }
+  const exchange = new Exchange(cookie, request, head, byName.get(cookie.name));
+  sessions.set(request, byName.set(cookie.name, exchange.session));
+  return exchange;
 }
 
 /** @param {{get(name: string): string | null}} headers */
 const isForwardedHttps = (headers) => /^https/i.test(headers.get("x-forwarded-proto") ?? "");
 
-/**
- * Returns a copy, because a response may be immutable, or serve many users.
- * @param {Response} response @param {string} line
- */
-function withCookie(response, line) {
-  if (!(response?.status >= 200)) return response; // an upgrade to WebSocket cannot be copied
-  const headers = new Headers(response.headers);
-  headers.append("Set-Cookie", line);
-  for (const name of new Set(["cache-control", ...headers.keys()])) {
+/** @param {Request} request */
+const isHttps = (request) => request.url.startsWith("https:") || isForwardedHttps(request.headers);
+
+/** @param {Exchange} exchange @param {Headers} headers @param {string[]} lines */
+function addCookies(exchange, headers, lines) {
+  for (const line of lines) headers.append("Set-Cookie", line);
+  for (const name of exchange.session.wrote ? new Set(["cache-control", ...headers.keys()]) : []) {
     const [value, own] = [headers.get(name), forOneUser(name, headers.get(name) ?? "")];
     if (own !== value) headers.set(name, String(own));
   }
-  return new Response(response.body, { status: response.status, statusText: response.statusText, headers });
+  return headers;
 }
 
-/** The server's own response to an error would lack the cookie. @param {any} error */
-function responseTo(error) {
+/** Returns the response with our cookies. @param {Exchange} exchange @param {Request} request @param {any} response */
+async function finish(exchange, request, response) {
+  const { cookie, session } = exchange;
+  const headers = response?.headers;
+  const [type, hasLength] = [headers?.get?.("content-type"), headers?.has?.("content-length")];
+  exchange.contentType = () => type;
+  const isCopyable = response?.status >= 200; // an upgrade to WebSocket is not, and in Bun it has no response
+  // A server can send a string faster if nobody has asked for its stream.
+  const peeked = isCopyable && !exchange.isSafe && response.body?.locked === false && !response.bodyUsed ?
+    await session.run(() => peek(response.body, headers)) : undefined;
+  exchange.isBodyOpen = () => (peeked ? !peeked.isFinished : exchange.isSafe && !hasLength);
+  // Ours would replace the cookie of a service whose response the handler passes on.
+  for (const theirs of (session.wrote && headers?.getSetCookie?.()) || []) {
+    if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
+  }
+  const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true).map(lineOf);
+  if (!lines.length && !peeked) return response;
+  if (isCopyable) {
+    // A copy, because a response may be immutable, or serve many users.
+    const { status, statusText } = response;
+    const own = addCookies(exchange, new Headers(headers), lines);
+    return new Response(peeked?.body ?? response.body, { status, statusText, headers: own });
+  }
+  try {
+    addCookies(exchange, headers, lines);
+  } catch {
+    cookie.warnOfLateWrite();
+  }
+  return response;
+}
+
+/** What redirect() of SvelteKit throws. @param {any} thrown */
+const isRedirect = (thrown) => thrown?.status >= 300 && thrown.status < 400 && typeof thrown.location === "string";
+
+/**
+ * Sets the cookies through the event of a framework, if that is among the handler's arguments. The framework can then
+ * answer a thrown redirect in its own way, with the application's cookies. Returns whether that has worked.
+ * @param {Exchange} exchange @param {Request} request @param {any[]} more
+ */
+function setThroughEvent(exchange, request, more) {
+  const jar = more.map((one) => (one?.event ?? one)?.cookies).find((one) => typeof one?.set === "function");
+  if (!jar) return false;
+  try {
+    for (const { name, value, ...options } of exchange.send(() => isHttps(request), true)) jar.set(name, value, options);
+    return true;
+  } catch {
+    return false; // the framework has made its response already
+  }
+}
+
+/** The server's own response to what a handler throws would lack the cookie. @param {any} thrown */
+function responseTo(thrown) {
   // What redirect() and notFound() of Next.js throw.
-  const redirect = /^NEXT_REDIRECT;\w+;(.*);(3\d\d);$/s.exec(error?.digest);
+  const redirect = /^NEXT_REDIRECT;\w+;(.*);(3\d\d);$/s.exec(thrown?.digest);
   if (redirect) return new Response(null, { status: Number(redirect[2]), headers: { Location: redirect[1] } });
-  const refusal = /^NEXT_HTTP_ERROR_FALLBACK;(4\d\d)$/.exec(error?.digest);
+  const refusal = /^NEXT_HTTP_ERROR_FALLBACK;(4\d\d)$/.exec(thrown?.digest);
   if (refusal) return new Response(null, { status: Number(refusal[1]) });
-  console.error(error);
+  if (isRedirect(thrown)) return new Response(null, { status: thrown.status, headers: { Location: thrown.location } });
+  // An Error's status may be that of another service, and its text is not for users.
+  if (!(thrown instanceof Error) && thrown?.status >= 400 && thrown.status < 600) {
+    return Response.json(thrown.body ?? {}, { status: thrown.status });
+  }
+  console.error(thrown);
   return new Response("Internal Server Error", { status: 500 });
 }
 
-/** @param {Cookie} cookie @param {Session} session @param {Request} request @param {() => any} handle */
-async function respond(cookie, session, request, handle) {
-  /** @param {Response} response */
-  const finish = (response) => {
-    // Ours would replace the cookie of a service whose response the handler passes on.
-    for (const theirs of (session.wrote && response?.headers?.getSetCookie?.()) || []) {
-      if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
+/**
+ * @param {Exchange} exchange @param {(request: any, ...more: any) => unknown} handler
+ * @param {Request} request @param {unknown[]} more
+ */
+async function respond(exchange, handler, request, more) {
+  let response;
+  try {
+    response = await exchange.run(() => handler(request, ...more));
+  } catch (thrown) {
+    if (thrown instanceof Response) throw await finish(exchange, request, thrown);
+    if (exchange.outerSetsCookie || !(exchange.session.wrote || exchange.writesInFlight().length)) {
+      exchange.coveredUntil = -Infinity;
+      throw thrown;
     }
-    const line = cookie.lineOf(session, request.url.startsWith("https:") || isForwardedHttps(request.headers));
-    return line ? withCookie(response, line) : response;
-  };
-  return runToEnd(session, handle).then(finish, (error) => {
-    if (error instanceof Response) throw finish(error);
-    if (!session.wrote) throw error;
-    return finish(responseTo(error));
-  });
+    if (isRedirect(thrown) && setThroughEvent(exchange, request, more)) throw thrown;
+    response = responseTo(thrown);
+  }
+  return finish(exchange, request, response);
 }
 
 /** @param {(request: any, ...more: any) => unknown} handler @param {import("../web.js").CookieOptions} options */
@@ -89,9 +129,10 @@ function withSession(handler, options) {
   /** @param {Request} request @param {unknown[]} more */
   return async (request, ...more) => {
     if (typeof request?.headers?.get !== "function") throw new TypeError("the first argument must be a Request");
-    const session = sessionOf(cookie, request, request.headers.get("cookie"));
-    return respond(cookie, session, request, () => handler(request, ...more));
+    const { headers, method } = request;
+    const head = { cookies: headers.get("cookie"), method, upgrade: headers.get("upgrade") };
+    return respond(exchangeOf(cookie, request, head), handler, request, more);
   };
 }
 
-module.exports = { isForwardedHttps, respond, runToEnd, sessionOf, withSession };
+module.exports = { exchangeOf, isForwardedHttps, respond, withSession };

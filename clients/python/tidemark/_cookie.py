@@ -18,6 +18,9 @@ Hook = Callable[[Any, HistoryLost], object]
 # The cookie of a user who has written and has no token. Without one, that user might count as new.
 _NO_TOKEN = "none"
 _NO_TOKEN_SECONDS = 3600  # how long it is kept only for the sake of mirrors
+# While the second cookie lasts, an earlier request may write what the token lacks. It needs no signature, because it
+# only makes reads linearizable.
+PENDING_SECONDS = 30
 # The defaults of common frameworks and libraries for logins.
 LOGIN_COOKIES = (
     "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
@@ -101,7 +104,7 @@ class Cookie:
         self.name, self.domain, self.same_site, self.max_age = cookie_name, domain, same_site, int(max_age)
         self._secure, self._on_lost, self._assume_new = secure, on_lost, assume_new
         self._login_cookies = {prefix + name for name in login_cookies for prefix in ("", "__Host-", "__Secure-")}
-        self._has_warned = False
+        self._has_warned = self._has_warned_of_late_write = False
 
     def session(self, header: str, request: Any) -> Session:
         """Returns the session of a request with this Cookie header. With an invalid cookie it has no token."""
@@ -114,7 +117,8 @@ class Cookie:
         pairs = [pair.strip().partition("=") for pair in header.split(";")]
         # Next.js percent-encodes the values that it sets.
         values = {urllib.parse.unquote(value) for name, _, value in pairs if name == self.name}
-        if self._assume_new and not values and not any(name in self._login_cookies for name, _, _ in pairs):
+        is_pending = (f"{self.name}_pending", "=", "1") in pairs
+        if self._assume_new and not (values or is_pending or any(name in self._login_cookies for name, _, _ in pairs)):
             return Session("new", on_lost=on_lost)
         tokens = _verified(values, self._secrets)
         if not tokens and values - {"", '""', _NO_TOKEN} and not self._has_warned:
@@ -122,8 +126,9 @@ class Cookie:
             _log.warning("the cookie %s has a wrong signature, so its user's reads go to the leader: check that all "
                          "web servers have the same secret", self.name)
         session = _session_of(set() if _NO_TOKEN in values else tokens, on_lost)
-        if _NO_TOKEN in values:
-            session._doubt(wrote=False)  # so that no mirror takes the user for new
+        # The token stays, so that a node can still tell whether its writes were lost. No mirror takes the user for new.
+        if _NO_TOKEN in values or is_pending:
+            session._doubt(wrote=False)
         return session
 
     def value(self, session: Session) -> str:
@@ -138,16 +143,31 @@ class Cookie:
     def is_secure(self, is_https: bool) -> bool:
         return is_https or self.same_site == "None" if self._secure is None else self._secure
 
-    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool) -> list[tuple[str, str]]:
-        """Returns the headers of a response, with the cookie if it is to be set."""
+    def cookies_of(self, session: Session, is_pending: bool) -> list[tuple[str, str, int]]:
+        """Returns the name, value and lifetime of each cookie that a response sets."""
+        pending = [(f"{self.name}_pending", "1", PENDING_SECONDS)] if is_pending else []
         # Only after writes. Otherwise the late response to a read would replace the token of a write.
         if not session.wrote:
-            return headers
+            return pending
         value = self.value(session)
-        parts = [f"{self.name}={value}", "Path=/", f"Max-Age={self.max_age_of(value)}", "HttpOnly",
-                 f"SameSite={self.same_site}"]
-        parts += [f"Domain={self.domain}"] if self.domain else []
-        parts += ["Secure"] if self.is_secure(is_https) else []
+        return [(self.name, value, self.max_age_of(value)), *pending]
+
+    def add_to(self, headers: list[tuple[str, str]], session: Session, is_https: bool,
+               is_pending: bool = False) -> list[tuple[str, str]]:
+        """Returns the headers of a response, with the cookies that are to be set."""
+        if not (cookies := self.cookies_of(session, is_pending)):
+            return headers
+        rest = f"HttpOnly; SameSite={self.same_site}" + (f"; Domain={self.domain}" if self.domain else "")
+        rest += "; Secure" if self.is_secure(is_https) else ""
+        ours = [("Set-Cookie", f"{name}={value}; Path=/; Max-Age={age}; {rest}") for name, value, age in cookies]
+        if not session.wrote:
+            return [*headers, *ours]
         cache_control = private(value for name, value in headers if name.lower() == "cache-control")
         kept = [(name, value) for name, value in headers if not is_cache_header(name)]
-        return [*kept, ("Set-Cookie", "; ".join(parts)), ("Cache-Control", cache_control)]
+        return [*kept, *ours, ("Cache-Control", cache_control)]
+
+    def warn_of_late_write(self) -> None:
+        if not self._has_warned_of_late_write:
+            self._has_warned_of_late_write = True
+            _log.warning("a write came too late for the cookie, so its user may miss it: write before the response "
+                         "begins")

@@ -136,6 +136,10 @@ class Lease:
                 self._watchers.discard(woken)
 
     def txn(self, operations: list[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
+        with session._writing():
+            return (yield from self._guarded_txn(operations, session))
+
+    def _guarded_txn(self, operations: list[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
         index, call, deadline = self.mod_index, object(), time.monotonic() + self._operations.caller.timeout
         try:
             while time.monotonic() < deadline:
@@ -310,7 +314,7 @@ class Lease:
     def _write(self, request: Request, session: Session) -> Steps[Reply]:
         was_in_doubt, self._in_doubt = self._in_doubt, True
         try:
-            reply = yield from self._operations.caller.call(request, session)
+            reply = yield from self._operations.write(request, session)
         except NoEffect:
             self._in_doubt = was_in_doubt
             raise

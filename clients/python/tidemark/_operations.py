@@ -1,6 +1,7 @@
 """What each operation sends, and what it makes of the reply."""
 
 import collections
+import contextlib
 import copy
 import dataclasses
 import datetime
@@ -27,12 +28,14 @@ from ._calls import (
 from ._errors import ConditionFailed, MayHaveHappened, NoEffect, Unavailable
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
-from ._waiting import Stop, Stopped
+from ._waiting import Stop, Stopped, within
 
 _log = logging.getLogger("tidemark")
 POLL_SECONDS = 5  # a node that hangs is noticed only after this time
 _RETRY_SECONDS = 0.2
 _PAGE_SIZE = 1000
+_LEADER_WAIT_SECONDS = 2  # longer than an election, and than the default staleness bound
+_BOUND = re.compile(r"(?<=[?&])max_staleness_ms=([0-9]+)&?")
 _TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
 # How a node of release 0.3 refuses a newer operation.
 _UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
@@ -152,6 +155,18 @@ def _stale_age(request: Request, reply: Reply) -> float | None:
     return reply.body.get("age_ms", math.inf) / 1000 if is_stale else None
 
 
+def _may_be_stale(request: Request, session: Session) -> bool:
+    """A watch misses no change, however old its start is."""
+    bound = _BOUND.search(request.target)
+    return bool(session.token) and not (bound and bound[1] == "0") and not request.target.startswith("/v1/changes")
+
+
+def _linearizable(request: Request) -> Request:
+    target = _BOUND.sub("", request.target).rstrip("?&")
+    target += f"{'&' if '?' in target else '?'}max_staleness_ms=0"
+    return dataclasses.replace(request, target=target, has_soft_bound=False)
+
+
 def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
                 if_absent: bool = False) -> Request:
     target = _target("", ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
@@ -168,6 +183,8 @@ class Operations:
         self.caller = caller
         self.max_staleness = max_staleness
         self.stop = Stop()  # of the watchers that have begun since the client was last closed
+        # Whether the last read of a stream got an answer that was marked as stale. Then not each waits for a leader.
+        self._is_outage = False
         self.bound(None)
 
     def close(self) -> None:
@@ -179,8 +196,33 @@ class Operations:
         seconds = self.max_staleness if seconds is None else seconds
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
+    def write(self, request: Request, session: Session) -> Steps[Reply]:
+        with session._writing():
+            return (yield from self.caller.call(request, session))
+
     def _fetch(self, request: Request, session: Session, stale_if_error: MaxAge) -> Steps[Reply]:
         max_age = max_age_seconds(stale_if_error)
+        if session._exchange and session._exchange.is_outdated() and _may_be_stale(request, session):
+            return self._fetch_latest(request, session, max_age)
+        return self._fetch_with_token(request, session, max_age)
+
+    def _fetch_latest(self, request: Request, session: Session, max_age: float | None) -> Steps[Reply]:
+        """Reads for a session that may be out of date, as in a WebSocket: linearizably while there is a leader."""
+        if self._is_outage:
+            reply = yield from self._fetch_with_token(request, session, max_age)
+            if _stale_age(request, reply) is not None:
+                return reply
+            self._is_outage = False
+        # A lazy replica is for tests, which must not depend on the speed of the machine.
+        seconds = max(_LEADER_WAIT_SECONDS, self.caller.timeout / 5 if self.caller.is_lazy else 0)
+        with contextlib.suppress(Unavailable):
+            # Not by the request's timeout, which would count against the endpoint.
+            return (yield from within(seconds, self.caller.call(_linearizable(request), session)))
+        reply = yield from self._fetch_with_token(request, session, max_age)
+        self._is_outage = _stale_age(request, reply) is not None
+        return reply
+
+    def _fetch_with_token(self, request: Request, session: Session, max_age: float | None) -> Steps[Reply]:
         return self.caller.call(request, session) if max_age is None else self._allow_stale(request, session, max_age)
 
     def _allow_stale(self, request: Request, session: Session, max_age: float) -> Steps[Reply]:
@@ -224,16 +266,16 @@ class Operations:
 
     def put(self, key: str, value: Any, ttl: Duration | None, if_version: str | int | None, if_absent: bool,
             session: Session) -> Steps[Entry]:
-        reply = yield from self.caller.call(put_request(key, value, ttl, if_version, if_absent), session)
+        reply = yield from self.write(put_request(key, value, ttl, if_version, if_absent), session)
         return Entry(key, value, _version(reply), ttl.total_seconds() if isinstance(ttl, datetime.timedelta) else ttl)
 
     def delete(self, key: str, if_version: str | int | None, session: Session) -> Steps[bool]:
-        return (yield from self.caller.call(delete_request(key, if_version), session)).found
+        return (yield from self.write(delete_request(key, if_version), session)).found
 
     def txn(self, operations: Iterable[Sequence[Any]], session: Session) -> Steps[list[list[Any]]]:
         request = Request("POST", "/v1/txn", encode({"txn": list(map(_with_milliseconds, operations))}), writes=True)
         try:
-            return (yield from self.caller.call(request, session)).body["txn"]
+            return (yield from self.write(request, session)).body["txn"]
         except NoEffect as error:
             if unknown := _UNKNOWN_OPERATION.search(str(error)):
                 raise NoEffect(f"the operation {unknown[1]} {_TOO_OLD}", error.problem) from None
@@ -253,6 +295,11 @@ class Operations:
 
     def update(self, key: str, function: Callable[[Any], Any], default: Any, ttl: Duration | None,
                session: Session) -> Steps[Any]:
+        with session._writing():
+            return (yield from self._update(key, function, default, ttl, session))
+
+    def _update(self, key: str, function: Callable[[Any], Any], default: Any, ttl: Duration | None,
+                session: Session) -> Steps[Any]:
         deadline, failures = time.monotonic() + self.caller.timeout, 0
         while True:
             # Linearizable, because the function may give up on what it sees, and then no write checks the version.
@@ -277,6 +324,12 @@ class Operations:
     def delete_prefix(self, prefix: str, session: Session) -> Steps[int]:
         if not text(prefix, "prefix"):
             raise ValueError("the prefix is empty, which would delete all keys")
+        with session._writing():
+            deleted = yield from self._delete_pages(prefix, session)
+        yield from self.caller.forget_deletions()
+        return deleted
+
+    def _delete_pages(self, prefix: str, session: Session) -> Steps[int]:
         scanner = Scanner(self, session, prefix, None, None, None, None, False, True, _PAGE_SIZE, 0)
         keys: list[str] = []
         deleted, size = 0, _PAGE_SIZE
@@ -301,7 +354,6 @@ class Operations:
             if deleted:
                 raise MayHaveHappened(f"only {deleted} keys were deleted: {error}", error.problem) from error
             raise
-        yield from self.caller.forget_deletions()
         return deleted
 
     def describe(self, what: str) -> Steps[dict[str, Any]]:

@@ -1,6 +1,7 @@
 """Session tokens, and the session of the running thread or task."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import contextvars
 import functools
@@ -8,9 +9,12 @@ import re
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from ._errors import HistoryLost
+from ._errors import HistoryLost, NoEffect
+
+if TYPE_CHECKING:
+    from ._exchange import Exchange
 
 _TOKEN = re.compile(r"([0-9a-f]{8}):([0-9]{1,16})(-[0-9]{1,16})?:([0-9]{1,16}):([0-9a-f]{8})")
 _MAX_INCLUDED_LINES = 4  # so that the cookie stays small
@@ -50,6 +54,8 @@ class Session:
         self._has_included = False
         self._stand_in: Session | None = None
         self._stale_age: float | None = None
+        self._exchange: Exchange | None = None  # if a middleware has made this session for a request
+        self._writes: set[concurrent.futures.Future[None]] = set()  # its calls in flight that may write
         self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
         # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
         self._tokens: dict[str, Token] = {}
@@ -95,6 +101,8 @@ class Session:
         if len(self._held()) > _MAX_INCLUDED_LINES:
             self._doubt()
         self.wrote = self._has_included = True
+        if self._exchange:
+            self._exchange.note_write()
 
     def __repr__(self) -> str:
         return f"Session({self.token!r})"
@@ -116,7 +124,28 @@ class Session:
             if self._tokens or self._is_new or self.wrote or self._is_unsure():
                 return self
             self._stand_in = self._stand_in or Session("new", on_lost=lambda _: None)
+            self._stand_in._exchange = self._exchange
             return self._stand_in
+
+    @contextlib.contextmanager
+    def _writing(self) -> Iterator[None]:
+        """Encloses a call that may write, for whose token a response has to wait."""
+        if not self._exchange:
+            yield
+            return
+        ended: concurrent.futures.Future[None] = concurrent.futures.Future()
+        self._writes.add(ended)
+        may_have_written = True
+        try:
+            yield
+        except NoEffect:
+            may_have_written = False
+            raise
+        finally:
+            if may_have_written and self.wrote:
+                self._exchange.note_write()
+            self._writes.discard(ended)
+            ended.set_result(None)
 
     def _mark_stale(self, age: float) -> None:
         with self._lock:

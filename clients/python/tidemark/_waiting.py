@@ -8,6 +8,7 @@ import threading
 import time
 from typing import Any
 
+from ._errors import Unavailable
 from ._steps import PerProcess, Ready, Steps, T, Wait
 
 # The locks here are reentrant, because a signal handler or the garbage collector may end a call at any point.
@@ -53,6 +54,20 @@ class Semaphore:
                 self._permits += 1
                 return
         waiter.set_result(None)
+
+
+def within(seconds: float, steps: Steps[T]) -> Steps[T]:
+    """Cancels a call that takes longer."""
+    deadline = time.monotonic() + seconds
+    answer: Any = None
+    with contextlib.closing(steps):
+        while (left := deadline - time.monotonic()) > 0:
+            try:
+                step: Any = steps.send(answer)
+            except StopIteration as end:
+                return end.value
+            answer = yield step._replace(seconds=min(step.seconds, left))
+    raise Unavailable(f"no node has answered within {seconds:g} seconds")
 
 
 class Stopped(Exception):

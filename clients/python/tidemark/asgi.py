@@ -1,14 +1,26 @@
 """Carries each user's session token in a signed cookie, for any ASGI application."""
 
+import asyncio
 import contextlib
 import copy
+import math
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 from ._cookie import Cookie, Secret
+from ._exchange import Exchange
 from ._session import session as entered
 
 _WITH_HEADERS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
+# How long headers with a length wait for their body. A middleware such as Starlette's passes it on some turns later.
+_BODY_WAIT_SECONDS = 0.1
+
+
+def _decoded(message: Any) -> list[tuple[str, str]]:
+    def text(part: Any) -> str:
+        return part.decode("latin-1") if isinstance(part, bytes | bytearray) else str(part)  # some servers take that
+
+    return [(text(name), text(value)) for name, value in message.get("headers", ())]
 
 
 async def _send_error(error: Exception, scope: Any, receive: Any, send: Callable[[Any], Awaitable[None]]) -> None:
@@ -41,24 +53,78 @@ class Middleware:
             return
         scope = dict(scope)
         header = b";".join(value for name, value in scope.get("headers", ()) if name.lower() == b"cookie")
-        session = scope["tidemark.session"] = self._cookie.session(header.decode("latin-1"), scope)
-        has_begun = False
-
-        async def send_with_cookie(message: Any) -> None:
-            nonlocal has_begun
-            has_begun |= message["type"] in _WITH_HEADERS
-            if session.wrote and message["type"] in _WITH_HEADERS:
-                own = [(name.decode("latin-1"), value.decode("latin-1")) for name, value in message.get("headers", ())]
-                headers = self._cookie.add_to(own, session, scope.get("scheme") in ("https", "wss"))
-                message = {**message, "headers": [
-                    (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
-            await send(message)
-
-        with entered(session):
+        exchange = Exchange(self._cookie, header.decode("latin-1"), scope, scope.get("method", "GET"),
+                            scope["type"] == "websocket")
+        scope["tidemark.session"] = exchange.session
+        response = _Response(self._cookie, exchange, scope.get("scheme") in ("https", "wss"), send)
+        with entered(exchange.session):
             try:
-                await self._app(scope, receive, send_with_cookie)
+                await self._app(scope, receive, response.send)
+                await response.flush(is_finished=True)
             except Exception as error:
-                if session._has_writes() and not has_begun and scope["type"] == "http":
-                    with contextlib.suppress(Exception):  # the server is to log the first error
-                        await _send_error(error, scope, receive, send_with_cookie)
+                with contextlib.suppress(Exception):  # the server is to log the first error
+                    await response.flush(is_finished=True)
+                    await exchange.await_writes()
+                    if exchange.owes_cookie() and scope["type"] == "http":
+                        await _send_error(error, scope, receive, response.send)
                 raise
+            finally:
+                response.cancel()
+                exchange.end()
+
+
+class _Response:
+    """Holds the headers back for the writes in flight, and for a moment to see whether the whole body follows."""
+
+    def __init__(self, cookie: Cookie, exchange: Exchange, is_https: bool,
+                 send: Callable[[Any], Awaitable[None]]) -> None:
+        self._cookie, self._exchange, self._is_https, self._send = cookie, exchange, is_https, send
+        self._held: Any = None
+        self._timer: asyncio.Task[None] | None = None
+
+    async def send(self, message: Any) -> None:
+        exchange = self._exchange
+        if message["type"] not in _WITH_HEADERS:
+            is_last = not message.get("more_body")
+            await self.flush(is_last or len(message.get("body", b"")) >= exchange.length)
+            if is_last and message["type"] == "http.response.body":
+                exchange.end()
+            await self._send(message)
+            return
+        await self.flush(is_finished=False)
+        message = {**message, "headers": list(message["headers"])} if "headers" in message else message
+        exchange.describe(message.get("status", 101), _decoded(message))
+        await exchange.await_writes()
+        self._held = message
+        if exchange.is_safe or not asyncio._get_running_loop():
+            await self._send_held(is_finished=exchange.length < math.inf)
+        else:
+            self._timer = asyncio.create_task(self._send_soon())
+
+    async def flush(self, is_finished: bool) -> None:
+        if self._held:
+            self.cancel()
+            await self._exchange.await_writes()
+            await self._send_held(is_finished)
+        elif timer := self._timer:
+            self._timer = None
+            await timer  # which is sending the headers, and has the server's error
+
+    def cancel(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+            self._timer = None
+
+    async def _send_soon(self) -> None:
+        if self._exchange.length < math.inf:
+            await asyncio.sleep(_BODY_WAIT_SECONDS)
+        await self._send_held(is_finished=False)
+
+    async def _send_held(self, is_finished: bool) -> None:
+        message, self._held = self._held, None
+        session, is_pending = self._exchange.session, self._exchange.send(is_finished)
+        if session.wrote or is_pending:
+            headers = self._cookie.add_to(_decoded(message), session, self._is_https, is_pending)
+            message = {**message, "headers": [
+                (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
+        await self._send(message)

@@ -25,6 +25,7 @@ from django.utils.decorators import sync_and_async_middleware  # type: ignore[im
 from ._async import AsyncClient
 from ._cookie import LOGIN_COOKIES, Cookie, is_cache_header, private
 from ._errors import ConditionFailed, Error, HistoryLost
+from ._exchange import Exchange
 from ._session import Session, chosen, current_session
 from ._session import session as entered
 from ._sync import Client
@@ -82,15 +83,20 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         **getattr(settings, "TIDEMARK_COOKIE", {}),
     })
 
-    def begin(request: Any) -> Session:
-        request.tidemark = cookie.session(request.META.get("HTTP_COOKIE", ""), request)
-        return request.tidemark
+    def begin(request: Any) -> Exchange:
+        exchange = Exchange(cookie, request.META.get("HTTP_COOKIE", ""), request, request.method, is_websocket=False)
+        request.tidemark = exchange.session
+        return exchange
 
-    def finish(request: Any, session: Session, response: Any) -> Any:
-        if session.wrote:
-            value = cookie.value(session)
-            response.set_cookie(cookie.name, value, max_age=cookie.max_age_of(value), domain=cookie.domain,
+    def finish(request: Any, exchange: Exchange, response: Any) -> Any:
+        is_finished = not response.streaming or getattr(response, "file_to_stream", None) is not None
+        exchange.describe(response.status_code, response.items())
+        for name, value, max_age in cookie.cookies_of(exchange.session, exchange.send(is_finished)):
+            response.set_cookie(name, value, max_age=max_age, domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
+        if is_finished:
+            exchange.end()
+        if exchange.session.wrote:
             cache_control = private([response.get("Cache-Control", "")])
             for name in [name for name, _ in response.items() if is_cache_header(name)]:
                 del response[name]
@@ -102,12 +108,16 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
         return response
 
     def handle(request: Any) -> Any:
-        with entered(begin(request)) as session:
-            return finish(request, session, get_response(request))
+        with entered((exchange := begin(request)).session):
+            response = get_response(request)
+            exchange.wait_for_writes()
+            return finish(request, exchange, response)
 
     async def handle_async(request: Any) -> Any:
-        with entered(begin(request)) as session:
-            return finish(request, session, await get_response(request))
+        with entered((exchange := begin(request)).session):
+            response = await get_response(request)
+            await exchange.await_writes()
+            return finish(request, exchange, response)
 
     # Before Python 3.12, Django marks its handlers in a way that only asyncio knows.
     judge: Any = inspect if hasattr(inspect, "markcoroutinefunction") else asyncio

@@ -1,11 +1,13 @@
 """Carries each user's session token in a signed cookie, for any WSGI application."""
 
 import contextvars
-from collections.abc import Callable, Iterable, Iterator
+import math
+from collections.abc import Callable, Iterable, Iterator, Sized
 from typing import Any
 
 from ._cookie import Cookie, Secret
-from ._session import Session, enter
+from ._exchange import Exchange
+from ._session import enter
 
 
 class Middleware:
@@ -15,25 +17,33 @@ class Middleware:
         self._app, self._cookie = app, Cookie(secret, **options)
 
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        session = environ["tidemark.session"] = self._cookie.session(environ.get("HTTP_COOKIE", ""), environ)
+        is_websocket = "websocket" in environ.get("HTTP_UPGRADE", "").lower()
+        exchange = Exchange(self._cookie, environ.get("HTTP_COOKIE", ""), environ, environ.get("REQUEST_METHOD", "GET"),
+                            is_websocket)
+        if is_websocket:
+            exchange.covered_until = -math.inf  # the handshake bypasses start_response
+        session = environ["tidemark.session"] = exchange.session
         # The thread goes on to other users, perhaps between two parts of this body.
         context = contextvars.copy_context()
         context.run(enter, session)
 
-        def start_with_cookie(status: str, headers: list[tuple[str, str]], *exc_info: Any) -> Any:
-            is_https = environ.get("wsgi.url_scheme") == "https"
-            return start_response(status, self._cookie.add_to(headers, session, is_https), *exc_info)
+        def start_with_cookie(status: str, headers: list[tuple[str, str]], is_finished: bool, *exc_info: Any) -> Any:
+            exchange.wait_for_writes()
+            is_https, is_pending = environ.get("wsgi.url_scheme") == "https", exchange.send(is_finished)
+            return start_response(status, self._cookie.add_to(headers, session, is_https, is_pending), *exc_info)
 
-        response = _Response(context, session, start_with_cookie)
+        response = _Response(context, exchange, start_with_cookie)
         try:
             response.body = context.run(self._app, environ, response.start)
         except Exception as error:
-            if not response.owes_cookie():
+            if not exchange.owes_cookie():
+                exchange.end()
                 raise
             return response.error_page(error)
         wrapper = environ.get("wsgi.file_wrapper")
         if type(response.body) in (list, tuple) or type(response.body) is wrapper:
-            response.flush()
+            response.flush(is_finished=True)
+            exchange.end()
             return response.body
         return response
 
@@ -41,52 +51,51 @@ class Middleware:
 class _Response:
     """Holds the headers back until the body begins, because an application may write after `start_response`."""
 
-    def __init__(self, context: contextvars.Context, session: Session, start_response: Callable[..., Any]) -> None:
+    def __init__(self, context: contextvars.Context, exchange: Exchange, start_response: Callable[..., Any]) -> None:
         self.body: Iterable[bytes] = ()
-        self._context, self._session, self._start_response = context, session, start_response
+        self._context, self._exchange, self._start_response = context, exchange, start_response
         self._held: tuple[str, list[tuple[str, str]]] | None = None
         self._write: Any = None
-        self._has_begun = False
 
     def start(self, status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], None]:
         if self._write:
-            return self._start_response(status, headers, exc_info)
+            return self._start_response(status, headers, True, exc_info)
+        self._exchange.describe(int(status[:3]) if status[:3].isdecimal() else 0, headers)
         self._held = (status, headers)
         return self.write
 
-    def flush(self) -> None:
+    def flush(self, is_finished: bool) -> None:
         if self._held:
             (status, headers), self._held = self._held, None
-            self._has_begun = True
-            self._write = self._start_response(status, headers)
+            self._write = self._start_response(status, headers, is_finished)
 
     def write(self, data: bytes) -> None:
-        self.flush()
+        self.flush(len(data) >= self._exchange.length)
         self._write(data)
-
-    def owes_cookie(self) -> bool:
-        return self._session._has_writes() and not self._has_begun
 
     def error_page(self, error: Exception) -> Iterator[bytes]:
         """The server's own page would lack the cookie. The server gets the error afterwards, and logs it."""
         text = b"Internal Server Error"
         self.start("500 Internal Server Error", [("Content-Type", "text/plain"), ("Content-Length", str(len(text)))])
-        self.flush()
+        self.flush(is_finished=True)
         yield text
         raise error
 
     def __iter__(self) -> Iterator[bytes]:
+        # A look at the second part would delay the first. Django's responses say whether they are streams.
+        is_whole = isinstance(self.body, Sized) or getattr(self.body, "streaming", None) is False
         try:
             parts = self._context.run(lambda: iter(self.body))
             while (part := self._context.run(lambda: next(parts, None))) is not None:
-                self.flush()
+                self.flush(is_whole or len(part) >= self._exchange.length)
                 yield part
         except Exception as error:
-            if not self.owes_cookie():
+            if not self._exchange.owes_cookie():
                 raise
             yield from self.error_page(error)
-        self.flush()
+        self.flush(is_finished=True)
 
     def close(self) -> None:
+        self._exchange.end()
         if close := getattr(self.body, "close", None):
             self._context.run(close)

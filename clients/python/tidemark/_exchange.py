@@ -1,0 +1,132 @@
+"""One request and its response: which session it has, which cookies it sets, and what those cannot cover."""
+
+import asyncio
+import concurrent.futures
+import math
+import re
+import time
+from collections.abc import Iterable
+from typing import Any
+
+from ._cookie import PENDING_SECONDS, Cookie
+from ._session import Session, current_session
+from ._steps import Steps, Wait, run, run_async
+
+_OPEN_BODY_SECONDS = 1  # after which the user may well have sent another request
+_MAX_HOLD_SECONDS = 10  # delete_prefix can take minutes, and the function of update may wait for the response
+_COVERED_SECONDS = PENDING_SECONDS - 5  # the rest is for the replicas to get the write
+_PAGES = ("text/html", "application/xhtml+xml", "text/x-component")  # the last is that of React's servers
+
+
+def _tokens_of(session: Session) -> str:
+    return "+".join(token.text for token in session._held())
+
+
+async def _let_tasks_begin() -> None:
+    """A task that was just created has not begun its write, and may have a second task for that, as wait_for has."""
+    for _ in range(2):
+        await asyncio.sleep(0)
+
+
+class Exchange:
+    def __init__(self, cookie: Cookie, header: str, request: Any, method: str, is_websocket: bool) -> None:
+        self.session = cookie.session(header, request)
+        self.is_safe = method in ("GET", "HEAD")
+        self.is_stream = is_websocket  # or an event stream
+        self.length: float = math.inf  # of the body, if the headers tell it
+        self.has_ended = False
+        # The user's next request sees the writes that end before this time. It is infinite while a cookie can be set.
+        self.covered_until = math.inf
+        self.outer_sets_cookie = False  # a middleware further out does, for the writes of this request
+        self._cookie, self._header = cookie, header
+        self._tokens = {_tokens_of(self.session)}  # that this user's cookie has had during the request
+        self._outer: Exchange | None = None  # if that has another session, and may be the same user's
+        self._is_page = False
+        self._sent_at = math.inf
+        self.session._exchange = self
+        outer = (current := current_session()) and current._exchange
+        if outer and outer._cookie.name == cookie.name:
+            self._nest_in(outer)
+        # These may enclose this request, so it must not wait for them.
+        self._earlier_writes = self.session._writes.copy()
+
+    def _nest_in(self, outer: "Exchange") -> None:
+        """Only our cookie tells whose request this is, because a task can run in the context of another user."""
+        own, theirs, token = self.session, outer.session, _tokens_of(self.session)
+        if token and token not in outer._tokens:
+            return
+        is_unsent = outer.covered_until == math.inf
+        self.outer_sets_cookie = is_unsent and (bool(token) or self._header == outer._header)
+        if token and is_unsent:
+            self.session, self._tokens = theirs, outer._tokens
+            return
+        self._outer = outer
+        for one in theirs._held() if token else ():
+            own._advance((), one)
+        if (theirs._is_unsure() if token else theirs.wrote) or outer.is_outdated():
+            own._doubt(wrote=False)
+
+    def is_outdated(self) -> bool:
+        """Whether the user may have written, in a later request, what the session does not know."""
+        is_old = time.monotonic() - self._sent_at >= _OPEN_BODY_SECONDS
+        return not self.has_ended and (self.is_stream or (is_old and not self._is_page))
+
+    def note_write(self) -> None:
+        """Is called after each write of the session that may have taken effect."""
+        if outer := self._outer:
+            for token in self.session._held():
+                outer.session._advance((), token)
+            if self.session._is_unsure():
+                outer.session._doubt(wrote=False)
+        if outer and self.outer_sets_cookie and outer.covered_until == math.inf:
+            outer.session.wrote = True
+            outer.note_write()
+        elif time.monotonic() > self.covered_until:
+            self._cookie.warn_of_late_write()
+
+    def describe(self, status: int, headers: Iterable[tuple[str, str]]) -> None:
+        """Takes the response's headers, which need not leave yet."""
+        named = {name.lower(): str(value).strip().lower() for name, value in headers}
+        kind, length = named.get("content-type", ""), named.get("content-length", "")
+        self.is_stream |= kind.startswith("text/event-stream")
+        self._is_page = kind.startswith(_PAGES)
+        self.length = 0 if status in (204, 304) else int(length) if re.fullmatch("[0-9]+", length) else math.inf
+
+    def wait_for_writes(self) -> None:
+        run(self._wait_for_writes())
+
+    async def await_writes(self) -> None:
+        if not asyncio._get_running_loop():
+            return  # as under Trio
+        await _let_tasks_begin()
+        if self._writes_in_flight():
+            await run_async(self._wait_for_writes())
+            await _let_tasks_begin()
+
+    def owes_cookie(self) -> bool:
+        """Whether an error needs a page of ours, because the server's own would lack the cookie."""
+        has_writes = self.session._has_writes() or bool(self._writes_in_flight())
+        return has_writes and self._sent_at == math.inf and not self.outer_sets_cookie
+
+    def send(self, is_finished: bool) -> bool:
+        """Notes that the headers leave. Returns whether the request may still write, and so sets the second cookie."""
+        may_write = not (is_finished or self.is_safe) or bool(self._writes_in_flight())
+        self._sent_at = time.monotonic()
+        self.covered_until = self._sent_at + _COVERED_SECONDS if may_write else -math.inf
+        for one in filter(None, (self, self._outer)):
+            one._tokens.add(_tokens_of(self.session))
+        return may_write
+
+    def end(self) -> None:
+        self.has_ended = True
+        if self.covered_until == math.inf:
+            self.covered_until = -math.inf
+
+    def _writes_in_flight(self) -> set[concurrent.futures.Future[None]]:
+        return self.session._writes.copy() - self._earlier_writes
+
+    def _wait_for_writes(self) -> Steps[None]:
+        """Not for later ones, which a job in the background may add for ever."""
+        deadline = time.monotonic() + _MAX_HOLD_SECONDS
+        for write in self._writes_in_flight():
+            yield Wait(write, max(deadline - time.monotonic(), 0))
