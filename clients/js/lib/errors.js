@@ -21,7 +21,10 @@ class TidemarkError extends Error {
 
 class NoEffect extends TidemarkError {}
 class ConditionFailed extends NoEffect {}
-class Compacted extends NoEffect {}
+class Compacted extends NoEffect {
+  /** Whether some endpoints have not answered, and may have the changes. */
+  _isPartial = false;
+}
 class Unavailable extends NoEffect {}
 class LockTimeout extends NoEffect {}
 class MayHaveHappened extends TidemarkError {}

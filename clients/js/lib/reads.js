@@ -3,7 +3,7 @@
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Batches } = require("./batches.js");
-const { NoEffect, Unavailable } = require("./errors.js");
+const { Compacted, NoEffect, Unavailable } = require("./errors.js");
 const { stringify } = require("./json.js");
 const { parseToken } = require("./session.js");
 const { StreamReads } = require("./stream_reads.js");
@@ -197,15 +197,23 @@ class Reads {
     const isClosed = () => this.#closes !== closes;
     let hasAnswer = false; // before the first, the endpoints may be wrong, and waiting would hide that
     const poll = async () => {
-      for (let hasWarned = false; ; hasWarned = true) {
-        const waitsMs = hasAnswer ? POLL_MS : 0;
+      let hasWarned = false;
+      // After an outage, the endpoint that still has the changes may be the last to return.
+      for (let givesUpAt = Infinity; ;) {
+        const waitsMs = hasAnswer && givesUpAt === Infinity ? POLL_MS : 0;
         try {
           const page = await this.#poll({ ...query, since: asked, max_wait_ms: waitsMs, meta: true }, how, waitsMs);
           hasAnswer = true;
           return page;
         } catch (error) {
-          if (!hasAnswer || !(error instanceof Unavailable) || how.signal?.aborted) throw error;
-          if (!hasWarned) process.emitWarning(`a watch waits for the cluster: ${error.message}`, "TidemarkWarning");
+          if (error instanceof Compacted) {
+            givesUpAt = Math.min(givesUpAt, this.#caller.deadlineOf());
+            if (!error._isPartial || performance.now() >= givesUpAt) throw error;
+          } else {
+            if (!hasAnswer || !(error instanceof Unavailable) || how.signal?.aborted) throw error;
+            if (!hasWarned) process.emitWarning(`a watch waits for the cluster: ${error.message}`, "TidemarkWarning");
+            [hasWarned, givesUpAt] = [true, Infinity];
+          }
           await sleep(RETRY_MS);
           if (isClosed()) throw error;
         }

@@ -11,10 +11,11 @@ import uuid
 import django
 import tidemark
 import tidemark.django
+import wrappers_test
 from django.conf import settings
 from django.contrib.sessions.backends.base import CreateError, UpdateError
 from django.core.exceptions import ImproperlyConfigured
-from django.http import HttpResponse
+from django.http import HttpResponse, StreamingHttpResponse
 from django.test import AsyncClient, Client, override_settings
 from django.urls import path
 from support import HOUR, Case, Handler, problem
@@ -339,6 +340,23 @@ class Django(Case):
     def test_the_wrong_order_of_middleware_is_refused(self):
         with override_settings(MIDDLEWARE=MIDDLEWARE[::-1]), self.assertRaisesRegex(ImproperlyConfigured, "before"):
             Client().get("/")
+
+
+class Table(wrappers_test.Table, Case):
+    kinds = "plain", "redirecting", "throwing", "refusing", "streaming"
+
+    def respond(self, is_wrapped, method, cookie, handler):
+        def handle(request):
+            handler.session = getattr(request, "tidemark", None)
+            status, headers, parts = handler.in_thread()
+            if handler.kind == "streaming":
+                return StreamingHttpResponse(parts, status=status, headers=headers)
+            return HttpResponse(parts, status=status, headers=headers)
+
+        with override_settings(MIDDLEWARE=MIDDLEWARE[:is_wrapped]), unittest.mock.patch("django.utils.log.request_logger"):
+            response = Client(raise_request_exception=False).generic(method, "/custom", view=handle, HTTP_COOKIE=cookie)
+            cookies = [("set-cookie", one.OutputString()) for one in response.cookies.values()]
+            return response.status_code, [*response.items(), *cookies], b"".join(response)
 
 
 if __name__ == "__main__":

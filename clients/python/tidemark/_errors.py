@@ -25,6 +25,8 @@ class ConditionFailed(NoEffect):
 class Compacted(NoEffect):
     """No endpoint has the changes since this position. Scan again."""
 
+    _is_partial = False  # some endpoints have not answered, and may have them
+
 
 class Unavailable(NoEffect):
     """No node could serve the request in time."""

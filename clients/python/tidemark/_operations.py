@@ -25,7 +25,7 @@ from ._calls import (
     max_age_seconds,
     milliseconds,
 )
-from ._errors import ConditionFailed, MayHaveHappened, NoEffect, Unavailable
+from ._errors import Compacted, ConditionFailed, MayHaveHappened, NoEffect, Unavailable
 from ._session import Session, Token
 from ._steps import Await, Pause, Steps, T
 from ._waiting import Stop, Stopped, within
@@ -487,10 +487,23 @@ class Watcher:
         self.since = self._ready[0].since
         return self._ready.popleft()
 
+    def _page(self, waits: int) -> Steps[Reply]:
+        """After an outage, the endpoint that still has the changes may be the last to return."""
+        deadline = math.inf
+        while True:
+            try:
+                return (yield from self._operations.page(
+                    "/v1/changes", self._session, self._max_staleness, waits, since=self._asked,
+                    max_wait_ms=waits * 1000, meta=True, **self._query))
+            except Compacted as error:
+                deadline = min(deadline, time.monotonic() + self._operations.caller.timeout)
+                if not error._is_partial or time.monotonic() >= deadline:
+                    raise
+            waits = 0
+            yield Pause(_RETRY_SECONDS)
+
     def _poll(self, waits: int) -> Steps[None]:
-        page = (yield from self._operations.page(
-            "/v1/changes", self._session, self._max_staleness, waits, since=self._asked, max_wait_ms=waits * 1000,
-            meta=True, **self._query)).body
+        page = (yield from self._page(waits)).body
         changes, since = page["changes"], self._asked or page["since"]
         for one, following in zip(changes, [*changes[1:], None]):
             if following is None or following["index"] != one["index"]:
