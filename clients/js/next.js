@@ -18,7 +18,7 @@ function nextSessions(next, options) {
     return { headers, jar, exchange: exchangeOf(cookie, headers, { cookies, method }) };
   }
 
-  /** @param {(request: any, ...more: any) => unknown} handler @returns {(request: any, ...more: any) => Promise<Response>} */
+  /** @param {(...all: any) => unknown} handler @returns {(request: any, ...more: any) => Promise<Response>} */
   const route = (handler) => async (request, ...more) =>
     respond((await begin(request?.method)).exchange, handler, request, more);
 

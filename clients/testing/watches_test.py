@@ -129,7 +129,14 @@ def one_compacted(run):
 def all_compacted(run):
     run.links[0] = run.link_to(run.forgetful)
     run.links[1].go_down()
-    run.start()
+    run.start(timeout_ms=5000)
+    run.ends(REFUSED, "compacted")
+
+
+@scenario("Every node says that it no longer has the changes")
+def none_to_wait_for(run):
+    run.links = [run.link_to(run.forgetful) for _ in run.links]
+    run.start(timeout_ms=10 * TIMEOUT * 1000)
     run.ends(REFUSED, "compacted")
 
 

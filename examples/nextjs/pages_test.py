@@ -36,12 +36,16 @@ export const POST = route(async (request: Request) => {
 
 
 def build(folder):
-    """The application has three variants more: /bare lacks the wrappers of writes, and the others throw."""
-    for variant in "", "bare", "redirects":
+    """Adds variants: /bare lacks the wrappers of writes, the page /loads calls an action, and the others throw."""
+    for variant in "", "bare", "redirects", "loads":
         shutil.copytree(HERE / "app", folder / "app" / variant, copy_function=shutil.copyfile,
                         ignore=shutil.ignore_patterns("layout.tsx") if variant else None)
     for name, old, new in [("bare/actions.ts", "action(", "("), ("bare/note/route.ts", "route(", "("),
-                           ("redirects/actions.ts", "});", '(await import("next/navigation")).redirect("/"); });')]:
+                           ("redirects/actions.ts", "});", '(await import("next/navigation")).redirect("/"); });'),
+                           ("loads/actions.ts", "});",
+                            '}); export const load = action(() => db.read<string>("note"));'),
+                           ("loads/page.tsx", "{ save }", "{ load, save }"),
+                           ("loads/page.tsx", 'db.read<string>("note")', "load()")]:
         file = folder / "app" / name
         file.write_text(file.read_text().replace(old, new))
     (folder / "app/throws").mkdir()
@@ -121,6 +125,11 @@ class Pages(unittest.TestCase):
         page = self.post(0, "/", self.action_of("/"))
         self.assertIn(f"<output>{self.note}</output>", page.text)
         self.assertIn("no-store", page.getheader("Cache-Control"))
+
+    def test_a_page_that_calls_an_action_renders_after_a_save_which_sets_only_the_token(self):
+        page = self.post(0, "/loads", self.action_of("/loads"))
+        self.assertIn(f"<output>{self.note}</output>", page.text)
+        self.assertEqual([line.partition("=")[0] for line in page.headers.get_all("Set-Cookie")], ["tidemark"])
 
     def test_the_answer_to_a_browser_with_scripts_shows_the_write_of_an_action(self):
         for path in "/", "/redirects":

@@ -1,25 +1,24 @@
 "use strict";
 // Tells whether the body of a Response is complete. A string and a stream that stays open look alike from outside.
 
-const { clearImmediate, clearTimeout, setImmediate, setTimeout } = require("node:timers");
+const { clearTimeout, setTimeout } = require("node:timers");
 
 const MAX_CHUNKS = 16; // a stream may produce chunks for ever without waiting
 const COMPRESSION_MS = 25; // which runs in another thread
 
 /**
- * Reads the chunks that are there at once. Returns a body that has them again, because the response's own is used up.
+ * Reads the chunks that are there at once. Returns a body that has them again.
  * @param {ReadableStream} stream @param {Headers} headers
  * @returns {Promise<{body: any, isFinished: boolean}>}
  */
-async function peek(stream, headers) {
+async function readAhead(stream, headers) {
   const reader = stream.getReader();
   /** @type {any[]} */
   const chunks = [];
-  let timer, immediate;
+  let timer;
   /** @type {Promise<undefined>} */
   const timeout = new Promise((resolve) => {
-    if (headers.has("content-encoding")) timer = setTimeout(resolve, COMPRESSION_MS, undefined);
-    else immediate = setImmediate(resolve, undefined);
+    timer = setTimeout(resolve, headers.has("content-encoding") ? COMPRESSION_MS : 1, undefined);
   });
   /** @type {ReturnType<typeof reader.read> | undefined} */
   let next;
@@ -33,11 +32,10 @@ async function peek(stream, headers) {
     }
   } while (!next && chunks.length < MAX_CHUNKS);
   clearTimeout(timer);
-  clearImmediate(immediate);
   const isFinished = Boolean(result?.done);
   // For bytes, a server sends Content-Length.
-  if (isFinished && chunks.length < 2 && chunks.every((chunk) => chunk instanceof Uint8Array)) {
-    return { body: chunks[0] ?? new Uint8Array(), isFinished };
+  if (isFinished && chunks.every((chunk) => chunk instanceof Uint8Array)) {
+    return { body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks), isFinished };
   }
   const body = new ReadableStream({
     async pull(controller) {
@@ -51,4 +49,21 @@ async function peek(stream, headers) {
   return { body, isFinished };
 }
 
-module.exports = { peek };
+/** A response may be immutable, or serve many users. @param {Response} response @param {any} body */
+function copyOf({ status, statusText, headers }, body) {
+  return new Response(body, { status, statusText, headers: new Headers(headers) });
+}
+
+/** Uses the response up, and returns a copy. Returns nothing if there is no body to read. @param {Response} response */
+async function peek(response) {
+  // Bun tells the type of a string only when it sends it, and forgets it when somebody asks for the stream.
+  const hidesType = process.versions.bun && !response.bodyUsed && !response.headers.has("content-type");
+  const spare = hidesType ? response.clone() : undefined;
+  if (!response.body || response.body.locked || response.bodyUsed) return undefined;
+  const { body, isFinished } = await readAhead(response.body, response.headers);
+  if (spare && isFinished) return { copy: spare, isFinished };
+  spare?.body?.cancel().catch(() => {});
+  return { copy: copyOf(response, body), isFinished };
+}
+
+module.exports = { copyOf, peek };

@@ -57,7 +57,10 @@ function withoutHeaders(res, all) {
   return all.slice(0, typeof all[1] === "string" ? 2 : 1);
 }
 
-/** Whether Node.js throws at this call. The caller must get that error. @param {any} res @param {string} name @param {any[]} all */
+/**
+ * Whether Node.js throws at this call. The caller must get that error.
+ * @param {any} res @param {string} name @param {any[]} all
+ */
 function isRefused(res, name, [first, second]) {
   const isChunk = typeof first === "string" || ArrayBuffer.isView(first);
   if (name === "write" && !isChunk) return true;
@@ -77,7 +80,12 @@ function watchEnd(res, ended) {
   const watched = (end) => (/** @type {unknown[]} */ ...all) => (ended(), end.apply(res, all));
   let end = watched(res.end);
   Object.defineProperty(res, "end", {
-    get: () => end, set: (next) => (end = watched(next)), configurable: true, enumerable: true,
+    get: () => end,
+    set(next) {
+      end = watched(next);
+    },
+    configurable: true,
+    enumerable: true,
   });
 }
 

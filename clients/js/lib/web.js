@@ -3,7 +3,7 @@
 
 const { Cookie, lineOf } = require("./cookie.js");
 const { Exchange } = require("./exchange.js");
-const { peek } = require("./peek.js");
+const { copyOf, peek } = require("./peek.js");
 const { forOneUser } = require("./response.js");
 const { shared } = require("./shared.js");
 
@@ -33,7 +33,6 @@ function addCookies(exchange, headers, lines) {
     const [value, own] = [headers.get(name), forOneUser(name, headers.get(name) ?? "")];
     if (own !== value) headers.set(name, String(own));
   }
-  return headers;
 }
 
 /** Returns the response with our cookies. @param {Exchange} exchange @param {Request} request @param {any} response */
@@ -43,28 +42,22 @@ async function finish(exchange, request, response) {
   const [type, hasLength] = [headers?.get?.("content-type"), headers?.has?.("content-length")];
   exchange.contentType = () => type;
   const isCopyable = response?.status >= 200; // an upgrade to WebSocket is not, and in Bun it has no response
-  // A server can send a string faster if nobody has asked for its stream.
-  const peeked = isCopyable && !exchange.isSafe && response.body?.locked === false && !response.bodyUsed ?
-    await session.run(() => peek(response.body, headers)) : undefined;
+  // Not for each page view, because a server can send a string faster if nobody has asked for its stream.
+  const needsPeek = isCopyable && (!exchange.isSafe || session.wrote);
+  const peeked = needsPeek ? await session.run(() => peek(response)) : undefined;
   exchange.isBodyOpen = () => (peeked ? !peeked.isFinished : exchange.isSafe && !hasLength);
   // Ours would replace the cookie of a service whose response the handler passes on.
   for (const theirs of (session.wrote && headers?.getSetCookie?.()) || []) {
     if (theirs.startsWith(`${cookie.name}=`)) session.include(cookie.sessionOf(theirs, request));
   }
   const lines = exchange.send(() => isHttps(request), peeked?.isFinished ?? true).map(lineOf);
-  if (!lines.length && !peeked) return response;
-  if (isCopyable) {
-    // A copy, because a response may be immutable, or serve many users.
-    const { status, statusText } = response;
-    const own = addCookies(exchange, new Headers(headers), lines);
-    return new Response(peeked?.body ?? response.body, { status, statusText, headers: own });
-  }
+  const own = peeked?.copy ?? (lines.length && isCopyable ? copyOf(response, response.body) : response);
   try {
-    addCookies(exchange, headers, lines);
+    if (lines.length) addCookies(exchange, own.headers, lines);
   } catch {
-    cookie.warnOfLateWrite();
+    cookie.warnOfLateWrite(); // the headers of this upgrade cannot be changed
   }
-  return response;
+  return own;
 }
 
 /** What redirect() of SvelteKit throws. @param {any} thrown */
@@ -79,7 +72,8 @@ function setThroughEvent(exchange, request, more) {
   const jar = more.map((one) => (one?.event ?? one)?.cookies).find((one) => typeof one?.set === "function");
   if (!jar) return false;
   try {
-    for (const { name, value, ...options } of exchange.send(() => isHttps(request), true)) jar.set(name, value, options);
+    const cookies = exchange.send(() => isHttps(request), true);
+    for (const { name, value, ...options } of cookies) jar.set(name, value, options);
     return true;
   } catch {
     return false; // the framework has made its response already

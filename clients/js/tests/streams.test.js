@@ -137,7 +137,7 @@ test("a write that the second cookie cannot cover is one warning", async (t) => 
 });
 
 test("a look at a body keeps its chunks, its error and its cancellation, and reads little ahead", async (t) => {
-  const through = async (source) => (await visit(() => new Response(new ReadableStream(source)), "", { method: "PUT" }));
+  const through = (source) => visit(() => new Response(new ReadableStream(source)), "", { method: "PUT" });
   let count = 0;
   const cancel = t.mock.fn();
   const endless = (await through({ pull: (out) => out.enqueue(Uint8Array.of(count++)), cancel })).body.getReader();
@@ -146,7 +146,7 @@ test("a look at a body keeps its chunks, its error and its cancellation, and rea
   await endless.cancel("gone");
   assert.deepEqual(cancel.mock.calls[0].arguments, ["gone"]);
   await assert.rejects((await through({ pull: (out) => out.error(new Error("a bug")) })).text(), /a bug/);
-  const whole = await through({ start: (out) => (["a", "b"].map((one) => out.enqueue(Buffer.from(one))), out.close()) });
+  const whole = await through({ start: (out) => ([..."ab"].map((one) => out.enqueue(Buffer.from(one))), out.close()) });
   assert.deepEqual([await whole.text(), whole.headers.getSetCookie()], ["ab", []]);
 });
 
@@ -188,7 +188,7 @@ test("an internal request sees the outer one's writes, whichever cookies it has 
       assert.equal(await db.get(key), "second");
       await db.put(key, "third");
       assert.equal(await read(inner.headers.getSetCookie()[0]), "third");
-    }, isKnown ? cookie : "", options).then((response) => assert.equal(response, undefined));
+    }, isKnown ? cookie : "", options);
   }
 });
 
@@ -204,8 +204,7 @@ test("only our cookie makes two requests share a session, and an inner stream do
   }
   assert.equal(await isShared(cookie, `a=1; ${cookie}`), true);
   await db.put(key, "new");
-  const page = await visit(() => visit(() => open(SSE), cookie).then(async () => new Response(await db.get(key))), cookie);
-  assert.equal(await page.text(), "old");
+  assert.equal(await visit(() => visit(() => open(SSE), cookie).then(() => db.get(key)), cookie), "old");
 });
 
 test("a thrown redirect or refusal keeps its status, and reaches a framework that can set the cookie", async (t) => {
@@ -214,7 +213,7 @@ test("a thrown redirect or refusal keeps its status, and reaches a framework tha
   const [redirect, cookies] = [{ status: 303, location: "/next" }, new Map()];
   await assert.rejects(visit(throwing(redirect), "", { more: [{ event: { cookies } }] }), (one) => one === redirect);
   assert.deepEqual([...cookies.keys()], ["tidemark"]);
-  for (const [thrown, expected] of [[redirect, "/next"], [{ status: 429, body: { message: "no" } }, '{"message":"no"}']]) {
+  for (const [thrown, expected] of [[redirect, "/next"], [{ status: 429, body: { why: "no" } }, '{"why":"no"}']]) {
     const response = await visit(throwing(thrown));
     assert.deepEqual([response.status, response.headers.get("location") ?? await response.text()],
       [thrown.status, expected]);

@@ -17,8 +17,10 @@ const { Queue, fixture, nodes } = require("./support.js");
 
 const secret = "secret";
 const UPGRADE = {
-  connection: "Upgrade", upgrade: "websocket", "sec-websocket-version": "13", "sec-websocket-key": `${"A".repeat(22)}==`,
+  connection: "Upgrade", upgrade: "websocket", "sec-websocket-version": "13",
+  "sec-websocket-key": `${"A".repeat(22)}==`,
 };
+const HANDSHAKE = "HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n";
 const KINDS = ["plain", "redirecting", "throwing", "throwing afterwards", "refusing", "streaming", "upgrading"];
 
 function websockets() {
@@ -63,7 +65,7 @@ const withExpress = (...after) => async (t, isWrapped, script) => {
   app.post("/throwing%20afterwards", (req, res) => res.send("done").set("X-Late", "1"));
   app.post("/refusing", (req, res, next) => res.sendStatus(401).writableEnded || next(), script.unreached);
   app.post("/streaming", (req, res) => (res.write("a"), script.between().then(() => res.end("b"))));
-  app.get("/upgrading", (req) => req.socket.end("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"));
+  app.get("/upgrading", (req) => req.socket.end(HANDSHAKE));
   app.use((error, req, res, next) => (res.headersSent ? next(error) : res.status(500).send(error.code)));
   const server = app.listen(0, "127.0.0.1").on("upgrade", (req) => app(req, new http.ServerResponse(req)));
   await once(server, "listening");
@@ -175,7 +177,7 @@ for (const [name, [serve, ...impossible]] of Object.entries(SERVERS)) {
         // The limits that the manual lists.
         const isMissed = (timing === "late" && kind !== "streaming") || (kind === "upgrading" && /Express/.test(name));
         // A handshake of Fastify does not wait for a write.
-        const isPending = kind === "streaming" || (kind === "upgrading" && name === "Fastify" && /pending/.test(timing));
+        const isPending = kind === "streaming" || /^Fastify upgrading pending/.test(`${name} ${kind} ${timing}`);
         assert.deepEqual(rest, { warnings: Number(isMissed), isPending, page: isMissed ? "old" : "new" });
       });
     }

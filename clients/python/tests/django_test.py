@@ -343,8 +343,6 @@ class Django(Case):
 
 
 class Table(wrappers_test.Table, Case):
-    kinds = "plain", "redirecting", "throwing", "refusing", "streaming"
-
     def respond(self, is_wrapped, method, cookie, handler):
         def handle(request):
             handler.session = getattr(request, "tidemark", None)
@@ -353,7 +351,8 @@ class Table(wrappers_test.Table, Case):
                 return StreamingHttpResponse(parts, status=status, headers=headers)
             return HttpResponse(parts, status=status, headers=headers)
 
-        with override_settings(MIDDLEWARE=MIDDLEWARE[:is_wrapped]), unittest.mock.patch("django.utils.log.request_logger"):
+        with (override_settings(MIDDLEWARE=MIDDLEWARE[:is_wrapped]),
+              unittest.mock.patch("django.utils.log.request_logger")):
             response = Client(raise_request_exception=False).generic(method, "/custom", view=handle, HTTP_COOKIE=cookie)
             cookies = [("set-cookie", one.OutputString()) for one in response.cookies.values()]
             return response.status_code, [*response.items(), *cookies], b"".join(response)

@@ -127,7 +127,8 @@ class Streams(Case):
                           session=session)
 
     def test_the_second_cookie_is_short_lived_and_a_lost_write_is_still_reported_under_it(self):
-        self.assertEqual(visit(method="POST").cookies, ["tidemark_pending=1; Path=/; Max-Age=30; HttpOnly; SameSite=Lax"])
+        self.assertEqual(visit(method="POST").cookies,
+                         ["tidemark_pending=1; Path=/; Max-Age=30; HttpOnly; SameSite=Lax"])
         self.assertEqual(visit(kind=SSE).cookies, [])
         self.assertIsNone(visit("tidemark_pending=1", assume_new=True).session.token)
         cookie, on_lost = cookie_of(Session(self.foreign_token())) + "; tidemark_pending=1", mock.Mock()
