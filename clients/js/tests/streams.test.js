@@ -153,6 +153,7 @@ test("a look at a body keeps its chunks, its error and its cancellation, and rea
 test("a response waits for deletePrefix, but not for the body of a lock", async (t) => {
   const { db, key, prefix, cookie } = await lazy(t);
   const [line] = (await visit(() => (db.deletePrefix(prefix), new Response()), cookie)).headers.getSetCookie();
+  assert.match(line, /^tidemark=\w/);
   assert.equal(await (await visit(async () => Response.json(await db.count(prefix)), line)).json(), 0);
   const tidemark = middleware({ secret });
   const endpoint = await listen(t, (req, res) => tidemark(req, res, () =>
@@ -181,14 +182,15 @@ test("an internal request sees the outer one's writes, whichever cookies it has 
     const { db, key, cookie } = await lazy(t);
     const options = { assumeNew: true };
     const read = async (own) => (await visit(async () => new Response(await db.get(key)), own, options)).text();
-    await visit(async () => {
+    const last = await visit(async () => {
       await db.put(key, "first");
       assert.equal(await read(`${isKnown ? cookie : ""}; flash=saved`), "first");
       const inner = await visit(() => db.put(key, "second").then(() => new Response()), isKnown ? cookie : "a=1");
       assert.equal(await db.get(key), "second");
       await db.put(key, "third");
-      assert.equal(await read(inner.headers.getSetCookie()[0]), "third");
+      return new Response(await read(inner.headers.getSetCookie()[0]));
     }, isKnown ? cookie : "", options);
+    assert.equal(await last.text(), "third");
   }
 });
 
