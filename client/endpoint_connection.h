@@ -17,8 +17,9 @@ namespace tidemark::client {
 struct ConnectionOptions {
   std::string token;  // empty: do not authenticate
   size_t max_reply_bytes = 0;
-  // After this time the next address is tried. A node on another continent answers sooner.
-  Duration connect_timeout = Duration::Millis(3'000);
+  // After this time the next address is tried. TCP, TLS and an access token take three round
+  // trips, of up to a second each.
+  Duration connect_timeout = Duration::Millis(4'000);
   // A connection ends if its node has more to read. Otherwise the requests of calls that have ended
   // would pile up for a node that hangs.
   size_t max_unsent_bytes = size_t{64} << 20;
