@@ -38,6 +38,10 @@ class DefaultTimeouts(unittest.TestCase):
         self.move_away()
         wait_for(lambda: "\nhealthy: " in self.client("health").stdout, "the state healthy")
 
+    def test_a_far_node_is_found_by_its_name(self):
+        self.move_away()
+        wait_for(lambda: self.client("status", "n1").stdout.startswith("n1  leader"), "the status of n1")
+
     def test_a_far_node_is_not_said_to_hang(self):
         self.move_away()
         done = self.client("write", "x", "1")

@@ -214,6 +214,7 @@ void Shell::Do(const Use& use) {
 }
 
 std::optional<size_t> Shell::Find(const std::string& node) {
+  if (std::ranges::count(nodes(), node) == 0) LearnNames();
   const auto found = std::find(nodes().begin(), nodes().end(), node);
   if (found != nodes().end()) return static_cast<size_t>(found - nodes().begin());
   out_.Fail("unknown_node",
