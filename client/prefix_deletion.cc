@@ -10,7 +10,9 @@
 namespace tidemark::client {
 namespace {
 
-constexpr size_t kKeysPerPage = 1'000;
+// Each page and each transaction takes a round trip to the node, and one to a majority.
+constexpr size_t kKeysPerPage = 10'000;
+constexpr size_t kKeysPerTxn = 5'000;
 
 // A single key needs no transaction, whose answer might have no room for its old value.
 WriteRequest DeletionOf(std::span<const Item> items) {
@@ -45,7 +47,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
                .keys_only = true,
                .max_staleness = std::chrono::milliseconds(0)};
   uint64_t deleted = 0;
-  size_t batch = kKeysPerPage;
+  size_t batch = kKeysPerTxn;
   bool values_are_remembered = false;
   do {
     ScanResult scanned = scan(request);
@@ -69,7 +71,7 @@ DeletePrefixResult DeleteByPages(const std::string& prefix,
         return FailAfter(deleted, *failure);
       }
       left = left.subspan(count);
-      batch = std::min(kKeysPerPage, batch + batch / 8 + 1);
+      batch = std::min(kKeysPerTxn, batch + batch / 8 + 1);
     }
     request.after = page.next;
   } while (request.after);
