@@ -265,9 +265,9 @@ const std::vector<CommandHelp>& AllCommands() {
        {},
        "health",
        "Check all members, and whether one may be stopped",
-       "  A member is ready if it answers a linearizable read. The command takes at most two\n"
-       "  seconds, and fails unless all members are ready. Members that are not among the\n"
-       "  endpoints are asked at their addresses, which are endpoints from then on.\n"
+       "  A member is ready if it answers a linearizable read. The command waits a few seconds\n"
+       "  for each, and fails unless all are ready. Members that are not among the endpoints\n"
+       "  are asked at their addresses, which are endpoints from then on.\n"
        "  If only a read replica lets this client in, it checks that a quorum serves that "
        "replica.\n"},
       {"replicas",
