@@ -86,6 +86,14 @@ class Django(Case):
         # The load, and the linearizable check of the save.
         self.assertEqual(self.faults.headers("GET", "Tidemark-Session")[-2:], [cookie.value.partition(".")[0], None])
 
+    def test_a_new_id_costs_no_read_and_never_replaces_a_session(self):
+        (taken := SessionStore()).update({"user": "ada"})
+        taken.create()
+        self.assertEqual(self.faults.headers("GET", "Host"), [])
+        with unittest.mock.patch("tidemark.django.get_random_string", side_effect=[taken.session_key, "a" * 32]):
+            (other := SessionStore()).create()
+        self.assertEqual((other.session_key, SessionStore(taken.session_key)["user"]), ("a" * 32, "ada"))
+
     def test_the_store_accepts_no_stale_answer(self):
         with tidemark.session():
             self.db.put(self.key, 1)

@@ -20,6 +20,7 @@ from django.conf import settings  # type: ignore[import]
 from django.contrib.sessions.backends import base  # type: ignore[import]
 from django.core import exceptions, signals  # type: ignore[import]
 from django.dispatch import Signal  # type: ignore[import]
+from django.utils.crypto import get_random_string  # type: ignore[import]
 from django.utils.decorators import sync_and_async_middleware  # type: ignore[import]
 
 from ._async import AsyncClient
@@ -208,7 +209,7 @@ class SessionStore(base.SessionBase):
     def load(self) -> dict[str, Any]:
         self._stored = self._find(self._key(self.session_key)) if self.session_key else None
         if self._stored is None:
-            self._session_key = None
+            self._session_key: str | None = None
             return {}
         return _Data(self.decode(self._stored[2]["data"]))
 
@@ -218,6 +219,10 @@ class SessionStore(base.SessionBase):
 
     def exists(self, session_key: str | None) -> bool:
         return bool(session_key and self._fetch(self._key(session_key)))
+
+    def _get_new_session_key(self) -> str:
+        # Django would first ask whether the id exists. Its creation is conditional, so a login need not wait for that.
+        return get_random_string(32, base.VALID_KEY_CHARS)
 
     def create(self) -> None:
         # A login copies the session to a new id, and the loaded session may be stale.
