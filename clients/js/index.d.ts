@@ -283,6 +283,8 @@ export class Client {
   /** Runs `body` under the lock. Rejects with `LockLost` if the lock may have been lost before `body` ended. */
   lock<T>(name: string, body: (held: Lock) => T): Promise<Awaited<T>>;
   lock<T>(name: string, options: LockOptions, body: (held: Lock) => T): Promise<Awaited<T>>;
+  /** The endpoint in use, and why. */
+  readonly route: Route;
   status(): Promise<Record<string, any>>;
   members(): Promise<Record<string, any>>;
   /**

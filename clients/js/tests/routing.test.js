@@ -32,6 +32,13 @@ test("a plain list returns even to a proxy that hides the health check, and repo
     { endpoint: nodes.endpoints[0], reason: "failed" }, { endpoint: proxy.endpoint, reason: "returned" }]);
 });
 
+test("a client takes the options, and shows its route", async (t) => {
+  const [{ client, key }, routes] = [await fixture(t), []];
+  const db = client([nodes.dead, nodes.other], { route: "nearest", onRoute: (route) => routes.push(route) });
+  await db.get(key);
+  assert.deepEqual([routes[0].reason, db.route.endpoint], ["nearest", nodes.other]);
+});
+
 test("an error of onRoute fails no call, and wrong options are refused", async (t) => {
   const warnings = new Queue();
   t.mock.method(process, "emitWarning", (text) => warnings.put(text));
