@@ -43,6 +43,7 @@ DATA = [
     "//:tools/certs",
     "//:tools/token",
     "//cluster:loopback.py",
+    "//docs:internals/clients.md",
     "//docs:python.md",
     "//examples/web:stack.py",
     "//node",

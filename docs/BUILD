@@ -24,6 +24,7 @@ exports_files(
 
 exports_files(
     [
+        "internals/clients.md",
         "locks.md",
         "operations.md",
         "python.md",

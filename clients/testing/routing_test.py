@@ -369,6 +369,10 @@ def run_slow_try(run):
 
 
 class Routing(unittest.TestCase):
+    def test_the_manual_has_the_same_scenarios(self):
+        table = (HERE.parents[1] / "docs/internals/clients.md").read_text().split("| scenario |")[1].split("\n\n")[0]
+        self.assertEqual([row.split("|")[1].strip() for row in table.splitlines()[2:]], list(NAMES))
+
     def test_each_router_keeps_each_rule(self):
         for kind, words in ROUTERS.items():
             ask = started(self.enterContext(contextlib.ExitStack()), words)
