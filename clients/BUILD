@@ -103,10 +103,14 @@ ONLY_WITH_BROWSER_SETUP = [
         ),
         (
             "fastify_test",
-            ["fastify"],
+            [
+                "express",
+                "fastify",
+            ],
             [
                 "testing/with_nodes.py",
                 "js/tests/fastify.test.js",
+                "js/tests/wrappers.test.js",
             ],
         ),
         (
@@ -133,6 +137,7 @@ ONLY_WITH_BROWSER_SETUP = [
                 "js/tests/routing.test.js",
                 "js/tests/sessions.test.js",
                 "js/tests/signing.test.js",
+                "js/tests/streams.test.js",
                 "js/tests/web.test.js",
             ],
         ),
