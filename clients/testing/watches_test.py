@@ -125,6 +125,19 @@ def one_compacted(run):
     run.sees(run.write("second"))
 
 
+@scenario("The node that has the changes returns later")
+def late_return(run):
+    if run.kind in ("c++", "command"):
+        return
+    run.links[0] = run.link_to(run.forgetful)
+    run.links[1].go_down()
+    missed = run.write("first")
+    run.start(timeout_ms=TIMEOUT * 1000)
+    wait_for(lambda: run.links[0].count(rb"since") > 1 or run.user.poll() is not None, "a second request")
+    run.links[1].is_down = False
+    run.sees(missed, run.write("second"))
+
+
 @scenario("No node that answers has the changes")
 def all_compacted(run):
     run.links[0] = run.link_to(run.forgetful)

@@ -109,6 +109,8 @@ class Findings {
   refusal;
   /** Another endpoint may still have those changes, so each is asked once. @type {TidemarkError | undefined} */
   compacted;
+  /** The endpoints that have said so. @type {Set<number> | undefined} */
+  lackChanges;
   /** @type {Set<number> | undefined} */
   untrusted;
   /** @type {Set<number> | undefined} */
@@ -487,7 +489,8 @@ class Caller {
       return "again";
     }
     if (problem.reason === "compacted") {
-      found.compacted = refusal(problem);
+      const _isPartial = (found.lackChanges ??= new Set()).add(at).size < this.#endpoints.length;
+      found.compacted = Object.assign(refusal(problem), { _isPartial });
       return "not here";
     }
     // Neither is a reason for other requests to leave this endpoint.

@@ -20,7 +20,15 @@ from typing import Any, Literal
 
 from ._access import Access
 from ._environment import LOCAL, ROUTES
-from ._errors import Error, HistoryLost, MayHaveHappened, NoEffect, Unavailable, refusal
+from ._errors import (
+    Compacted,
+    Error,
+    HistoryLost,
+    MayHaveHappened,
+    NoEffect,
+    Unavailable,
+    refusal,
+)
 from ._http import WRONG_PORT, Broken, Endpoint, Headers, Response
 from ._routing import Route, Routing
 from ._session import Session, Token
@@ -106,7 +114,8 @@ class _Findings:
     problem: dict[str, Any] | None = None
     outcome: Error | None = None  # of all tries
     refusal: Error | None = None  # of one try, after which no other begins
-    compacted: Error | None = None  # another endpoint may still have those changes, so each is asked once
+    compacted: Compacted | None = None  # another endpoint may still have those changes, so each is asked once
+    lack_changes: frozenset[int] = frozenset()  # the endpoints that have said so
     untrusted: frozenset[int] = frozenset()
     lacks_key_route: int | None = None  # the endpoint that has just said so
 
@@ -524,7 +533,9 @@ class Caller:
             headers |= self._access.header
             return _Next.AGAIN
         if answer.get("reason") == "compacted":
-            found.compacted = refusal(answer)
+            found.lack_changes |= {ended.at}
+            found.compacted = Compacted(str(answer.get("detail")), answer)
+            found.compacted._is_partial = len(found.lack_changes) < len(self._endpoints)
             return _Next.NOT_HERE
         if answer.get("code") in _BUSY or result.status == 408:
             return _Next.ELSEWHERE
