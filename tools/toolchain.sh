@@ -1,6 +1,11 @@
 # shellcheck shell=bash
 # Which compiler and which Bazel the tools use. They source this file.
 
+if [[ $OSTYPE != linux* ]]; then
+  echo "Tidemark builds and runs only on Linux. On this system, use the container image: see docs/containers.md" >&2
+  exit 1
+fi
+
 cache=${XDG_CACHE_HOME:-${HOME:-}/.cache}/tidemark
 
 conda_platform=linux-${HOSTTYPE/x86_64/64}

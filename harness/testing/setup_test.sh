@@ -91,6 +91,10 @@ for programs in '' apt; do
   [[ $(wc -l <machine/said) = 1 && $(<machine/said) == *'install micromamba, mamba or conda'* ]] || fail 'expected one sentence'
 done
 
+new_machine 0 apt
+OSTYPE=darwin24 HOME=$PWD/machine PATH=$PWD/machine/bin "$tools/setup" 2>machine/said && fail 'it goes on without Linux'
+[[ ! -s machine/calls && $(<machine/said) == *'container image'* ]] || fail 'it does not point to the image'
+
 new_machine 1000 micromamba
 touch machine/offline
 run setup && fail 'it claims to have succeeded'
