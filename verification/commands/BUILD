@@ -27,5 +27,6 @@ bundled_library(
         "//third_party:cli11",
         "//verification/explore:explorer",
         "//verification/simulation:campaign",
+        "//verification/simulation:steady",
     ],
 )

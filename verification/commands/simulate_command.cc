@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,7 @@
 #include "verification/simulation/campaign/reseeds.h"
 #include "verification/simulation/campaign/result_line.h"
 #include "verification/simulation/faults/fault_names.h"
+#include "verification/simulation/steady/steady_campaign.h"
 #include "verification/simulation/transcript.h"
 
 namespace tidemark {
@@ -61,6 +63,7 @@ struct SimulateArguments {
   int minimise_runs = 300;
   bool no_liveness = false;
   bool keep_going = false;
+  bool steady = false;
   std::string history;     // empty: none
   std::string transcript;  // empty: simulate-<seed>.jsonl for a failing seed
   std::string report;      // empty: none
@@ -69,6 +72,11 @@ struct SimulateArguments {
 int FailSimulate(int status, std::string_view what) {
   transcript::ReportError("simulate", what);
   return status;
+}
+
+int JobsOf(const SimulateArguments& arguments) {
+  const int jobs = arguments.jobs > 0 ? arguments.jobs : static_cast<int>(UsableProcessors());
+  return static_cast<int>(std::min<uint64_t>(static_cast<uint64_t>(jobs), arguments.seeds));
 }
 
 class Campaign {
@@ -80,9 +88,7 @@ class Campaign {
     batch.settings = arguments_.settings;
     batch.first_seed = arguments_.settings.seed;
     batch.seeds = arguments_.seeds;
-    batch.jobs = arguments_.jobs > 0 ? arguments_.jobs : static_cast<int>(UsableProcessors());
-    batch.jobs =
-        static_cast<int>(std::min<uint64_t>(static_cast<uint64_t>(batch.jobs), batch.seeds));
+    batch.jobs = JobsOf(arguments_);
     // A single seed does not show which coverage points are rare.
     batch.futures = batch.seeds > 1 ? arguments_.futures : 0;
     absl::Status status = simulation::RunBatch(batch, [this](const SeedRun& run) {
@@ -250,6 +256,18 @@ class Campaign {
   std::map<uint64_t, simulation::Result> failed_;
 };
 
+int SimulateSteadyLoad(const CLI::App& simulate, const SimulateArguments& arguments) {
+  const std::set<std::string> allowed = {"--steady", "--seed", "--seeds", "--jobs", "--keep-going"};
+  for (const CLI::Option* option : simulate.parse_order()) {
+    if (!allowed.contains(option->get_name()))
+      return FailSimulate(kUsage, Concat("--steady cannot be combined with ", option->get_name()));
+  }
+  const absl::StatusOr<uint64_t> failed = simulation::steady::RunCampaign(
+      {arguments.settings.seed, arguments.seeds, JobsOf(arguments), arguments.keep_going});
+  if (!failed.ok()) return FailSimulate(kCannotRun, MessageOf(failed.status()));
+  return *failed == 0 ? 0 : kViolation;
+}
+
 int Simulate(SimulateArguments* arguments) {
   if (SharesStdout(arguments->transcript) && !arguments->report.empty()) {
     return FailSimulate(kUsage, "--report reads the transcript, so --transcript must be a file");
@@ -317,6 +335,10 @@ void AddWhatIsSimulated(CLI::App* simulate, SimulateArguments* arguments) {
   simulate
       ->add_option("--jobs", arguments->jobs, "How many processes to use [one for each processor]")
       ->check(AtLeast(1));
+  simulate->add_flag("--steady", arguments->steady,
+                     "Let the load go on after one short fault, and check that far nodes and "
+                     "replicas serve their reads again. Takes only --seed, --seeds, --jobs and "
+                     "--keep-going");
   simulate->add_flag("--storm", settings->storm,
                      "In every seed, let short faults follow each other closely");
   simulate->add_flag(
@@ -373,7 +395,10 @@ void AddSimulateCommand(CLI::App* app, int* exit_status) {
       "Simulate whole clusters with faults, deterministically, and check their guarantees");
   AddWhatIsSimulated(simulate, arguments.get());
   AddWhatIsWritten(simulate, arguments.get());
-  simulate->callback([arguments, exit_status] { *exit_status = Simulate(arguments.get()); });
+  simulate->callback([simulate, arguments, exit_status] {
+    *exit_status =
+        arguments->steady ? SimulateSteadyLoad(*simulate, *arguments) : Simulate(arguments.get());
+  });
 }
 
 }  // namespace tidemark

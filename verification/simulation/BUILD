@@ -170,6 +170,55 @@ bundled_library(
     ],
 )
 
+# Runs in which the load goes on after a fault: `harness simulate --steady`.
+bundled_library(
+    name = "steady",
+    srcs = [
+        "steady/peer_connection.cc",
+        "steady/regions.cc",
+        "steady/scenario.cc",
+        "steady/steady_campaign.cc",
+        "steady/steady_run.cc",
+        "steady/users.cc",
+        "steady/wire.cc",
+    ],
+    hdrs = [
+        "steady/agenda.h",
+        "steady/peer_connection.h",
+        "steady/regions.h",
+        "steady/scenario.h",
+        "steady/steady_campaign.h",
+        "steady/steady_run.h",
+        "steady/users.h",
+        "steady/wire.h",
+    ],
+    deps = [
+        ":campaign",
+        ":simulation",
+        "//common/base",
+        "//common/process",
+        "//harness/check:history",
+        "//node/flags",
+        "//node/host",
+        "//node/kv",
+        "//node/log_messages",
+        "//node/replica",
+        "//node/server",
+        "//node/server:interface",
+        "//protocol",
+        "//third_party:absl",
+    ],
+)
+
+# Five seeds of each shape.
+cc_test(
+    name = "steady_seeds_test",
+    size = "medium",
+    srcs = ["steady/steady_seeds.cc"],
+    args = ["40"],
+    deps = [":steady"],
+)
+
 # 200 seeds of a simulated minute each; every shard takes a quarter of them.
 cc_test(
     name = "seeds_test",

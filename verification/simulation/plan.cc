@@ -219,6 +219,9 @@ Plan DrawPlan(const Settings& settings) {
   DrawReplicas(settings, &plan);
   // `serve` always has them, and a node on stdin only with a flag.
   plan.options.raft.fast_reads = ChancePercent(&random, 80);
+  // `serve` has it unless --follower-wait-ms is given.
+  Random of_waits = Chance(settings.seed, 60, 0);
+  plan.options.wait_from_reply = plan.options.request_catch_up && ChancePercent(&of_waits, 50);
   plan.options.raft.limits.line = storage::MaxLineBytesFor({plan.segment_bytes});
   return plan;
 }

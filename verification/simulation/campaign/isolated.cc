@@ -89,7 +89,7 @@ class Worker {
     for (; !Finished(); next_ += static_cast<uint64_t>(batch_->jobs)) {
       settings.seed = next_;
       if (tally_ != nullptr) tally_->CountSeed();
-      const Result result = Simulate(settings, tally_ == nullptr ? nullptr : &futures);
+      const Result result = batch_->simulate(settings, tally_ == nullptr ? nullptr : &futures);
       if (!Write(out, result) || futures.in_future()) return;
     }
   }

@@ -32,6 +32,7 @@ struct Batch {
   uint64_t seeds = 1;
   int jobs = 1;     // processes that run at the same time
   int futures = 0;  // for each coverage point that is worth it (futures.h)
+  std::function<Result(const Settings&, ForkPolicy*)> simulate = Simulate;
 };
 
 // Runs every seed of `batch`, and futures of some. Calls `take` for each run as it ends, in any

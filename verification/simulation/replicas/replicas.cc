@@ -27,6 +27,7 @@ replica::Options OptionsOfReplica(const std::string& name, const ReplicaPlan& ow
                            .max_waiting_changes = of_nodes.max_waiting_changes,
                            .answer_bytes_per_step = of_nodes.answer_bytes_per_step,
                            .change_history_bytes = own.change_history_bytes};
+  options.wait_from_reply = of_nodes.wait_from_reply;
   for (const int upstream : own.upstreams) options.upstreams.push_back(EndpointName(upstream));
   return options;
 }

@@ -1,0 +1,313 @@
+#include "verification/simulation/steady/regions.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+
+#include "absl/strings/numbers.h"
+#include "common/base/assert.h"
+#include "common/base/concat.h"
+#include "node/flags/node_flags.h"
+#include "node/host/node_host.h"
+#include "node/kv/state_machine.h"
+#include "node/log_messages/server_notices.h"
+#include "node/replica/replica.h"
+#include "node/server/sizes.h"
+#include "verification/simulation/machines/simulated_disk.h"
+
+namespace tidemark::simulation::steady {
+namespace {
+
+constexpr Duration kNearbyDelay{100};
+constexpr Duration kSyncTime{700};
+// What JSON adds to the texts of a request or a reply.
+constexpr int64_t kLineBytes = 150;
+// A replica's connection is a client with this letter and the connection's number.
+constexpr char kConnectionLetter = 'r';
+
+server::Options OptionsOfServe() {
+  flags::NodeFlags flags;
+  flags.data_dir = "disk";
+  server::Options options = flags::ServerOptionsOf(flags);
+  options.raft.fast_reads = true;
+  options.wait_from_reply = true;
+  options.keep_fresh = Duration::Millis(1'000);
+  options.applied_bytes_per_step = uint64_t{256} << 10;
+  return options;
+}
+
+}  // namespace
+
+class Regions::Process {
+ public:
+  Process(Regions* regions, int number)
+      : regions_(*regions),
+        number_(number),
+        plan_(regions->scenario_.processes[static_cast<size_t>(number)]) {}
+  virtual ~Process() = default;
+
+  virtual void Start() = 0;
+  virtual bool IsUp() const = 0;
+  virtual bool IsReady() const = 0;
+  virtual void Ask(protocol::ClientRequest&& request) = 0;
+  virtual void ClientLeft(server::ClientLeft&& left) = 0;
+
+ protected:
+  Time now() const { return regions_.agenda_.now(); }
+  // Only the earliest wake-up is planned. If the deadline has moved by then, the next one is.
+  void SetDeadline(Time deadline) {
+    deadline_ = std::max(deadline, now());
+    if (deadline_ >= wakes_at_) return;
+    regions_.agenda_.At(wakes_at_ = deadline_, [this] {
+      if (wakes_at_ != now()) return;
+      wakes_at_ = Time::Never();
+      deadline_ <= now() ? PassDeadline() : SetDeadline(deadline_);
+    });
+  }
+  virtual void PassDeadline() = 0;
+
+  Regions& regions_;
+  const int number_;
+  const ProcessPlan& plan_;
+
+ private:
+  Time deadline_ = Time::Never();
+  Time wakes_at_ = Time::Never();
+};
+
+class Regions::Voter final : public Process, private host::Ports {
+ public:
+  using Process::Process;
+
+  void Start() override {
+    server::Options options = OptionsOfServe();
+    // The first voter founds the cluster, so that the leader is at home.
+    if (number_ == 0) options.bootstrap_after = Duration();
+    storage::Owner owner{plan_.name, {}};
+    for (const ProcessPlan& process : regions_.scenario_.processes) {
+      if (process.is_voter()) owner.node_ids.push_back(process.name);
+    }
+    disk_.set_resident_log_bytes(options.snapshot_log_bytes);
+    std::string problem;
+    auto [parameters, recovered] = disk_.Open(owner, regions_.random_.Next(), &problem);
+    TM_ASSERT(problem.empty());
+    host::Ports* const ports = this;
+    host_.emplace(options, parameters, std::move(recovered), now(), ports);
+    Give(disk_.LookForRoom());
+  }
+  bool IsUp() const override { return host_.has_value(); }
+  bool IsReady() const override {
+    const NodeId leader = host_->server().raft().leader();
+    return !leader.empty() && !regions_.scenario_.Find(leader).is_far;
+  }
+  void Ask(protocol::ClientRequest&& request) override { Give(std::move(request)); }
+  void ClientLeft(server::ClientLeft&& left) override { Give(std::move(left)); }
+  void Give(server::Input&& input) { Step(absl::MakeSpan(&input, 1)); }
+
+ private:
+  void Step(absl::Span<server::Input> inputs) {
+    host_->Step(now(), inputs);
+    SetDeadline(host_->deadline());
+  }
+  void StepWith(std::vector<server::Input> inputs) { Step(absl::MakeSpan(inputs)); }
+  void PassDeadline() override { Give(server::DeadlinePassed{}); }
+
+  void Sync() {
+    if (disk_.idle() || disk_.syncing()) return;
+    disk_.BeginSync();
+    regions_.agenda_.After(kSyncTime, [this] {
+      StepWith(disk_.EndSync());
+      Sync();
+    });
+  }
+
+  void Emit(const server::Event& event) override {
+    if (regions_.listener_.log)
+      regions_.listener_.log(log_messages::NoticeFor(plan_.name, event).text);
+  }
+  void Submit(server::Output* out) override {
+    disk_.Write(out->sequence, std::move(out->records), out->log_first);
+    disk_.NoteCommitted(out->committed);
+    Sync();
+    if (disk_.BeginWork(*out))
+      regions_.agenda_.After(kSyncTime, [this] { StepWith(disk_.EndWork()); });
+  }
+  std::vector<server::Input> Settled() override { return {}; }
+  void Send(server::PeerMessage message) override {
+    regions_.SendToPeer(number_, std::move(message));
+  }
+  void SendReply(protocol::Reply&& reply) override { regions_.SendReply(std::move(reply)); }
+
+  SimulatedDisk disk_{storage::Options().segment_bytes};
+  std::optional<host::NodeHost> host_;
+};
+
+class Regions::Replica final : public Process {
+ public:
+  using Process::Process;
+
+  void Start() override {
+    replica::Options options{.name = plan_.name};
+    // Two addresses may lead to the same process.
+    for (const int upstream : plan_.upstreams) {
+      options.upstreams.push_back(
+          Concat(regions_.scenario_.processes[static_cast<size_t>(upstream)].name, ":",
+                 options.upstreams.size() + 1));
+    }
+    core_.emplace(std::move(options), regions_.random_.Next(), now());
+    Step({});
+  }
+  void Stop() {
+    core_.reset();
+    SetDeadline(Time::Never());
+    for (const auto& [id, number] : std::exchange(numbers_, {})) regions_.CloseAtReplica(number);
+  }
+  bool IsUp() const override { return core_.has_value(); }
+  bool IsReady() const override {
+    return !core_->WhyNotReady({replica::Options().max_staleness}, now());
+  }
+  void Ask(protocol::ClientRequest&& request) override { Give(std::move(request)); }
+  void ClientLeft(server::ClientLeft&& left) override { Give(std::move(left)); }
+  void Give(replica::Input&& input) { Step({&input, 1}); }
+
+ private:
+  void PassDeadline() override { Step({}); }
+
+  void Step(std::span<replica::Input> inputs) {
+    replica::Output& out = core_->Step(now(), inputs);
+    for (const replica::Connect& connect : out.connects) {
+      numbers_[connect.connection] =
+          regions_.Connect(number_, plan_.upstreams[connect.upstream], connect.connection);
+    }
+    for (auto& [id, request] : out.requests) {
+      const auto found = numbers_.find(id);
+      if (found != numbers_.end()) regions_.SendRequest(found->second, std::move(request));
+    }
+    for (const replica::ConnectionId id : out.closes) {
+      if (const auto closed = numbers_.extract(id)) regions_.CloseAtReplica(closed.mapped());
+    }
+    for (protocol::Reply& reply : out.replies) regions_.SendReply(std::move(reply));
+    for (const replica::Event& event : out.events) {
+      if (regions_.listener_.log) regions_.listener_.log(Concat(plan_.name, ": ", event.text));
+    }
+    SetDeadline(out.deadline);
+  }
+
+  std::optional<replica::Replica> core_;
+  std::map<replica::ConnectionId, size_t> numbers_;
+};
+
+Regions::Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listener listener)
+    : scenario_(*scenario),
+      agenda_(*agenda),
+      listener_(std::move(listener)),
+      random_(seed),
+      nearby_(agenda, kNearbyDelay, 0),
+      outward_(agenda, Duration{scenario->round_trip.us / 2}, scenario->bytes_per_second),
+      homeward_(agenda, Duration{scenario->round_trip.us / 2}, scenario->bytes_per_second) {
+  for (const ProcessPlan& process : scenario_.processes) {
+    const int number = static_cast<int>(processes_.size());
+    if (!process.is_voter()) {
+      processes_.push_back(std::make_unique<Replica>(this, number));
+      continue;
+    }
+    auto voter = std::make_unique<Voter>(this, number);
+    const auto deliver = [to = voter.get()](server::PeerMessage&& message) {
+      to->Give(std::move(message));
+    };
+    for (int from = 0; from < std::ssize(scenario_.processes); ++from) {
+      if (from == number || !scenario_.processes[static_cast<size_t>(from)].is_voter()) continue;
+      peer_connections_.try_emplace({from, process.name}, WireBetween(from, number), deliver);
+    }
+    processes_.push_back(std::move(voter));
+  }
+}
+
+Regions::~Regions() = default;
+
+void Regions::Start(int process) { At(process).Start(); }
+
+void Regions::Stop(int process) {
+  dynamic_cast<Replica&>(At(process)).Stop();
+  for (size_t number = 0; number < connections_.size(); ++number) {
+    if (connections_[number].upstream == process) CloseAtUpstream(number);
+  }
+}
+
+bool Regions::IsReady(int process) const { return At(process).IsUp() && At(process).IsReady(); }
+
+void Regions::Ask(int process, protocol::ClientRequest&& request) {
+  if (At(process).IsUp()) At(process).Ask(std::move(request));
+}
+
+Wire* Regions::WireBetween(int from, int to) {
+  const bool from_afar = scenario_.processes[static_cast<size_t>(from)].is_far;
+  if (from_afar == scenario_.processes[static_cast<size_t>(to)].is_far) return &nearby_;
+  return from_afar ? &homeward_ : &outward_;
+}
+
+void Regions::SendToPeer(int from, server::PeerMessage&& message) {
+  peer_connections_.at({from, message.header.to.id}).Send(std::move(message));
+}
+
+void Regions::SendReply(protocol::Reply&& reply) {
+  if (!reply.to.client.starts_with(kConnectionLetter)) return listener_.reply(std::move(reply));
+  size_t number = 0;
+  TM_ASSERT(absl::SimpleAtoi(reply.to.client.substr(1), &number));
+  const Connection* const connection = &connections_[number];
+  if (!connection->open_at_upstream) return;
+  const int64_t bytes = kLineBytes + static_cast<int64_t>(server::AnswerBytes(reply.body));
+  connection->down->Send(bytes, [this, connection, sent = std::move(reply)]() mutable {
+    Tell(*connection, replica::UpstreamReply{connection->id, std::move(sent)});
+  });
+}
+
+size_t Regions::Connect(int replica, int upstream, replica::ConnectionId id) {
+  Wire* const up = WireBetween(replica, upstream);
+  Wire* const down = WireBetween(upstream, replica);
+  const size_t number = connections_.size();
+  const Connection* const connection = &connections_.emplace_back(
+      Connection{replica, upstream, id, up->NewStream(), down->NewStream()});
+  connection->up->Stall(up->delay() * 2);  // TCP's handshake
+  connection->down->on_partial = [this, connection] {
+    Tell(*connection, replica::BytesArrived{connection->id});
+  };
+  if (!At(upstream).IsUp()) CloseAtUpstream(number);
+  return number;
+}
+
+void Regions::SendRequest(size_t number, protocol::ClientRequest&& request) {
+  const Connection* const connection = &connections_[number];
+  request.from.client = Concat(std::string(1, kConnectionLetter), number);
+  const int64_t bytes = kLineBytes + static_cast<int64_t>(server::HeldBytes(request));
+  connection->up->Send(bytes, [this, connection, sent = std::move(request)]() mutable {
+    if (connection->open_at_upstream) At(connection->upstream).Ask(std::move(sent));
+  });
+}
+
+// The upstream goes on sending until it learns of that.
+void Regions::CloseAtReplica(size_t number) {
+  Connection* const connection = &connections_[number];
+  connection->open_at_replica = false;
+  connection->up->Send(1, [this, connection, number] {
+    if (!std::exchange(connection->open_at_upstream, false)) return;
+    connection->down->Clear();
+    At(connection->upstream).ClientLeft({Concat(std::string(1, kConnectionLetter), number)});
+  });
+}
+
+void Regions::CloseAtUpstream(size_t number) {
+  Connection* const connection = &connections_[number];
+  if (!std::exchange(connection->open_at_upstream, false)) return;
+  connection->down->Clear();
+  connection->down->Send(1, [this, connection] {
+    Tell(*connection, replica::ConnectionLost{connection->id, "it has closed the connection"});
+  });
+}
+
+void Regions::Tell(const Connection& connection, replica::Input&& input) {
+  if (!connection.open_at_replica) return;
+  static_cast<Replica&>(At(connection.replica)).Give(std::move(input));
+}
+
+}  // namespace tidemark::simulation::steady

@@ -1,0 +1,88 @@
+// Voters and read replicas in two regions, with one link between these. All run with the options
+// that their commands have by default.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_REGIONS_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_REGIONS_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/random.h"
+#include "node/replica/io.h"
+#include "protocol/requests.h"
+#include "verification/simulation/steady/agenda.h"
+#include "verification/simulation/steady/peer_connection.h"
+#include "verification/simulation/steady/scenario.h"
+#include "verification/simulation/steady/wire.h"
+
+namespace tidemark::simulation::steady {
+
+// Processes are identified by their places in Scenario::processes.
+class Regions {
+ public:
+  struct Listener {
+    std::function<void(protocol::Reply&&)> reply;  // to a request of Ask
+    std::function<void(const std::string&)> log;   // may be empty
+  };
+
+  // `scenario` and `agenda` must outlive this object.
+  Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listener listener);
+  ~Regions();
+
+  // Only replicas can be stopped and started again.
+  void Start(int process);
+  void Stop(int process);
+  // Whether a replica has a fresh copy, or a voter knows a leader at home.
+  bool IsReady(int process) const;
+  // The client is beside the process. The request is lost if that is down.
+  void Ask(int process, protocol::ClientRequest&& request);
+
+  Wire& outward() { return outward_; }  // from home to the far region
+  Wire& homeward() { return homeward_; }
+
+ private:
+  class Process;
+  class Voter;
+  class Replica;
+  // Between a replica and its upstream.
+  struct Connection {
+    int replica = 0;
+    int upstream = 0;
+    replica::ConnectionId id = 0;
+    Stream* up = nullptr;
+    Stream* down = nullptr;
+    bool open_at_replica = true;
+    bool open_at_upstream = true;
+  };
+
+  Process& At(int process) const { return *processes_[static_cast<size_t>(process)]; }
+  Wire* WireBetween(int from, int to);
+  void SendToPeer(int from, server::PeerMessage&& message);
+  void SendReply(protocol::Reply&& reply);
+  // These take the place of a connection in connections_.
+  size_t Connect(int replica, int upstream, replica::ConnectionId id);
+  void SendRequest(size_t number, protocol::ClientRequest&& request);
+  void CloseAtReplica(size_t number);
+  void CloseAtUpstream(size_t number);
+  void Tell(const Connection& connection, replica::Input&& input);
+
+  const Scenario& scenario_;
+  Agenda& agenda_;
+  const Listener listener_;
+  Random random_;
+  Wire nearby_;
+  Wire outward_;
+  Wire homeward_;
+  std::vector<std::unique_ptr<Process>> processes_;
+  std::map<std::pair<int, NodeId>, PeerConnection> peer_connections_;
+  std::deque<Connection> connections_;
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_REGIONS_H_

@@ -1,0 +1,90 @@
+// What a seed means for a run under steady load: the processes, the link, the load and the fault.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCENARIO_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCENARIO_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/time.h"
+
+namespace tidemark::simulation::steady {
+
+// What the readers ask for.
+enum class Reads {
+  kToken,         // the latest write, whose token has taken as long to get there as the entry
+  kLinearizable,  // all acknowledged writes
+  kBounded,       // all writes that are a second old, as HTTP does by default
+};
+
+enum class Layout {
+  kFollower,      // the third of three voters is far away
+  kReplica,       // a far replica has one upstream
+  kTwoUpstreams,  // it has two, behind the same link
+  kHub,           // sidecars follow a far hub, and fall back across the link
+};
+
+struct Shape {
+  std::string_view name;
+  Layout layout;
+  Reads reads;
+};
+
+// Seeds take these in turn.
+inline constexpr std::array kShapes = {
+    Shape{"follower, token reads", Layout::kFollower, Reads::kToken},
+    Shape{"follower, linearizable reads", Layout::kFollower, Reads::kLinearizable},
+    Shape{"follower, bounded reads", Layout::kFollower, Reads::kBounded},
+    Shape{"replica, token reads", Layout::kReplica, Reads::kToken},
+    Shape{"replica, linearizable reads", Layout::kReplica, Reads::kLinearizable},
+    Shape{"replica, bounded reads", Layout::kReplica, Reads::kBounded},
+    Shape{"two upstreams", Layout::kTwoUpstreams, Reads::kBounded},
+    Shape{"hub and sidecars", Layout::kHub, Reads::kBounded},
+};
+inline size_t ShapeOf(uint64_t seed) { return seed % kShapes.size(); }
+
+enum class Disturbance {
+  kConnectionStalls,  // the one that carries the log or the feed
+  kLinkStalls,
+  kLinkIsSlow,
+  kReplicaRestarts,  // the first one, which is the hub if there is one
+};
+
+struct ProcessPlan {
+  std::string name;
+  bool is_far = false;
+  bool has_readers = false;
+  std::vector<int> upstreams;  // places in Scenario::processes, all before this one
+
+  bool is_voter() const { return upstreams.empty(); }
+};
+
+struct Scenario {
+  Shape shape;
+  std::vector<ProcessPlan> processes;  // the voters first; all writes go to the first
+  Duration round_trip;
+  int64_t bytes_per_second = 0;  // of each direction of the link
+
+  int64_t keys = 0;  // that are written
+  int64_t writes_per_second = 0;
+  int64_t written_bytes = 0;     // of a value
+  int64_t reads_per_second = 0;  // at each process that has readers
+  int64_t read_bytes = 0;
+
+  Disturbance disturbance = Disturbance::kLinkStalls;
+  Duration span;                      // of the disturbance
+  int64_t slow_bytes_per_second = 0;  // of kLinkIsSlow
+
+  // REQUIRES: there is a process with this name.
+  const ProcessPlan& Find(std::string_view name) const;
+};
+
+Scenario DrawScenario(uint64_t seed);
+// One sentence for people.
+std::string Describe(const Scenario& scenario);
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_SCENARIO_H_

@@ -1,0 +1,272 @@
+#include "verification/simulation/steady/steady_run.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_format.h"
+#include "common/base/concat.h"
+#include "verification/simulation/steady/agenda.h"
+#include "verification/simulation/steady/regions.h"
+#include "verification/simulation/steady/users.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation::steady {
+namespace {
+
+// All in seconds.
+constexpr int64_t kLongestStart = 60;
+constexpr int64_t kWarmUp = 3;
+constexpr int64_t kWindow = 5;
+// A run that is late goes on for so long, to tell a slow recovery from none.
+constexpr int64_t kOvertime = 60;
+
+struct Demands {
+  // How long the recovery may take, from when the link could have carried the backlog.
+  int64_t within_seconds = 0;
+  int64_t lasts_seconds = 0;
+  // Meanwhile, the reads of so many seconds need not be served locally.
+  int64_t excused_seconds = 0;
+};
+
+// A replica with several upstreams tries them at long intervals, and pauses whenever it moves.
+Demands DemandsOf(const Shape& shape) {
+  switch (shape.layout) {
+    case Layout::kFollower:
+    case Layout::kReplica:
+      return {shape.reads == Reads::kToken ? 10 : 30, 10, 0};
+    case Layout::kTwoUpstreams:
+      return {45, 65, 3};
+    case Layout::kHub:
+      return {100, 30, 3};
+  }
+  return {};
+}
+
+// What happened in some whole seconds. The bytes are for one second.
+struct Period {
+  int64_t seconds = 0;
+  ReadCounts reads;
+  int64_t outward_bytes = 0;
+  int64_t homeward_bytes = 0;
+
+  bool IsLocal(int64_t excused_seconds) const {
+    return reads.local * 100 * seconds >= reads.begun * (99 * seconds - 100 * excused_seconds);
+  }
+};
+
+class Runner {
+ public:
+  Runner(const Scenario& scenario, uint64_t seed, bool logs)
+      : scenario_(scenario),
+        random_(seed),
+        regions_(&scenario, random_.Next(), &agenda_, ListenerFor(logs)),
+        users_(&scenario, random_.Next(), &agenda_, &regions_) {}
+
+  Outcome Run() {
+    std::optional<check::Violation> violation = Play();
+    if (users_.violation()) violation = users_.violation();
+    return {std::move(violation), agenda_.now(), agenda_.events()};
+  }
+
+  std::string Timeline() const {
+    std::string text = "second   reads   local    late  forwarded   kB out  kB back\n";
+    for (int64_t second = 0; second < seconds(); ++second) {
+      if (const auto logged = log_.find(second); logged != log_.end()) text += logged->second;
+      const Period one = PeriodOf(second, 1);
+      absl::StrAppendFormat(&text, "%6d %7d %7d %7d %10d %8d %8d\n", second, one.reads.begun,
+                            one.reads.local, one.reads.late, one.reads.forwarded,
+                            one.outward_bytes / 1'000, one.homeward_bytes / 1'000);
+    }
+    return text;
+  }
+
+ private:
+  struct Carried {
+    int64_t outward = 0;
+    int64_t homeward = 0;
+  };
+
+  Regions::Listener ListenerFor(bool logs) {
+    Regions::Listener listener{[this](protocol::Reply&& reply) { users_.Take(reply); }};
+    if (logs) listener.log = [this](const std::string& text) { Log(text); };
+    return listener;
+  }
+
+  void Log(const std::string& text) {
+    absl::StrAppendFormat(&log_[agenda_.now().us / kSecondUs], "%10.3f %s\n",
+                          static_cast<double>(agenda_.now().us) / kSecondUs, text);
+  }
+
+  std::optional<check::Violation> Play() {
+    if (!Start()) return check::Violation{"start", "not all processes have become ready"};
+    users_.Begin();
+    usual_ = Watch(seconds() + kWarmUp, kWindow);
+    if (!usual_.IsLocal(0))
+      return check::Violation{"steady load", Concat("without any fault, ", Figures(usual_))};
+
+    const Time fault_ends = Disturb();
+    const Demands demands = DemandsOf(scenario_.shape);
+    const int64_t could = SecondAfter(fault_ends + TimeForBacklog());
+    int64_t from = SecondAfter(fault_ends);
+    for (; !IsUsual(Watch(from, kWindow), 0); ++from) {
+      if (from < could + demands.within_seconds + kOvertime) continue;
+      return check::Violation{"recovery", Concat(from - SecondAfter(fault_ends),
+                                                 " s after the fault, ", Compared(from, kWindow))};
+    }
+    if (!IsUsual(Watch(from + kWindow, demands.lasts_seconds), demands.excused_seconds)) {
+      return check::Violation{"lasting recovery",
+                              Concat("in the ", demands.lasts_seconds, " s after the recovery, ",
+                                     Compared(from + kWindow, demands.lasts_seconds))};
+    }
+    if (from <= could + demands.within_seconds) return std::nullopt;
+    return check::Violation{
+        "prompt recovery",
+        Concat("the recovery came ", from - could, " s after the link could have carried the ",
+               "backlog, and ", demands.within_seconds, " s are allowed")};
+  }
+
+  // Starts each replica when its upstreams are ready, as an operator would.
+  bool Start() {
+    const auto await = [this](const auto& is_done) {
+      while (!is_done() && seconds() < kLongestStart) PassSecond();
+      return is_done();
+    };
+    const auto await_ready = [&](int from, int to) {
+      for (; from < to; ++from) {
+        if (!await([&] { return regions_.IsReady(from); })) return false;
+      }
+      return true;
+    };
+    const int all = static_cast<int>(scenario_.processes.size());
+    for (int voter = 0; voter < voters(); ++voter) regions_.Start(voter);
+    if (!await_ready(0, voters())) return false;
+    users_.Fill();
+    if (!await([this] { return users_.is_filled(); })) return false;
+    for (int replica = voters(); replica < all; ++replica) {
+      regions_.Start(replica);
+      if (replica == voters() && !await_ready(replica, replica + 1)) return false;
+    }
+    // A far follower is ready before it has the keys.
+    return await_ready(voters(), all) && await([this] {
+             return PeriodOf(seconds() - 1, 1).outward_bytes < scenario_.bytes_per_second / 10 &&
+                    regions_.outward().carried() >= DataBytes();
+           });
+  }
+
+  // Returns when the fault ends.
+  Time Disturb() {
+    const Time begins = agenda_.now() + Duration{random_.Between(0, kSecondUs)};
+    agenda_.At(begins, [this] {
+      Log("the fault begins");
+      BeginFault();
+      agenda_.After(scenario_.span, [this] { Log("the fault ends"); });
+    });
+    return begins + scenario_.span;
+  }
+
+  void BeginFault() {
+    const Duration span = scenario_.span;
+    switch (scenario_.disturbance) {
+      case Disturbance::kConnectionStalls:
+        return regions_.outward().Busiest()->Stall(span);
+      case Disturbance::kLinkStalls:
+        regions_.outward().Stall(span);
+        return regions_.homeward().Stall(span);
+      case Disturbance::kLinkIsSlow:
+        regions_.outward().set_bytes_per_second(scenario_.slow_bytes_per_second);
+        return agenda_.After(
+            span, [this] { regions_.outward().set_bytes_per_second(scenario_.bytes_per_second); });
+      case Disturbance::kReplicaRestarts:
+        regions_.Stop(voters());
+        return agenda_.After(span, [this] { regions_.Start(voters()); });
+    }
+  }
+
+  // How long the link needs for what the fault has held back, beside the steady load.
+  Duration TimeForBacklog() const {
+    const int64_t held_back = usual_.outward_bytes - scenario_.slow_bytes_per_second;
+    const int64_t backlog = scenario_.disturbance == Disturbance::kReplicaRestarts
+                                ? DataBytes()
+                                : held_back * scenario_.span.us / kSecondUs;
+    const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
+    return Duration{backlog * kSecondUs / spare};
+  }
+
+  // The writes come at random times, so the bytes of two periods differ a little.
+  bool IsUsual(const Period& period, int64_t excused_seconds) const {
+    const auto limit = [this](int64_t usual) {
+      return usual * 5 / 4 + scenario_.bytes_per_second / 50;
+    };
+    return period.IsLocal(excused_seconds) && period.outward_bytes <= limit(usual_.outward_bytes) &&
+           period.homeward_bytes <= limit(usual_.homeward_bytes);
+  }
+
+  std::string Figures(const Period& period) const {
+    const auto share = [this](int64_t bytes) { return bytes * 100 / scenario_.bytes_per_second; };
+    return Concat(period.reads.local * 100 / period.reads.begun,
+                  " % of the reads are served locally and promptly, and the link is ",
+                  share(period.outward_bytes), " % full (", share(period.homeward_bytes),
+                  " % on the way back)");
+  }
+  std::string Compared(int64_t from, int64_t count) const {
+    return Concat(Figures(PeriodOf(from, count)), ". Before the fault, the link was ",
+                  usual_.outward_bytes * 100 / scenario_.bytes_per_second, " % full");
+  }
+
+  // Lets time pass until the figures of that period are final.
+  Period Watch(int64_t from, int64_t count) {
+    while (seconds() <= from + count) PassSecond();
+    return PeriodOf(from, count);
+  }
+  void PassSecond() {
+    agenda_.RunFor(Duration{kSecondUs});
+    carried_.push_back({regions_.outward().carried(), regions_.homeward().carried()});
+  }
+  Period PeriodOf(int64_t from, int64_t count) const {
+    const Carried& before = carried_[static_cast<size_t>(from)];
+    const Carried& after = carried_[static_cast<size_t>(from + count)];
+    Period period{count,
+                  {},
+                  (after.outward - before.outward) / count,
+                  (after.homeward - before.homeward) / count};
+    for (int64_t second = from; second < from + count; ++second) {
+      const ReadCounts reads = users_.ReadsOf(second);
+      period.reads.begun += reads.begun;
+      period.reads.local += reads.local;
+      period.reads.late += reads.late;
+      period.reads.forwarded += reads.forwarded;
+    }
+    return period;
+  }
+
+  static int64_t SecondAfter(Time time) { return time.us / kSecondUs + 1; }
+  int64_t seconds() const { return std::ssize(carried_) - 1; }
+  int voters() const {
+    return static_cast<int>(std::ranges::count_if(scenario_.processes, &ProcessPlan::is_voter));
+  }
+  int64_t DataBytes() const {
+    return scenario_.keys * scenario_.written_bytes + scenario_.read_bytes;
+  }
+
+  const Scenario& scenario_;
+  Random random_;
+  Agenda agenda_;
+  Regions regions_;
+  Users users_;
+  std::vector<Carried> carried_{1};  // up to each whole second
+  Period usual_;
+  std::map<int64_t, std::string> log_;  // by second
+};
+
+}  // namespace
+
+Outcome Run(const Scenario& scenario, uint64_t seed, std::string* timeline) {
+  Runner runner(scenario, seed, /*logs=*/timeline != nullptr);
+  Outcome outcome = runner.Run();
+  if (timeline != nullptr) *timeline += runner.Timeline();
+  return outcome;
+}
+
+}  // namespace tidemark::simulation::steady

@@ -1,0 +1,28 @@
+// A run in which the load goes on after a short fault. The reads must be served locally again, and
+// the link must carry no more than before (docs/internals/simulation.md, runs under steady load).
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_STEADY_RUN_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_STEADY_RUN_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "common/base/time.h"
+#include "harness/check/violation.h"
+#include "verification/simulation/steady/scenario.h"
+
+namespace tidemark::simulation::steady {
+
+struct Outcome {
+  std::optional<check::Violation> violation;
+  Time ended;
+  uint64_t events = 0;
+};
+
+// `seed` is for all that the scenario leaves open. Appends the figures of each second, and what the
+// processes have logged, to `timeline` unless that is null.
+Outcome Run(const Scenario& scenario, uint64_t seed, std::string* timeline = nullptr);
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_STEADY_RUN_H_

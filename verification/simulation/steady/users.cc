@@ -1,0 +1,115 @@
+#include "verification/simulation/steady/users.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation::steady {
+namespace {
+
+constexpr char kReadKey[] = R"("page")";
+constexpr Duration kBound = Duration::Millis(1'000);
+// A read is prompt if it takes at most this and two round trips.
+constexpr Duration kPrompt = Duration::Millis(300);
+
+std::string WrittenKey(int64_t number) { return Concat("\"k", number, "\""); }
+
+}  // namespace
+
+Users::Users(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions)
+    : scenario_(*scenario), agenda_(*agenda), regions_(*regions), random_(seed) {}
+
+void Users::Fill() {
+  Write(kReadKey, scenario_.read_bytes);
+  for (int64_t key = 0; key < scenario_.keys; ++key)
+    Write(WrittenKey(key), scenario_.written_bytes);
+}
+
+void Users::Begin() {
+  Repeat(scenario_.writes_per_second, [this] {
+    Write(WrittenKey(random_.Between(0, scenario_.keys - 1)), scenario_.written_bytes);
+  });
+  for (int process = 0; process < std::ssize(scenario_.processes); ++process) {
+    if (scenario_.processes[static_cast<size_t>(process)].has_readers)
+      Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
+  }
+}
+
+void Users::Repeat(int64_t per_second, const Action& action) {
+  const int64_t mean_us = kSecondUs / per_second;
+  agenda_.After(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)},
+                [this, per_second, action] {
+                  action();
+                  Repeat(per_second, action);
+                });
+}
+
+void Users::Write(std::string key, int64_t bytes) {
+  std::string value(static_cast<size_t>(bytes) + 2, static_cast<char>('a' + writes_ % 26));
+  value.front() = value.back() = '"';
+  regions_.Ask(0, {{"c1", ++writes_, /*in_session=*/true},
+                   protocol::WriteRequest{protocol::Write{std::move(key), std::move(value)}}});
+}
+
+void Users::BeginRead(int process) {
+  protocol::RywReadRequest read{.key = kReadKey, .prefer_follower = true};
+  protocol::Session token = acknowledged_.front().token;
+  protocol::LogIndex must_see = 0;
+  switch (scenario_.shape.reads) {
+    case Reads::kToken:
+      token = TokenOf(Duration{scenario_.round_trip.us / 2});
+      must_see = token.index;
+      break;
+    case Reads::kLinearizable:
+      read.bounds.max_staleness = Duration();
+      must_see = TokenOf(Duration()).index;
+      break;
+    case Reads::kBounded:
+      read.bounds.max_staleness = kBound;
+      must_see = TokenOf(kBound).index;
+      break;
+  }
+  ++CountsAt(agenda_.now()).begun;
+  reads_.push_back({agenda_.now(), process, must_see});
+  regions_.Ask(process,
+               {{"c2", std::ssize(reads_) - 1, /*in_session=*/true}, std::move(read), token});
+}
+
+const protocol::Session& Users::TokenOf(Duration ago) const {
+  const auto later =
+      std::ranges::upper_bound(acknowledged_, agenda_.now() - ago, {}, &Acknowledged::at);
+  return (later == acknowledged_.begin() ? later : later - 1)->token;
+}
+
+void Users::Take(const protocol::Reply& reply) {
+  if (std::holds_alternative<protocol::WriteOk>(reply.body))
+    return acknowledged_.push_back({agenda_.now(), *reply.session});
+  const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body);
+  if (ok == nullptr) return;
+  const Read& read = reads_[static_cast<size_t>(reply.to.request)];
+  const std::string& asked = scenario_.processes[static_cast<size_t>(read.process)].name;
+  if (reply.session->index < read.must_see && !violation_) {
+    violation_ = {"stale read", Concat(asked, " answered a read from index ", reply.session->index,
+                                       ", which needed ", read.must_see)};
+  }
+  const NodeId& server =
+      std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, ok->served);
+  const bool is_prompt = agenda_.now() <= read.at + kPrompt + scenario_.round_trip * 2;
+  ReadCounts& counts = CountsAt(read.at);
+  ++(server != asked ? counts.forwarded : is_prompt ? counts.local : counts.late);
+}
+
+ReadCounts& Users::CountsAt(Time time) {
+  const auto second = static_cast<size_t>(time.us / kSecondUs);
+  by_second_.resize(std::max(by_second_.size(), second + 1));
+  return by_second_[second];
+}
+
+ReadCounts Users::ReadsOf(int64_t second) const {
+  return second < std::ssize(by_second_) ? by_second_[static_cast<size_t>(second)] : ReadCounts();
+}
+
+}  // namespace tidemark::simulation::steady

@@ -1,0 +1,76 @@
+// Writers at home and readers in the far region. They send at a steady rate, whether or not their
+// earlier requests are answered, as independent users do.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_USERS_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_USERS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/random.h"
+#include "harness/check/violation.h"
+#include "protocol/requests.h"
+#include "verification/simulation/steady/agenda.h"
+#include "verification/simulation/steady/regions.h"
+#include "verification/simulation/steady/scenario.h"
+
+namespace tidemark::simulation::steady {
+
+// The reads that began in some period, by what became of them.
+struct ReadCounts {
+  int64_t begun = 0;
+  int64_t local = 0;  // served promptly by the process that was asked
+  int64_t late = 0;   // served by it, but only after a long wait
+  int64_t forwarded = 0;
+};
+
+class Users {
+ public:
+  // The arguments must outlive this object.
+  Users(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions);
+
+  // Writes each key once.
+  void Fill();
+  bool is_filled() const { return std::ssize(acknowledged_) > scenario_.keys; }
+  // REQUIRES: is_filled().
+  void Begin();
+  void Take(const protocol::Reply& reply);
+
+  // `local` is final a second after that second has ended.
+  ReadCounts ReadsOf(int64_t second) const;
+  // The first answer that lacked a write which it had to include.
+  const std::optional<check::Violation>& violation() const { return violation_; }
+
+ private:
+  struct Acknowledged {
+    Time at;
+    protocol::Session token;
+  };
+  struct Read {
+    Time at;
+    int process = 0;
+    protocol::LogIndex must_see = 0;
+  };
+
+  void Repeat(int64_t per_second, const Action& action);
+  void Write(std::string key, int64_t bytes);
+  void BeginRead(int process);
+  // The token of the last write that was acknowledged at least `ago`, or else of the first.
+  const protocol::Session& TokenOf(Duration ago) const;
+  ReadCounts& CountsAt(Time time);
+
+  const Scenario& scenario_;
+  Agenda& agenda_;
+  Regions& regions_;
+  Random random_;
+  int64_t writes_ = 0;
+  std::vector<Acknowledged> acknowledged_;
+  std::vector<Read> reads_;
+  std::vector<ReadCounts> by_second_;
+  std::optional<check::Violation> violation_;
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_USERS_H_

@@ -1,0 +1,87 @@
+// One direction of a link, and of the TCP connections that share it.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_WIRE_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_WIRE_H_
+
+#include <cstdint>
+#include <deque>
+#include <utility>
+
+#include "common/base/time.h"
+#include "verification/simulation/steady/agenda.h"
+
+namespace tidemark::simulation::steady {
+
+class Wire;
+
+// One direction of a connection. It delivers in order, and loses nothing.
+class Stream {
+ public:
+  explicit Stream(Wire* wire) : wire_(wire) {}
+
+  // `arrive` runs when the last byte has reached the other end.
+  void Send(int64_t bytes, Action&& arrive);
+  // The stream stands still, as while TCP sends a packet again.
+  void Stall(Duration span);
+  // Drops what has not left yet.
+  void Clear();
+  int64_t unsent() const { return unsent_; }
+
+  Action on_sent;     // some bytes have left
+  Action on_partial;  // bytes of a message have arrived, and its end has not
+
+ private:
+  friend class Wire;
+  struct Message {
+    int64_t bytes = 0;  // that have not left yet
+    Action arrive;
+  };
+
+  Wire* const wire_;
+  std::deque<Message> messages_;
+  int64_t unsent_ = 0;
+  int64_t carried_ = 0;
+  Time stalled_until_;
+  bool has_turn_ = false;  // it is in the wire's queue, or will be at the end of its stall
+};
+
+// The streams that have something to send take turns, so they get equal shares. The wire buffers
+// nothing, so a backlog stays with its sender.
+class Wire {
+ public:
+  // `bytes_per_second` is zero if there is no limit. Such a wire cannot stall.
+  Wire(Agenda* agenda, Duration delay, int64_t bytes_per_second)
+      : agenda_(*agenda), delay_(delay), bytes_per_second_(bytes_per_second) {}
+  Wire(const Wire&) = delete;
+  Wire& operator=(const Wire&) = delete;
+
+  // The stream lives as long as the wire.
+  Stream* NewStream() { return &streams_.emplace_back(this); }
+  // The stream that has carried the most. REQUIRES: there is one.
+  Stream* Busiest();
+
+  void Stall(Duration span) { stalled_until_ = agenda_.now() + span; }
+  void set_bytes_per_second(int64_t rate) { bytes_per_second_ = rate; }
+  bool is_limited() const { return bytes_per_second_ != 0; }
+  Duration delay() const { return delay_; }
+  int64_t carried() const { return carried_; }
+
+ private:
+  friend class Stream;
+
+  void GiveTurn(Stream* stream);
+  void SendNext();
+  void SendPackets(Stream* stream);
+
+  Agenda& agenda_;
+  const Duration delay_;
+  int64_t bytes_per_second_;
+  std::deque<Stream> streams_;
+  std::deque<Stream*> turns_;
+  bool busy_ = false;
+  Time stalled_until_;
+  int64_t carried_ = 0;
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_WIRE_H_
