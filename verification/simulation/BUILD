@@ -331,6 +331,7 @@ bundled_tests(
     deps = [
         ":campaign",
         ":simulation",
+        ":steady",
         ":waits",
         "//common/base",
         "//harness/check:history",

@@ -53,6 +53,9 @@ class Regions::Process {
   virtual void ClientLeft(server::ClientLeft&& left) = 0;
 
  protected:
+  void LimitHistory(size_t* bytes) const {
+    if (const size_t limit = regions_.scenario_.change_history_bytes; limit != 0) *bytes = limit;
+  }
   Time now() const { return regions_.agenda_.now(); }
   // Only the earliest wake-up is planned. If the deadline has moved by then, the next one is.
   void SetDeadline(Time deadline) {
@@ -81,6 +84,7 @@ class Regions::Voter final : public Process, private host::Ports {
 
   void Start() override {
     server::Options options = OptionsOfServe();
+    LimitHistory(&options.change_history_bytes);
     // The first voter founds the cluster, so that the leader is at home.
     if (number_ == 0) options.bootstrap_after = Duration();
     storage::Owner owner{plan_.name, {}};
@@ -148,6 +152,7 @@ class Regions::Replica final : public Process {
 
   void Start() override {
     replica::Options options{.name = plan_.name};
+    LimitHistory(&options.change_history_bytes);
     // Two addresses may lead to the same process.
     for (const int upstream : plan_.upstreams) {
       options.upstreams.push_back(

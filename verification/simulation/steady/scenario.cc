@@ -99,17 +99,25 @@ Scenario DrawScenario(uint64_t seed) {
   AddProcesses(&scenario, &random);
   AddLoad(&scenario, &random);
   AddDisturbance(&scenario, &random);
+  if (ChancePercent(&random, 15)) scenario.watchers = random.Between(2, 6);
+  if (ChancePercent(&random, 15))
+    scenario.change_history_bytes = static_cast<size_t>(scenario.bytes_per_second);
   return scenario;
 }
 
 std::string Describe(const Scenario& scenario) {
   const int64_t readers = std::ranges::count_if(scenario.processes, &ProcessPlan::has_readers);
-  return Concat(scenario.shape.name, ": a link of ", scenario.round_trip.ToMillis(), " ms and ",
-                scenario.bytes_per_second / 1'000, " kB/s; in a second, ",
-                scenario.writes_per_second, " writes of ", scenario.written_bytes, " bytes and ",
-                readers > 1 ? Concat(readers, " x ") : "", scenario.reads_per_second, " reads of ",
-                scenario.read_bytes, " bytes; ", DescribeDisturbance(scenario), " for ",
-                scenario.span.ToMillis(), " ms");
+  std::string text =
+      Concat(scenario.shape.name, ": a link of ", scenario.round_trip.ToMillis(), " ms and ",
+             scenario.bytes_per_second / 1'000, " kB/s; in a second, ", scenario.writes_per_second,
+             " writes of ", scenario.written_bytes, " bytes and ",
+             readers > 1 ? Concat(readers, " x ") : "", scenario.reads_per_second, " reads of ",
+             scenario.read_bytes, " bytes; ", DescribeDisturbance(scenario), " for ",
+             scenario.span.ToMillis(), " ms");
+  if (scenario.watchers > 0) ConcatTo(&text, "; ", readers * scenario.watchers, " watchers");
+  if (scenario.change_history_bytes > 0)
+    ConcatTo(&text, "; ", scenario.change_history_bytes / 1'000, " kB of changes are kept");
+  return text;
 }
 
 }  // namespace tidemark::simulation::steady

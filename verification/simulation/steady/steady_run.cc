@@ -187,9 +187,10 @@ class Runner {
   // How long the link needs for what the fault has held back, beside the steady load.
   Duration TimeForBacklog() const {
     const int64_t held_back = usual_.outward_bytes - scenario_.slow_bytes_per_second;
-    const int64_t backlog = scenario_.disturbance == Disturbance::kReplicaRestarts
-                                ? DataBytes()
-                                : held_back * scenario_.span.us / kSecondUs;
+    const bool restarts = scenario_.disturbance == Disturbance::kReplicaRestarts;
+    const bool may_reload = restarts || scenario_.change_history_bytes != 0;
+    const int64_t backlog =
+        (restarts ? 0 : held_back * scenario_.span.us / kSecondUs) + (may_reload ? DataBytes() : 0);
     const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
     return Duration{backlog * kSecondUs / spare};
   }

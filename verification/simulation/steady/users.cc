@@ -14,6 +14,9 @@ constexpr char kReadKey[] = R"("page")";
 constexpr Duration kBound = Duration::Millis(1'000);
 // A read is prompt if it takes at most this and two round trips.
 constexpr Duration kPrompt = Duration::Millis(300);
+constexpr Duration kPollWait = Duration::Millis(5'000);
+constexpr Duration kPollTimeout = Duration::Millis(16'000);
+constexpr Duration kPauseAfterError = Duration::Millis(500);
 
 std::string WrittenKey(int64_t number) { return Concat("\"k", number, "\""); }
 
@@ -33,8 +36,12 @@ void Users::Begin() {
     Write(WrittenKey(random_.Between(0, scenario_.keys - 1)), scenario_.written_bytes);
   });
   for (int process = 0; process < std::ssize(scenario_.processes); ++process) {
-    if (scenario_.processes[static_cast<size_t>(process)].has_readers)
-      Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
+    if (!scenario_.processes[static_cast<size_t>(process)].has_readers) continue;
+    Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
+    for (int64_t i = 0; i < scenario_.watchers; ++i) {
+      const std::string name = Concat("w", watchers_.size());
+      Poll(&(watchers_[name] = {name, process}));
+    }
   }
 }
 
@@ -78,6 +85,33 @@ void Users::BeginRead(int process) {
                {{"c2", std::ssize(reads_) - 1, /*in_session=*/true}, std::move(read), token});
 }
 
+void Users::Poll(Watcher* watcher) {
+  const protocol::ChangesRequest poll{
+      .watch = {.since = watcher->since}, .max_wait = kPollWait, .bounds = {kBound}};
+  ++watcher->request;
+  PollAfter(kPollTimeout, watcher);
+  regions_.Ask(watcher->process, {{watcher->name, watcher->request}, poll});
+}
+
+// Nothing happens if the watcher has sent another poll by then.
+void Users::PollAfter(Duration span, Watcher* watcher) {
+  agenda_.After(span, [this, watcher, request = watcher->request] {
+    if (watcher->request == request) Poll(watcher);
+  });
+}
+
+void Users::TakeChanges(const protocol::Reply& reply) {
+  Watcher* const watcher = &watchers_.at(reply.to.client);
+  if (reply.to.request != watcher->request) return;
+  if (const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body)) {
+    watcher->since = ok->page.since;
+    return PollAfter(Duration::Millis(1), watcher);
+  }
+  if (std::get<protocol::Error>(reply.body).reason == protocol::Reason::kCompacted)
+    watcher->since.reset();
+  PollAfter(kPauseAfterError, watcher);
+}
+
 const protocol::Session& Users::TokenOf(Duration ago) const {
   const auto later =
       std::ranges::upper_bound(acknowledged_, agenda_.now() - ago, {}, &Acknowledged::at);
@@ -85,6 +119,7 @@ const protocol::Session& Users::TokenOf(Duration ago) const {
 }
 
 void Users::Take(const protocol::Reply& reply) {
+  if (watchers_.contains(reply.to.client)) return TakeChanges(reply);
   if (std::holds_alternative<protocol::WriteOk>(reply.body))
     return acknowledged_.push_back({agenda_.now(), *reply.session});
   const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body);

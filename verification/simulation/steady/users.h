@@ -4,6 +4,7 @@
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_USERS_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -53,9 +54,19 @@ class Users {
     protocol::LogIndex must_see = 0;
   };
 
+  struct Watcher {
+    std::string name;
+    int process = 0;
+    std::optional<protocol::Session> since;
+    int64_t request = 0;  // the number of its latest
+  };
+
   void Repeat(int64_t per_second, const Action& action);
   void Write(std::string key, int64_t bytes);
   void BeginRead(int process);
+  void Poll(Watcher* watcher);
+  void PollAfter(Duration span, Watcher* watcher);
+  void TakeChanges(const protocol::Reply& reply);
   // The token of the last write that was acknowledged at least `ago`, or else of the first.
   const protocol::Session& TokenOf(Duration ago) const;
   ReadCounts& CountsAt(Time time);
@@ -67,6 +78,7 @@ class Users {
   int64_t writes_ = 0;
   std::vector<Acknowledged> acknowledged_;
   std::vector<Read> reads_;
+  std::map<std::string, Watcher> watchers_;  // by name
   std::vector<ReadCounts> by_second_;
   std::optional<check::Violation> violation_;
 };

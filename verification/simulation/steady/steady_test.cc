@@ -1,0 +1,64 @@
+#include <cstdint>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "verification/simulation/steady/steady_run.h"
+#include "verification/simulation/steady/wire.h"
+
+namespace tidemark::simulation::steady {
+namespace {
+
+class SharedWire : public ::testing::Test {
+ protected:
+  // Sends what takes a second if the stream has the wire to itself.
+  void Send(int64_t* arrived_ms, Duration stall = {}) {
+    Stream* const stream = wire_.NewStream();
+    stream->Stall(stall);
+    stream->Send(1'000'000, [this, arrived_ms] { *arrived_ms = agenda_.now().us / 1'000; });
+  }
+
+  Agenda agenda_;
+  Wire wire_{&agenda_, Duration::Millis(40), 1'000'000};
+  int64_t first_ms_ = 0;
+  int64_t second_ms_ = 0;
+};
+
+TEST_F(SharedWire, GivesBusyStreamsEqualShares) {
+  Send(&first_ms_);
+  Send(&second_ms_);
+  agenda_.RunFor(Duration::Millis(5'000));
+  EXPECT_GT(first_ms_, 2'030);
+  EXPECT_EQ(second_ms_, 2'040);
+  EXPECT_EQ(wire_.carried(), 2'000'000);
+}
+
+TEST_F(SharedWire, GivesTheShareOfAStalledStreamToTheOthers) {
+  Send(&first_ms_, Duration::Millis(3'000));
+  Send(&second_ms_);
+  agenda_.RunFor(Duration::Millis(5'000));
+  EXPECT_EQ(first_ms_, 4'040);
+  EXPECT_EQ(second_ms_, 1'040);
+}
+
+TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
+  Scenario scenario = DrawScenario(5);
+  scenario.keys = 1;
+  scenario.written_bytes = 2 * scenario.bytes_per_second / scenario.writes_per_second;
+  const Outcome outcome = steady::Run(scenario, 5);
+  ASSERT_TRUE(outcome.violation);
+  EXPECT_EQ(outcome.violation->check, "steady load");
+}
+
+TEST(SteadyLoad, ASeedAlwaysGivesTheSameRun) {
+  for (const uint64_t seed : {0, 7}) {
+    std::string first;
+    std::string second;
+    steady::Run(DrawScenario(seed), seed, &first);
+    steady::Run(DrawScenario(seed), seed, &second);
+    EXPECT_NE(first.find("the fault ends"), std::string::npos);
+    EXPECT_EQ(first, second);
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::simulation::steady
