@@ -1,6 +1,7 @@
 #include "node/server/members/preferred_leader.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace tidemark::server {
 namespace {
@@ -8,6 +9,8 @@ namespace {
 constexpr Duration kBetweenChecks = Duration::Millis(500);
 constexpr Duration kKeepsUpFor = Duration::Millis(10'000);
 constexpr Duration kFirstHold = Duration::Millis(45'000);
+constexpr Duration kOperatorsHold = Duration::Millis(600'000);
+constexpr Duration kShortTerm = Duration::Millis(300'000);
 constexpr Duration kLongestBackoff = Duration::Millis(3'600'000);
 constexpr int64_t kBackoffFactor = 4;
 
@@ -28,24 +31,42 @@ void PreferredLeader::LeaderChanged() {
   if (names().empty()) return;
   const Time now = node_.now();
   check_at_ = now + kBetweenChecks;
+  leader_since_ = now;
   if (!node_.leads()) return;
   attempts_in_term_ = 0;
   // The earlier attempts may all have succeeded, and an election is no sign of differing lists.
   if (!node_.raft().took_over()) retry_at_ = std::min(retry_at_, now + kFirstHold);
   const Duration remembered = BackedOff(kFirstHold, recent_attempts_) * kBackoffFactor;
   if (now > attempted_at_ + remembered) recent_attempts_ = 0;
-  held_until_ = node_.raft().took_over() ? now + BackedOff(kFirstHold, recent_attempts_) : now;
+  held_until_ = now;
+  if (!node_.raft().took_over()) return;
+  const Duration at_least = boot_ids_.empty() ? Duration() : kOperatorsHold;
+  held_until_ = now + std::max(at_least, BackedOff(kFirstHold, recent_attempts_));
+  failures_.clear();  // the last term was ended on purpose
 }
 
-// The peer has most likely been restarted, which was the reason for the transfer.
-void PreferredLeader::Connected(const NodeId& peer) {
-  if (IsPreferred(peer)) held_until_ = Time();
+// A restart was most likely the reason for a transfer, and may have cured a slow disk.
+void PreferredLeader::Connected(const NodeId& peer, raft::BootId boot_id) {
+  if (boot_id && std::exchange(boot_ids_[peer], boot_id) == boot_id) return;
+  if (!IsPreferred(peer)) return;
+  held_until_ = Time();
+  failures_.erase(peer);
+}
+
+// All voters see this request, so the next leader knows of the hand-over, whoever that is. A voter
+// with a slow disk may depose the leader with it and never lead.
+void PreferredLeader::AskedForVote(const NodeId& peer, const raft::RequestVote& request) {
+  if (request.ballot != raft::Ballot::kTransfer || !boot_ids_.contains(peer)) return;
+  Failures& failures = failures_[peer];
+  if (std::exchange(failures.last_term, request.term) == request.term) return;
+  failures.avoid_until = node_.now() + BackedOff(kFirstHold, failures.count++);
 }
 
 void PreferredLeader::PassDeadlines() {
   const Time now = node_.now();
   check_at_ = now + kBetweenChecks;
   ReportUnknownNames();
+  if (now >= leader_since_ + kShortTerm) failures_.erase(node_.leader());
   if (!node_.leads() || IsPreferred(node_.self()) || node_.raft().transfers()) return;
   if (now < held_until_ || now < retry_at_) return;
   const std::vector<NodeId> candidates = Candidates();
@@ -58,6 +79,8 @@ void PreferredLeader::PassDeadlines() {
 std::vector<NodeId> PreferredLeader::Candidates() const {
   std::vector<NodeId> candidates;
   for (const NodeId& name : names()) {
+    const auto failures = failures_.find(name);
+    if (failures != failures_.end() && node_.now() < failures->second.avoid_until) continue;
     for (const raft::Progress& peer : node_.raft().peers()) {
       const bool keeps_up = node_.options().raft.heartbeat * peer.heartbeats_near() >= kKeepsUpFor;
       if (peer.peer().id == name && keeps_up && node_.raft().Counts(peer))

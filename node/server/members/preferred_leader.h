@@ -4,6 +4,7 @@
 #define TIDEMARK_NODE_SERVER_MEMBERS_PREFERRED_LEADER_H_
 
 #include <cstddef>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -19,11 +20,19 @@ class PreferredLeader {
       : node_(*node), log_(*log), events_(*events) {}
 
   void LeaderChanged();
-  void Connected(const NodeId& peer);
+  void Connected(const NodeId& peer, raft::BootId boot_id = {});
+  void AskedForVote(const NodeId& peer, const raft::RequestVote& request);
   void PassDeadlines();
   Time deadline() const { return check_at_; }
 
  private:
+  // A hand-over counts as failed from its beginning, until the voter has led for long enough.
+  struct Failures {
+    size_t count = 0;
+    Term last_term;
+    Time avoid_until;
+  };
+
   const std::vector<NodeId>& names() const { return node_.options().raft.preferred_leaders; }
   bool IsPreferred(const NodeId& name) const;
   void ReportUnknownNames();
@@ -40,6 +49,11 @@ class PreferredLeader {
   Time attempted_at_;
   size_t recent_attempts_ = 0;
   size_t attempts_in_term_ = 0;
+  Time leader_since_;
+  // Empty on stdin and in recordings of releases up to 0.6. Without boot ids, a node cannot tell
+  // whether a peer has restarted, so it keeps the short waits of those releases.
+  std::map<NodeId, raft::BootId> boot_ids_;
+  std::map<NodeId, Failures> failures_;
   std::set<NodeId> reported_;
 };
 
