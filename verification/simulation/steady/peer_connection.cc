@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "verification/simulation/message_kind.h"
+
 namespace tidemark::simulation::steady {
 namespace {
 
@@ -34,8 +36,9 @@ void PeerConnection::Send(server::PeerMessage&& message) {
 }
 
 void PeerConnection::SendNow(Load load, server::PeerMessage&& message) {
+  const char* const kind = NameOf(KindOf(message));
   StreamOf(load.lane)->Send(
-      load.bytes, [this, sent = std::move(message)]() mutable { deliver_(std::move(sent)); });
+      kind, load.bytes, [this, sent = std::move(message)]() mutable { deliver_(std::move(sent)); });
 }
 
 void PeerConnection::SendWaiting() {

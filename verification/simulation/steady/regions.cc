@@ -36,6 +36,12 @@ server::Options OptionsOfServe() {
   return options;
 }
 
+const char* KindOfReply(const protocol::ReplyBody& body) {
+  if (std::holds_alternative<protocol::FeedOk>(body)) return "feed";
+  if (std::holds_alternative<protocol::RywReadOk>(body)) return "values";
+  return std::holds_alternative<protocol::ChangesOk>(body) ? "changes" : "other replies";
+}
+
 }  // namespace
 
 class Regions::Process {
@@ -241,8 +247,10 @@ void Regions::Stop(int process) {
 
 bool Regions::IsReady(int process) const { return At(process).IsUp() && At(process).IsReady(); }
 
-void Regions::Ask(int process, protocol::ClientRequest&& request) {
-  if (At(process).IsUp()) At(process).Ask(std::move(request));
+bool Regions::Ask(int process, protocol::ClientRequest&& request) {
+  if (!At(process).IsUp()) return false;
+  At(process).Ask(std::move(request));
+  return true;
 }
 
 Wire* Regions::WireBetween(int from, int to) {
@@ -262,7 +270,8 @@ void Regions::SendReply(protocol::Reply&& reply) {
   const Connection* const connection = &connections_[number];
   if (!connection->open_at_upstream) return;
   const int64_t bytes = kLineBytes + static_cast<int64_t>(server::AnswerBytes(reply.body));
-  connection->down->Send(bytes, [this, connection, sent = std::move(reply)]() mutable {
+  const char* const kind = KindOfReply(reply.body);
+  connection->down->Send(kind, bytes, [this, connection, sent = std::move(reply)]() mutable {
     Tell(*connection, replica::UpstreamReply{connection->id, std::move(sent)});
   });
 }
@@ -285,7 +294,7 @@ void Regions::SendRequest(size_t number, protocol::ClientRequest&& request) {
   const Connection* const connection = &connections_[number];
   request.from.client = Concat(std::string(1, kConnectionLetter), number);
   const int64_t bytes = kLineBytes + static_cast<int64_t>(server::HeldBytes(request));
-  connection->up->Send(bytes, [this, connection, sent = std::move(request)]() mutable {
+  connection->up->Send("requests", bytes, [this, connection, sent = std::move(request)]() mutable {
     if (connection->open_at_upstream) At(connection->upstream).Ask(std::move(sent));
   });
 }
@@ -294,7 +303,7 @@ void Regions::SendRequest(size_t number, protocol::ClientRequest&& request) {
 void Regions::CloseAtReplica(size_t number) {
   Connection* const connection = &connections_[number];
   connection->open_at_replica = false;
-  connection->up->Send(1, [this, connection, number] {
+  connection->up->Send("close", 1, [this, connection, number] {
     if (!std::exchange(connection->open_at_upstream, false)) return;
     connection->down->Clear();
     At(connection->upstream).ClientLeft({Concat(std::string(1, kConnectionLetter), number)});
@@ -305,7 +314,7 @@ void Regions::CloseAtUpstream(size_t number) {
   Connection* const connection = &connections_[number];
   if (!std::exchange(connection->open_at_upstream, false)) return;
   connection->down->Clear();
-  connection->down->Send(1, [this, connection] {
+  connection->down->Send("close", 1, [this, connection] {
     Tell(*connection, replica::ConnectionLost{connection->id, "it has closed the connection"});
   });
 }

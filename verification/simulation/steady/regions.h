@@ -39,8 +39,8 @@ class Regions {
   void Stop(int process);
   // Whether a replica has a fresh copy, or a voter knows a leader at home.
   bool IsReady(int process) const;
-  // The client is beside the process. The request is lost if that is down.
-  void Ask(int process, protocol::ClientRequest&& request);
+  // The client is beside the process. Returns false if that is down.
+  bool Ask(int process, protocol::ClientRequest&& request);
 
   Wire& outward() { return outward_; }  // from home to the far region
   Wire& homeward() { return homeward_; }

@@ -56,6 +56,14 @@ struct Period {
   }
 };
 
+std::string Largest(const Traffic& traffic) {
+  std::string text;
+  for (const auto& [kind, bytes] : traffic) {
+    if (bytes >= 5'000) ConcatTo(&text, text.empty() ? " " : ", ", kind, " ", bytes / 1'000);
+  }
+  return text;
+}
+
 class Runner {
  public:
   Runner(const Scenario& scenario, uint64_t seed, bool logs)
@@ -71,13 +79,14 @@ class Runner {
   }
 
   std::string Timeline() const {
-    std::string text = "second   reads   local    late  forwarded   kB out  kB back\n";
+    std::string text = "second   reads   local    late  forwarded   kB out  kB back  most kB out\n";
     for (int64_t second = 0; second < seconds(); ++second) {
       if (const auto logged = log_.find(second); logged != log_.end()) text += logged->second;
       const Period one = PeriodOf(second, 1);
-      absl::StrAppendFormat(&text, "%6d %7d %7d %7d %10d %8d %8d\n", second, one.reads.begun,
+      absl::StrAppendFormat(&text, "%6d %7d %7d %7d %10d %8d %8d %s\n", second, one.reads.begun,
                             one.reads.local, one.reads.late, one.reads.forwarded,
-                            one.outward_bytes / 1'000, one.homeward_bytes / 1'000);
+                            one.outward_bytes / 1'000, one.homeward_bytes / 1'000,
+                            Largest(carried_[static_cast<size_t>(second) + 1].last_outward));
     }
     return text;
   }
@@ -86,6 +95,7 @@ class Runner {
   struct Carried {
     int64_t outward = 0;
     int64_t homeward = 0;
+    Traffic last_outward;  // in the second before
   };
 
   Regions::Listener ListenerFor(bool logs) {
@@ -180,6 +190,7 @@ class Runner {
             span, [this] { regions_.outward().set_bytes_per_second(scenario_.bytes_per_second); });
       case Disturbance::kReplicaRestarts:
         regions_.Stop(voters());
+        users_.Stopped(voters());
         return agenda_.After(span, [this] { regions_.Start(voters()); });
     }
   }
@@ -223,7 +234,8 @@ class Runner {
   }
   void PassSecond() {
     agenda_.RunFor(Duration{kSecondUs});
-    carried_.push_back({regions_.outward().carried(), regions_.homeward().carried()});
+    carried_.push_back({regions_.outward().carried(), regions_.homeward().carried(),
+                        regions_.outward().TakeTraffic()});
   }
   Period PeriodOf(int64_t from, int64_t count) const {
     const Carried& before = carried_[static_cast<size_t>(from)];

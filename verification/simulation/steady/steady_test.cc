@@ -14,7 +14,8 @@ class SharedWire : public ::testing::Test {
   void Send(int64_t* arrived_ms, Duration stall = {}) {
     Stream* const stream = wire_.NewStream();
     stream->Stall(stall);
-    stream->Send(1'000'000, [this, arrived_ms] { *arrived_ms = agenda_.now().us / 1'000; });
+    stream->Send("bytes", 1'000'000,
+                 [this, arrived_ms] { *arrived_ms = agenda_.now().us / 1'000; });
   }
 
   Agenda agenda_;

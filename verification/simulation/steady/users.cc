@@ -15,7 +15,6 @@ constexpr Duration kBound = Duration::Millis(1'000);
 // A read is prompt if it takes at most this and two round trips.
 constexpr Duration kPrompt = Duration::Millis(300);
 constexpr Duration kPollWait = Duration::Millis(5'000);
-constexpr Duration kPollTimeout = Duration::Millis(16'000);
 constexpr Duration kPauseAfterError = Duration::Millis(500);
 
 std::string WrittenKey(int64_t number) { return Concat("\"k", number, "\""); }
@@ -89,8 +88,14 @@ void Users::Poll(Watcher* watcher) {
   const protocol::ChangesRequest poll{
       .watch = {.since = watcher->since}, .max_wait = kPollWait, .bounds = {kBound}};
   ++watcher->request;
-  PollAfter(kPollTimeout, watcher);
-  regions_.Ask(watcher->process, {{watcher->name, watcher->request}, poll});
+  if (!regions_.Ask(watcher->process, {{watcher->name, watcher->request}, poll}))
+    PollAfter(kPauseAfterError, watcher);
+}
+
+void Users::Stopped(int process) {
+  for (auto& [name, watcher] : watchers_) {
+    if (watcher.process == process) PollAfter(kPauseAfterError, &watcher);
+  }
 }
 
 // Nothing happens if the watcher has sent another poll by then.
@@ -102,7 +107,6 @@ void Users::PollAfter(Duration span, Watcher* watcher) {
 
 void Users::TakeChanges(const protocol::Reply& reply) {
   Watcher* const watcher = &watchers_.at(reply.to.client);
-  if (reply.to.request != watcher->request) return;
   if (const auto* const ok = std::get_if<protocol::ChangesOk>(&reply.body)) {
     watcher->since = ok->page.since;
     return PollAfter(Duration::Millis(1), watcher);

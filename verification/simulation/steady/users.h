@@ -37,6 +37,8 @@ class Users {
   // REQUIRES: is_filled().
   void Begin();
   void Take(const protocol::Reply& reply);
+  // Its clients lose their connections.
+  void Stopped(int process);
 
   // `local` is final a second after that second has ended.
   ReadCounts ReadsOf(int64_t second) const;

@@ -11,9 +11,9 @@ constexpr int64_t kBytesPerTurn = 4'096;
 
 }  // namespace
 
-void Stream::Send(int64_t bytes, Action&& arrive) {
+void Stream::Send(std::string_view kind, int64_t bytes, Action&& arrive) {
   if (!wire_->is_limited()) return wire_->agenda_.After(wire_->delay_, std::move(arrive));
-  messages_.push_back({bytes, std::move(arrive)});
+  messages_.push_back({kind, bytes, std::move(arrive)});
   unsent_ += bytes;
   if (!std::exchange(has_turn_, true)) wire_->GiveTurn(this);
 }
@@ -55,6 +55,7 @@ void Wire::SendPackets(Stream* stream) {
     Stream::Message& message = stream->messages_.front();
     const int64_t taken = std::min(message.bytes, kBytesPerTurn - bytes);
     bytes += taken;
+    traffic_[message.kind] += taken;
     message.bytes -= taken;
     const Time arrives = agenda_.now() + time_taken() + delay_;
     if (message.bytes == 0) {

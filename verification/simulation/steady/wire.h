@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <string_view>
 #include <utility>
 
 #include "common/base/time.h"
@@ -13,13 +15,16 @@ namespace tidemark::simulation::steady {
 
 class Wire;
 
+// Bytes by the kind of their messages.
+using Traffic = std::map<std::string_view, int64_t>;
+
 // One direction of a connection. It delivers in order, and loses nothing.
 class Stream {
  public:
   explicit Stream(Wire* wire) : wire_(wire) {}
 
-  // `arrive` runs when the last byte has reached the other end.
-  void Send(int64_t bytes, Action&& arrive);
+  // `arrive` runs when the last byte has reached the other end. `kind` is a literal.
+  void Send(std::string_view kind, int64_t bytes, Action&& arrive);
   // The stream stands still, as while TCP sends a packet again.
   void Stall(Duration span);
   // Drops what has not left yet.
@@ -32,6 +37,7 @@ class Stream {
  private:
   friend class Wire;
   struct Message {
+    std::string_view kind;
     int64_t bytes = 0;  // that have not left yet
     Action arrive;
   };
@@ -64,6 +70,8 @@ class Wire {
   bool is_limited() const { return bytes_per_second_ != 0; }
   Duration delay() const { return delay_; }
   int64_t carried() const { return carried_; }
+  // What it has carried since the last call.
+  Traffic TakeTraffic() { return std::exchange(traffic_, {}); }
 
  private:
   friend class Stream;
@@ -80,6 +88,7 @@ class Wire {
   bool busy_ = false;
   Time stalled_until_;
   int64_t carried_ = 0;
+  Traffic traffic_;
 };
 
 }  // namespace tidemark::simulation::steady
