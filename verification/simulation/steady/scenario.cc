@@ -114,7 +114,7 @@ std::string Describe(const Scenario& scenario) {
              readers > 1 ? Concat(readers, " x ") : "", scenario.reads_per_second, " reads of ",
              scenario.read_bytes, " bytes; ", DescribeDisturbance(scenario), " for ",
              scenario.span.ToMillis(), " ms");
-  if (scenario.watchers > 0) ConcatTo(&text, "; ", readers * scenario.watchers, " watchers");
+  if (scenario.watchers > 0) ConcatTo(&text, "; ", scenario.watchers, " watchers");
   if (scenario.change_history_bytes > 0)
     ConcatTo(&text, "; ", scenario.change_history_bytes / 1'000, " kB of changes are kept");
   return text;

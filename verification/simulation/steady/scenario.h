@@ -72,7 +72,7 @@ struct Scenario {
   int64_t written_bytes = 0;     // of a value
   int64_t reads_per_second = 0;  // at each process that has readers
   int64_t read_bytes = 0;
-  int64_t watchers = 0;  // of all keys, beside the readers of each process
+  int64_t watchers = 0;  // of all keys, at the first process that has readers
   // If not zero, it replaces the default. A short fault then outlasts the kept changes, as it would
   // on a much faster link, which would take too long to simulate.
   size_t change_history_bytes = 0;

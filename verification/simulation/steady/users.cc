@@ -37,7 +37,7 @@ void Users::Begin() {
   for (int process = 0; process < std::ssize(scenario_.processes); ++process) {
     if (!scenario_.processes[static_cast<size_t>(process)].has_readers) continue;
     Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
-    for (int64_t i = 0; i < scenario_.watchers; ++i) {
+    while (std::ssize(watchers_) < scenario_.watchers) {
       const std::string name = Concat("w", watchers_.size());
       Poll(&(watchers_[name] = {name, process}));
     }
