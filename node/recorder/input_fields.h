@@ -82,8 +82,9 @@ void Describe(Visitor& visit, FieldRef<Visitor, PeerMessage> message) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, PeerConnected> connected) {
-  auto& [peer] = connected;
+  auto& [peer, boot_id] = connected;
   visit.Object("peer", peer);
+  if (visit.Has("boot_id", static_cast<bool>(boot_id))) visit.Identity("boot_id", boot_id);
 }
 
 template <typename Visitor>

@@ -95,6 +95,7 @@ struct TransferLeadership {
 // A connection to a peer was opened, or has ended. Front ends without connections never say so.
 struct PeerConnected {
   raft::PeerInfo peer;
+  raft::BootId boot_id;  // of the peer's process; zero if it is not known
 };
 struct PeerDisconnected {
   NodeId peer;

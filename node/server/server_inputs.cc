@@ -24,7 +24,7 @@ bool SavesRoom(const NodeView& node, const SnapshotTaker& snapshots, const Room&
 
 void Server::Handle(PeerConnected& connected) {
   state_check_.Connected(connected.peer.node.id);
-  preferred_leader_.Connected(connected.peer.node.id);
+  preferred_leader_.Connected(connected.peer.node.id, connected.boot_id);
   consensus_.Change()->Connected(std::move(connected.peer));
 }
 
@@ -46,6 +46,8 @@ void Server::Handle(PeerMessage& message) {
 }
 
 void Server::Receive(const raft::Header& header, raft::Body& consensus) {
+  if (const auto* request = std::get_if<raft::RequestVote>(&consensus))
+    preferred_leader_.AskedForVote(header.from.id, *request);
   consensus_.Change()->Receive(node_.now(), header, std::move(consensus));
 }
 

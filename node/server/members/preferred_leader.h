@@ -20,7 +20,7 @@ class PreferredLeader {
       : node_(*node), log_(*log), events_(*events) {}
 
   void LeaderChanged();
-  void Connected(const NodeId& peer, raft::BootId boot_id = {});
+  void Connected(const NodeId& peer, raft::BootId boot_id);
   void AskedForVote(const NodeId& peer, const raft::RequestVote& request);
   void PassDeadlines();
   Time deadline() const { return check_at_; }

@@ -1,3 +1,4 @@
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,44 @@ class Preferring : public Cluster {
     Advance(seconds * 1'000);
     return leader();
   }
+};
+
+// Its nodes learn each other's boot ids, as they do under `serve`.
+class PreferringOnANetwork : public Preferring {
+ public:
+  explicit PreferringOnANetwork(std::vector<NodeId> names) : Preferring(std::move(names)) {
+    for (const char* id : {"n1", "n2", "n3"}) Connect(id);
+    on_send = [this](const PeerMessage& message) {
+      if (In<raft::TimeoutNow>(message) != nullptr) ++hand_overs[message.header.to.id];
+    };
+  }
+
+  void Connect(const NodeId& id) {
+    const raft::Identity identity = node(id).raft().identity();
+    for (const char* peer : {"n1", "n2", "n3"}) {
+      if (peer != id) DeliverTogether(peer, {PeerConnected{{identity.self}, identity.boot_id}});
+    }
+  }
+  void Reboot(const NodeId& id) {
+    Restart(id);
+    Connect(id);
+  }
+  // Each sync of `id` takes up to three seconds. Nobody writes, so it keeps up as a follower.
+  void AdvanceWithSlowDisk(const NodeId& id, int64_t seconds) {
+    for (; seconds > 0; seconds -= 3) {
+      Hang(id);
+      Advance(3'000);
+      Resume(id);
+    }
+  }
+  // Lets the others elect a leader, without a restart of `id`.
+  void Depose(const NodeId& id) {
+    Partition({{id}});
+    Advance(2'000);
+    Heal();
+  }
+
+  std::map<NodeId, int> hand_overs;
 };
 
 TEST(PreferredLeaders, TheFirstTakesOverOnceItHasKeptUpForTenSeconds) {
@@ -73,7 +112,7 @@ TEST(PreferredLeaders, AreAskedInTurnAndEverMoreRarelyIfTheyDoNotTakeOver) {
   EXPECT_EQ(asked, (std::vector<NodeId>{"n3", "n2", "n3"}));
 }
 
-TEST(PreferredLeaders, LetATransferHoldAndLongerWhenItIsRepeated) {
+TEST(PreferredLeaders, WithoutBootIdsLetATransferHoldBrieflyAndLongerWhenItIsRepeated) {
   Preferring cluster({"n1"});
   for (const int64_t seconds : {45, 180}) {
     cluster.Ask("n1", protocol::TransferRequest{"n2"});
@@ -82,11 +121,66 @@ TEST(PreferredLeaders, LetATransferHoldAndLongerWhenItIsRepeated) {
   }
 }
 
-TEST(PreferredLeaders, EndThatHoldByARestart) {
+TEST(PreferredLeaders, WithoutBootIdsEndThatHoldByAConnection) {
   Preferring cluster({"n1"});
   cluster.Ask("n1", protocol::TransferRequest{"n2"});
   cluster.DeliverTogether("n2", {PeerConnected{{cluster.node("n1").raft().self()}}});
   EXPECT_EQ(cluster.LeaderAfter(12), "n1");
+}
+
+TEST(PreferredLeaders, LetEachTransferHoldForTenMinutesDespiteReconnections) {
+  PreferringOnANetwork cluster({"n1"});
+  for (int i = 0; i < 2; ++i) {
+    cluster.Ask("n1", protocol::TransferRequest{"n2"});
+    cluster.Connect("n1");
+    cluster.Reboot("n3");
+    EXPECT_EQ(cluster.LeaderAfter(599), "n2");
+    EXPECT_EQ(cluster.LeaderAfter(3), "n1");
+  }
+}
+
+TEST(PreferredLeaders, EndThatHoldByARestart) {
+  PreferringOnANetwork cluster({"n1"});
+  cluster.Ask("n1", protocol::TransferRequest{"n2"});
+  cluster.Reboot("n1");
+  EXPECT_EQ(cluster.LeaderAfter(12), "n1");
+}
+
+TEST(PreferredLeaders, AreNotAvoidedBecauseAnOperatorHasEndedTheirTerms) {
+  PreferringOnANetwork cluster({"n1"});
+  for (int i = 0; i < 5; ++i) {
+    cluster.Ask("n1", protocol::TransferRequest{"n1"});
+    cluster.Ask("n1", protocol::TransferRequest{"n2"});
+  }
+  EXPECT_EQ(cluster.LeaderAfter(602), "n1");
+}
+
+TEST(PreferredLeaders, OneWithASlowDiskIsTriedEverMoreRarelyAndLeadsOnceItHasRestarted) {
+  PreferringOnANetwork cluster({"n3"});
+  cluster.AdvanceWithSlowDisk("n3", 1'800);
+  EXPECT_EQ(cluster.hand_overs["n3"], 4);  // with pauses of 45 s, 3 and 12 minutes
+  cluster.Reboot("n3");
+  EXPECT_EQ(cluster.LeaderAfter(12), "n3");
+}
+
+TEST(PreferredLeaders, OneWithASlowDiskDoesNotHoldUpTheNext) {
+  PreferringOnANetwork cluster({"n3", "n2"});
+  cluster.AdvanceWithSlowDisk("n3", 40);
+  EXPECT_EQ(cluster.leader(), "n2");
+}
+
+TEST(PreferredLeaders, AreAvoidedAfterShortTermsUntilTheyHaveLedForFiveMinutes) {
+  PreferringOnANetwork cluster({"n3"});
+  const auto leads = [&] { return cluster.leader() == "n3"; };
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(cluster.AdvanceUntil(leads, 60'000));
+    cluster.Depose("n3");
+  }
+  EXPECT_FALSE(cluster.AdvanceUntil(leads, 170'000));
+  ASSERT_TRUE(cluster.AdvanceUntil(leads, 15'000));
+  cluster.Advance(301'000);
+  cluster.Depose("n3");
+  EXPECT_TRUE(cluster.AdvanceUntil(leads, 60'000));
 }
 
 TEST(PreferredLeaders, SucceedALeaderThatNamesNobody) {

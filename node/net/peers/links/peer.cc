@@ -278,7 +278,7 @@ void Peer::NotifyCore() {
   if (std::exchange(reported_, best)) inputs.emplace_back(server::PeerDisconnected{name_});
   if (!best) return;
   const Link& link = links_.front();
-  inputs.emplace_back(server::PeerConnected{link.info()});
+  inputs.emplace_back(server::PeerConnected{link.info(), link.process().boot_id});
   context_->missing.Connected(name_, link.bootstraps());
   const bool removed = context_->IsRemoved(link.process().node);
   context_->LogConnection(name_,
