@@ -104,6 +104,7 @@ bundled_library(
         "reads/commit_lag.h",
         "reads/demand.h",
         "reads/freshness.h",
+        "reads/link_share.h",
         "reads/pending_reads.h",
         "reads/pending_ryw_reads.h",
         "reads/poll.h",

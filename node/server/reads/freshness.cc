@@ -119,6 +119,7 @@ void Freshness::ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryH
   if (found == asked_.end() || found->second.read_index) return;
   unanswered_since_ = Time::Never();
   Asked& asked = found->second;
+  round_trip_ = node_.now() - asked.moment.at;
   asked.read_index = read_index;
   asked.read_hash = hash;
   asked.cluster = node_.cluster();
@@ -142,6 +143,7 @@ void Freshness::TakeApplied() {
 }
 
 void Freshness::LeaderChanged() {
+  round_trip_.reset();
   last_asked_.reset();
   Renew();
 }

@@ -57,6 +57,8 @@ class Freshness final : public FreshnessSource {
   bool Confirmed(uint64_t read_id, Index read_index);
   bool Lost(uint64_t read_id);
   void ReadIndexKnown(uint64_t number, Index read_index, raft::HistoryHash hash);
+  // How long the question took that was answered last, if that was not taken yet.
+  std::optional<Duration> TakeRoundTrip() { return std::exchange(round_trip_, std::nullopt); }
   void LeaderChanged();
   // applied() has risen.
   void Advanced() {
@@ -99,6 +101,7 @@ class Freshness final : public FreshnessSource {
 
   Duration expected_;  // the smallest bound of recent reads
   Time expected_until_;
+  std::optional<Duration> round_trip_;
   Time renew_at_ = Time::Never();
   Time unanswered_since_ = Time::Never();  // kept only where an outage matters
 };

@@ -13,6 +13,9 @@ constexpr size_t kInitialReads = 128;
 // A question is repeated an election timeout later for each so many bytes that are on their way.
 // Otherwise the leader would build a large page again while it is still sending it.
 constexpr size_t kAnswerBytesPerInterval = size_t{128} << 10;
+// Guesses of an answer's size.
+constexpr size_t kBytesAroundValue = 128;
+constexpr size_t kLeastPageBytes = size_t{64} << 10;
 
 }  // namespace
 
@@ -44,7 +47,9 @@ void PendingRywReads::AwaitEntries(OpenRead* read) {
 }
 
 void PendingRywReads::LeaderCommitted(Index committed) {
-  if (!node_.options().wait_from_reply || committed <= node_.applied()) return;
+  if (!node_.options().wait_from_reply) return;
+  if (const auto took = freshness_.TakeRoundTrip()) link_share_.Replied(node_.now(), took);
+  if (committed <= node_.applied()) return;
   const Duration usual = node_.options().follower_wait;
   lag_.Named(committed, node_.now() + std::min(usual, LongestWaitForEntries().value_or(usual)));
   UpdateLag();
@@ -57,11 +62,11 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
   const std::optional<Time> asked_at = catch_up_requests_.Answered(number);
   // A reply that was given up for lost counts too, because reads wait until one comes.
   if (!asked_at && !node_.options().wait_from_reply) return;
-  if (asked_at) {
-    const Duration took = node_.now() - *asked_at;
-    // The leader has used another round trip to confirm its leadership.
-    forecast_.RoundTrip(reply.confirmed ? Duration{took.us / 2} : took);
-  }
+  std::optional<Duration> took;
+  if (asked_at) took = node_.now() - *asked_at;
+  if (node_.options().wait_from_reply) link_share_.Replied(node_.now(), took);
+  // The leader has used another round trip to confirm its leadership.
+  if (took) forecast_.RoundTrip(reply.confirmed ? Duration{took->us / 2} : *took);
   forecast_.NoteLeaderCommit(reply.committed);
   LeaderCommitted(reply.committed);
   for (OpenRead* const read : awaiting_entries_.Between(Index(), Index(UINT64_MAX))) {
@@ -85,6 +90,21 @@ void PendingRywReads::AwaitFreshness(OpenRead* read) {
   if (!by_retry_.Has(read)) by_retry_.Set(read, node_.NextRetry());
 }
 
+// A poll must get its position in time, and that answer is short.
+int64_t PendingRywReads::CostOf(const OpenRead& read, protocol::Reason reason,
+                                const ReadWindow& window) const {
+  const bool client_chose = reason != protocol::Reason::kFollowerBehind || read.demand.max_wait ||
+                            read.demand.bounds->if_behind == protocol::IfBehind::kRedirect;
+  if (!link_share_.is_full() || client_chose || (read.poll && read.poll->start)) return 0;
+  size_t bytes = kLeastPageBytes;
+  if (const KeyRead* const get = read.get()) {
+    const auto value = node_.keyspace().data().Get(*get->key);
+    if (value) return static_cast<int64_t>(kBytesAroundValue + value->size());
+    bytes = kBytesAroundValue;
+  }
+  return static_cast<int64_t>(std::max(bytes, window.answer_bytes()));
+}
+
 void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
   if (!MayAsk(read, Asked::kServe)) return;
   const Options& options = node_.options();
@@ -94,7 +114,11 @@ void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
       node_.Follows(raft::Behavior::kRelease05) && options.applied_bytes_per_step > 0;
   const size_t initial = kind == RequestClass::kScan ? kInitialScans : kInitialReads;
   read->asked = Asked::kNothing;
+  const int64_t cost = CostOf(*read, reason, window);
+  if (cost > 0 && !link_share_.Admits(node_.now(), cost))
+    return by_retry_.Set(read, node_.NextRetry());
   if (is_limited && !window.Admit(read->number, initial)) return;
+  link_share_.Spend(cost);
   const auto intervals = static_cast<int64_t>(window.bytes_in_flight() / kAnswerBytesPerInterval);
   Duration later = options.raft.election_timeout_min * intervals;
   read->first_forwarded = std::min(read->first_forwarded, node_.now());

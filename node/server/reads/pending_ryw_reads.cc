@@ -290,6 +290,7 @@ void PendingRywReads::LeaderChanged() {
   catch_up_requests_.LeaderChanged();
   forecast_.LeaderChanged();
   lag_.LeaderChanged();
+  link_share_ = {};
   for (const RequestClass kind : kRequestClasses) windows_[kind].ForgetAbandoned();
   for (OpenRead* const read : waiting_.All()) {
     windows_[PortFor(*read).kind()].Remove(read->number);
@@ -303,6 +304,8 @@ void PendingRywReads::LogChanged() {
   if (log.last() == log_seen_) return;
   // Replaced entries may now be those that a session names.
   const Index from = log.Matches(log_seen_) ? log_seen_.index : Index();
+  if (link_share_.is_full())
+    link_share_.EntriesArrived(log.BytesAfter(std::max(from, log.base().index)));
   const bool was_empty = !log_seen_.index;
   log_seen_ = log.last();
   // Only now does the node know the level, and so whether these reads may go to the leader.

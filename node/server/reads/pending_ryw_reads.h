@@ -12,6 +12,7 @@
 #include "node/server/reads/catch_up_requests.h"
 #include "node/server/reads/commit_lag.h"
 #include "node/server/reads/freshness.h"
+#include "node/server/reads/link_share.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
 #include "node/server/reads/read_window.h"
@@ -162,6 +163,8 @@ class PendingRywReads {
   std::optional<Duration> LongestWaitForEntries() const;
   void AwaitEntries(OpenRead* read);
   void AwaitFreshness(OpenRead* read);
+  // What forwarding the read takes of link_share_; zero if that does not limit it.
+  int64_t CostOf(const OpenRead& read, protocol::Reason reason, const ReadWindow& window) const;
   void Forward(OpenRead* read, protocol::Reason reason);
   bool MayAsk(const OpenRead* read, Asked what) const;
 
@@ -207,6 +210,7 @@ class PendingRywReads {
 
   CatchUpForecast forecast_;
   CommitLag lag_;
+  LinkShare link_share_;
   CatchUpRequests catch_up_requests_{&node_, &peers_};
   ProvedState proved_{&node_};
   raft::LogPosition log_seen_;

@@ -30,6 +30,8 @@ class ReadWindow {
   void Expire(Time now);
   void ForgetAbandoned() { abandoned_.clear(); }
   std::optional<uint64_t> TakeNext();
+  // Of the largest recent answer.
+  size_t answer_bytes() const { return answer_bytes_; }
   // Of the answers that are expected.
   size_t bytes_in_flight() const { return places() * answer_bytes_; }
 

@@ -1,0 +1,63 @@
+// Gives the answers to forwarded reads a small share of a link that is full. They take the same
+// connection as the entries, so without a limit they would keep the follower behind.
+#ifndef TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
+#define TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "common/base/time.h"
+
+namespace tidemark::server {
+
+// A token bucket, in bytes, that applies while the leader's replies wait in a queue.
+class LinkShare {
+ public:
+  // A reply of the leader has taken `took`; nullopt if it had been given up for lost.
+  void Replied(Time now, std::optional<Duration> took) {
+    if (took) {
+      // The idle round trip rises slowly, because the route may have changed.
+      const int64_t rise = (now - std::exchange(measured_at_, now)).us / kTimePerRise;
+      idle_ = std::min(*took, Duration{idle_.value_or(*took).us + rise});
+    }
+    const bool was_full =
+        std::exchange(is_full_, !took || took->us > idle_->us * 5 / 4 + kJitterUs);
+    if (was_full) return;
+    tokens_ = kFirstTokens;
+    refilled_at_ = now;
+  }
+  void EntriesArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes) / kEntryBytesPerToken); }
+  bool is_full() const { return is_full_; }
+
+  // Whether an answer of about so many bytes may be asked for.
+  bool Admits(Time now, int64_t bytes) {
+    if (!is_full_) return true;
+    const int64_t elapsed_ms = (now - refilled_at_).ToMillis();
+    refilled_at_ = refilled_at_ + Duration::Millis(elapsed_ms);
+    Add(elapsed_ms * kTokensPerMs);
+    return tokens_ >= std::min(bytes, kMaxTokens);
+  }
+  void Spend(int64_t bytes) { tokens_ -= bytes; }
+
+ private:
+  static constexpr int64_t kTimePerRise = 1'000;
+  static constexpr int64_t kJitterUs = 50'000;
+  static constexpr int64_t kEntryBytesPerToken = 16;
+  static constexpr int64_t kTokensPerMs = 4;
+  static constexpr int64_t kFirstTokens = 16 << 10;
+  static constexpr int64_t kMaxTokens = 256 << 10;
+
+  void Add(int64_t tokens) { tokens_ = std::min(tokens_ + tokens, kMaxTokens); }
+
+  std::optional<Duration> idle_;
+  Time measured_at_;
+  bool is_full_ = false;
+  int64_t tokens_ = 0;
+  Time refilled_at_;
+};
+
+}  // namespace tidemark::server
+
+#endif  // TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
