@@ -142,10 +142,12 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // A poll gets its position first. Otherwise "now" would be later at the next upstream.
+  // A poll gets its position first. Otherwise "now" would be later at the next upstream. Nor does
+  // it wait while it has a place in the Throttle's window.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
-    poll->max_wait =
-        forward->LacksPosition() ? Duration() : std::min(poll->max_wait, kLongestForwardedWait);
+    const bool waits = !forward->LacksPosition() && !forward->cost;
+    poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
+    if (forward->cost) poll->watch.limit = std::min(poll->watch.limit, throttle_.ChangesPerPage());
   }
   const std::optional<server::Read> read = server::ReadIn(onward.body);
   Lane lane = read && IsProbe(read->query) ? Lane::kControl : upstream.Usable(Lane::kReads);

@@ -26,6 +26,7 @@ struct Poll : server::Poll {
   // client must not get a verdict on a position that it has never seen.
   server::Token quiet_to;
   std::optional<protocol::Error> compacted;  // the upstream's answer to that `since`
+  bool is_quiet = false;                     // the upstream has answered that it has no changes yet
 };
 
 struct OpenRequest {

@@ -70,7 +70,9 @@ bool Polls::GoesOn(OpenRequest* open, protocol::Reply* reply) const {
   poll.start.reset();
   const size_t seen =
       std::erase_if(page.changes, [&](const auto& one) { return one.index <= poll.seen_to; });
-  const bool has_time_left = request.max_wait > kLongestForwardedWait && page.complete;
+  const Duration has_waited = open->cost ? Duration() : kLongestForwardedWait;
+  const bool has_time_left = request.max_wait > has_waited && page.complete;
+  open->poll->is_quiet = page.changes.empty() && page.complete;
   if (!page.changes.empty() || (seen == 0 && !has_time_left)) return false;
   request.watch.since = page.since;
   request.watch.from_start = false;

@@ -9,17 +9,18 @@ namespace {
 // A replica below repeats the read. It would give up a connection that stays silent for longer.
 constexpr Duration kLongestHoldForReplica = Duration::Millis(2'000);
 
-bool IsCuredByFeed(ForwardReason reason) {
+// Whether such reads come in numbers just when the feed needs the link.
+bool FollowsLag(ForwardReason reason) {
   switch (reason) {
     case ForwardReason::kNoToken:
     case ForwardReason::kBehind:
     case ForwardReason::kStale:
     case ForwardReason::kNoCopy:
+    case ForwardReason::kCompacted:
       return true;
     case ForwardReason::kOtherPrefix:
     case ForwardReason::kOtherHistory:
     case ForwardReason::kLeaderPreferred:
-    case ForwardReason::kCompacted:
       break;
   }
   return false;
@@ -32,7 +33,8 @@ bool Reads::IsThrottled(const OpenRequest& open, const Read& read, ForwardReason
   const server::Demand& demand = read.demand;
   const bool client_chose = !demand.prefer_follower || demand.max_wait ||
                             demand.bounds->if_behind == protocol::IfBehind::kRedirect;
-  return IsCuredByFeed(reason) && !client_chose && !IsProbe(read.query) && !open.LacksPosition();
+  return FollowsLag(reason) && !client_chose && !IsProbe(read.query) && !open.LacksPosition() &&
+         !(open.poll && open.poll->is_quiet);
 }
 
 void Reads::UpdateThrottle() {

@@ -22,18 +22,13 @@ constexpr int64_t kMaxTokens = 256 << 10;
 // What a line has beside the value, such as the session token.
 constexpr int64_t kBytesAroundAnswer = 256;
 constexpr int64_t kFirstGuess = 4 << 10;
-constexpr int64_t kFirstGuessForScan = 64 << 10;
-
-// A long poll waits upstream, and takes nothing of the link meanwhile.
-int64_t BytesInWindow(const Throttle::Cost& cost) {
-  return cost.kind == server::RequestClass::kChanges ? 0 : cost.bytes;
-}
+constexpr int64_t kFirstGuessForPage = 64 << 10;
 
 }  // namespace
 
 Throttle::Throttle(const server::StoreView* store) : store_(*store) {
   for (const server::RequestClass kind : server::kRequestClasses)
-    guessed_bytes_[kind] = kind == server::RequestClass::kScan ? kFirstGuessForScan : kFirstGuess;
+    guessed_bytes_[kind] = kind == server::RequestClass::kRead ? kFirstGuess : kFirstGuessForPage;
 }
 
 void Throttle::Update(const Link& link) {
@@ -71,15 +66,21 @@ Throttle::Cost Throttle::CostOf(const server::Query& query) const {
 
 bool Throttle::Admits(const Cost& cost) const {
   if (link_.has_backlog && cost.bytes > tokens_) return false;
-  const int64_t window = std::max({kSmallestWindowBytes, bytes_now_, bytes_before_});
-  return bytes_in_flight_ == 0 || BytesInWindow(cost) == 0 ||
-         bytes_in_flight_ + cost.bytes <= window;
+  return bytes_in_flight_ == 0 || bytes_in_flight_ + cost.bytes <= window();
+}
+
+int64_t Throttle::window() const {
+  return std::max({kSmallestWindowBytes, bytes_now_, bytes_before_});
+}
+
+uint64_t Throttle::ChangesPerPage() const {
+  return static_cast<uint64_t>(std::max<int64_t>(1, window() / bytes_per_change_));
 }
 
 void Throttle::Sent(ConnectionId connection, int64_t request, const Cost& cost) {
   link_.connection = connection;
   in_flight_[request] = cost;
-  bytes_in_flight_ += BytesInWindow(cost);
+  bytes_in_flight_ += cost.bytes;
   tokens_ -= cost.bytes;
 }
 
@@ -88,10 +89,13 @@ void Throttle::Answered(const protocol::Reply& reply) {
   if (!sent) return;
   const Cost& cost = sent.mapped();
   const int64_t bytes = kBytesAroundAnswer + static_cast<int64_t>(server::AnswerBytes(reply.body));
-  bytes_in_flight_ -= BytesInWindow(cost);
+  bytes_in_flight_ -= cost.bytes;
   tokens_ += cost.bytes - bytes;
   BeginPeriodIfDue();
   bytes_now_ += bytes;
+  if (const auto* ok = std::get_if<protocol::ChangesOk>(&reply.body);
+      ok && !ok->page.changes.empty())
+    bytes_per_change_ = bytes / std::ssize(ok->page.changes);
   int64_t& guess = guessed_bytes_[cost.kind];
   if (cost.is_guess) guess = std::max(bytes, guess - guess / 8);
 }

@@ -37,18 +37,23 @@ class Throttle {
   void Update(const Link& link);
   Cost CostOf(const server::Query& query) const;
   bool Admits(const Cost& cost) const;
+  // The most changes that a poll should ask for. A page that takes longer than the poll may wait
+  // would be fetched again and again.
+  uint64_t ChangesPerPage() const;
   void Sent(ConnectionId connection, int64_t request, const Cost& cost);
   // Any reply of the upstream, also to a read that the copy has served meanwhile.
   void Answered(const protocol::Reply& reply);
 
  private:
   void BeginPeriodIfDue();
+  int64_t window() const;
 
   const server::StoreView& store_;
   Link link_;
   Time updated_at_;
   int64_t tokens_ = 0;                       // in bytes
   server::PerClass<int64_t> guessed_bytes_;  // maxima that decay
+  int64_t bytes_per_change_ = 1;             // in the last page
 
   std::map<int64_t, Cost> in_flight_;  // by request
   int64_t bytes_in_flight_ = 0;
