@@ -13,6 +13,7 @@ RESTORE = "backup.claim=backups,backup.restore=latest"
 MONITORING = "podMonitor.enabled=true,prometheusRule.enabled=true"
 EVERYTHING = RESTORE + ",replicas.autoscaling.enabled=true,image.pullSecrets={pull}," + MONITORING
 REPLICAS = "Deployment/tidemark-replicas"
+ONLY_REPLICAS = "voters.count=0,bootstrapUntil=,replicas.from={eu1.example,10.0.0.3:7511}"
 SOON = f"bootstrapUntil={in_hours(1)}"
 
 
@@ -29,7 +30,7 @@ def pod_templates(values):
 
 class WithoutACluster(unittest.TestCase):
     def test_lint_passes(self):
-        for values in "", f"{EVERYTHING},{SOON},secretPrefix=tidemark":
+        for values in "", f"{EVERYTHING},{SOON},secretPrefix=tidemark", f"{ONLY_REPLICAS},secretPrefix=tidemark":
             result = helm("lint", "--strict", CHART, f"--set={values}")
             self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
 
@@ -42,6 +43,10 @@ class WithoutACluster(unittest.TestCase):
             ("secretPrefix=", "create secret tls tidemark-peer"),
             ("accessTokens.shop=write", "generates no access tokens"),
             ("replicas.autoscaling.enabled=true,replicas.count=9", "With autoscaling"),
+            ("replicas.from={eu1.example}", "another cluster than"),
+            (f"{ONLY_REPLICAS},replicas.count=0", "nothing would run"),
+            (f"{ONLY_REPLICAS},backup.claim=backups", "release that has the voters"),
+            (f"{ONLY_REPLICAS},secretPrefix=", "would not accept generated Secrets"),
         ]:
             with self.subTest(values):
                 message = refusal(values)
@@ -66,6 +71,9 @@ class WithoutACluster(unittest.TestCase):
             ("secretPrefix=,accessTokens.shop=write:a read:b", "must be read, write"),
             (r"secretPrefix=,accessTokens.shop=read:a/b\,write:a/", "cannot narrow"),
             ("backup.keep=0", "keep"),
+            ("voters.count=0", "need a cluster to follow"),
+            ("voters.count=0,replicas.from={https://eu1.example}", "from"),
+            ("trafficDistribution=nearest", "trafficDistribution"),
             ("voters.storage=8Mi", "storage"),
             ("image.repository=r/t:0.5", "image.repository=r/t --set-string image.tag=0.5"),
             ("voters.extraArgs={--advertise-peer=x:1}", "Remove --advertise-peer=x:1 "),
@@ -146,6 +154,22 @@ class WithoutACluster(unittest.TestCase):
         self.assertRegex(job, "^" + re.search(r'job=~"(.*?)"', str(rules))[1])
         self.assertNotIn("monitoring.coreos.com", str(render("")))
 
+    def test_a_release_without_voters_has_only_replicas_which_follow_the_named_nodes(self):
+        objects = render(ONLY_REPLICAS)
+        self.assertCountEqual(objects, [REPLICAS, "PodDisruptionBudget/tidemark-replicas", "Service/tidemark-replicas",
+                                        "Service/tidemark-stale"])
+        [container] = objects[REPLICAS]["spec"]["template"]["spec"]["containers"]
+        self.assertIn("--from=eu1.example,10.0.0.3:7511", container["args"])
+
+    def test_the_traffic_distribution_is_on_the_services_for_clients_and_spreads_the_replicas(self):
+        objects = render("trafficDistribution=PreferSameZone")
+        self.assertCountEqual([name for name, one in objects.items() if one["spec"].get("trafficDistribution") == "PreferSameZone"],
+                              ["Service/tidemark", "Service/tidemark-replicas", "Service/tidemark-stale"])
+        self.assertIn("topology.kubernetes.io/zone", str(objects[REPLICAS]))
+        of_an_older_chart = render("trafficDistribution=null,replicas.from=null")
+        self.assertEqual(of_an_older_chart, render(""))
+        self.assertNotIn("trafficDistribution", str(of_an_older_chart))
+
     def test_the_bootstrap_time_may_have_a_blank(self):
         self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST.replace('T', ' ')}"), render(RESTORE))
 
@@ -173,6 +197,17 @@ class WithACluster(unittest.TestCase):
         del self.objects["Secret/tidemark-peer"], self.objects["Secret/tidemark-tokens"]["data"]["replica.token"]
         self.assertIn("missing: replica.token in tidemark-tokens, tidemark-peer.", refusal(SOON, *self.install))
         render(f"{SOON},checkSecrets=false", *self.install)
+
+    def test_replicas_alone_need_no_secrets_of_voters(self):
+        del self.objects["Secret/tidemark-peer"], self.objects["Secret/tidemark-tokens"]["data"]["admin.token"]
+        render(ONLY_REPLICAS, *self.install)
+        render(ONLY_REPLICAS, *self.upgrade)
+        del self.objects["Secret/tidemark-ca"]
+        self.assertIn("missing: tidemark-ca. Run these lines in the folder", refusal(ONLY_REPLICAS, *self.install))
+
+    def test_an_upgrade_does_not_take_the_voters_away(self):
+        self.create("")
+        self.assertIn("cannot change voters.count", refusal(ONLY_REPLICAS, *self.upgrade))
 
     def test_the_monitor_needs_its_token(self):
         self.assertIn("needs monitor.token in tidemark-tokens", refusal(f"{SOON},{MONITORING}", *self.install))

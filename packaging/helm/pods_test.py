@@ -23,11 +23,12 @@ class Pods(unittest.TestCase):
     def setUp(self):
         self.namespace = self.enterContext(Namespace())
 
-    def create_secrets(self):
+    def create_secrets(self, values="", release="tidemark", then="tidemark-node token tokens shop write:shop/ >shop.token"):
         """Types the lines that the chart prints when it has no Secrets."""
         folder = self.namespace.dir
-        lines = [line for line in refusal("secretPrefix=").splitlines() if line.startswith("  ") and "--set" not in line]
-        script = ['kubectl() { echo "$*" >>created; }', *lines, "tidemark-node token tokens shop write:shop/ >shop.token"]
+        lines = [line for line in refusal(f"secretPrefix=,{values}".strip(","), release=release).splitlines()
+                 if line.startswith("  ") and "--set" not in line]
+        script = ['kubectl() { echo "$*" >>created; }', *lines, then]
         subprocess.run(["/bin/sh", "-ec", "\n".join(script)], cwd=folder, env={"PATH": str(folder / "bin")}, check=True)
         for line in (folder / "created").read_text().splitlines():
             kind, name, *flags = line.partition("create secret")[2].split()
@@ -80,6 +81,20 @@ class Pods(unittest.TestCase):
         self.objects |= parse(pathlib.Path("packaging/helm/sidecar.yaml").read_text())
         [shop] = self.start("Deployment/shop", [0])
         self.assertEqual(shop.tidemark("--connect=127.0.0.1", "--session", session, "get", "shop/cart"), "7")
+
+    def test_a_release_without_voters_follows_the_cluster_of_another_release(self):
+        self.create_secrets()
+        self.apply(f"{SOON},voters.count=1")
+        [voter] = self.start(VOTERS)
+        values = "voters.count=0,replicas.count=1,replicas.from={tidemark.tidemark.svc}"
+        self.create_secrets(values, "far-tidemark", then="")
+        self.objects = render(f"{values},secretPrefix=far-tidemark", release="far-tidemark")
+        self.namespace.services += [one for one in self.objects.values() if one["kind"] == "Service"]
+        [replica] = self.start("Deployment/far-tidemark-replicas")
+        session = voter.tidemark("--connect=far-tidemark-replicas", "write", "shop/cart", "7")
+        answer = voter.tidemark("--connect=far-tidemark-replicas", "--json", "--session", session, "get", "shop/cart",
+                                "--if-behind=wait", "--max-wait=9s")
+        self.assertRegex(answer, f'"value": 7, .*"served_by": "{replica.name}"')
 
     def run_application(self, pod):
         shutil.copytree("clients/python/tidemark", self.namespace.dir / "bin/python/tidemark")

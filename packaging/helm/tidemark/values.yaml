@@ -22,6 +22,10 @@ insecure: false
 # pods get their share of the requests. 0s turns this off.
 maxConnectionAge: 30s
 
+# Lets the Services prefer pods near the client, and spreads the replicas over the zones: PreferClose (Kubernetes 1.31),
+# PreferSameZone or PreferSameNode (1.35).
+trafficDistribution: ""
+
 image:
   repository: localhost/tidemark
   tag: ""  # by default, the chart's appVersion
@@ -39,7 +43,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 voters:
-  count: 3  # an odd number, which only the recipe in the manual can change later
+  count: 3  # an odd number, which only the recipe in the manual can change later; 0 with replicas.from
   storage: 8Gi
   storageClass: ""
   antiAffinity: required  # "preferred" lets voters share a machine, which suits only a trial
@@ -58,6 +62,8 @@ voters:
 # Read replicas, which have no vote and no volume.
 replicas:
   count: 2
+  # With voters.count=0: the nodes or replicas of a cluster elsewhere, as HOST or HOST:PORT, in the order of preference.
+  from: []
   autoscaling:
     enabled: false  # scales between count and max
     max: 8

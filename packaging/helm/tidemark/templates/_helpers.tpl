@@ -22,6 +22,15 @@ leaves 45. The hash keeps long names apart. The alerts find the CronJob by the w
 {{ include "tidemark.peers" . }}
 {{- end }}
 
+{{- define "tidemark.serviceForClients" -}}
+ports:
+  - {name: http, port: 7410, appProtocol: {{ empty .Values.insecure | ternary "https" "http" }}}
+  - {name: client, port: 7411}
+{{- with .Values.trafficDistribution }}
+trafficDistribution: {{ . }}
+{{- end }}
+{{- end }}
+
 {{/* Takes the root and a component. These are also the selectors, which cannot change. */}}
 {{- define "tidemark.labels" -}}
 {{ dict "app.kubernetes.io/name" "tidemark" "app.kubernetes.io/instance" (first .).Release.Name

@@ -37,7 +37,7 @@
 {{- $replicas := include "tidemark.memoryLimit" (list . .Values.replicas) -}}
 {{- with .Values -}}
 {{- $limited := or (toJson .voters.extraArgs | contains "--memory-guard") (toJson .replicas.extraArgs | contains "--prefix") -}}
-{{- if and .replicas.count (not $limited) -}}
+{{- if and .voters.count .replicas.count (not $limited) -}}
 {{- if lt (include "tidemark.bytes" $replicas | int64) (include "tidemark.bytes" $voters | int64) -}}
 The voters ({{ $voters }}) admit more data than fits into the replicas' memory ({{ $replicas }}).
 Put --memory-guard={{ $replicas }}B into voters.extraArgs, or give the replicas the voters' memory:

@@ -1,12 +1,14 @@
 {{/* The Secrets and keys that each component gets. */}}
 {{- define "tidemark.secretKeys" -}}
+{{- if .Values.voters.count }}
 voter:
   peer: [tls.crt, tls.key]
   client: [tls.crt, tls.key]
   ca: [peer-ca.pem, client-ca.pem]
   tokens: [tokens, admin.token]
-replica: {client: [tls.crt, tls.key], ca: [client-ca.pem], tokens: [tokens, replica.token]}
 backup: {ca: [client-ca.pem], tokens: [admin.token]}
+{{- end }}
+replica: {client: [tls.crt, tls.key], ca: [client-ca.pem], tokens: [tokens, replica.token]}
 {{- if (.Values.podMonitor).enabled }}
 monitor: {ca: [client-ca.pem], tokens: [monitor.token]}
 {{- end }}
@@ -45,6 +47,17 @@ monitor: {ca: [client-ca.pem], tokens: [monitor.token]}
   {{ $create }} generic {{ $prefix }}-tokens --from-file=tokens,admin.token,replica.token,monitor.token
 {{- end }}
 
+{{/* For a release without voters. It needs the CA and the access tokens of the cluster that it follows. */}}
+{{- define "tidemark.createReplicaSecrets" -}}
+{{- $prefix := include "tidemark.secretPrefix" . -}}
+{{- $create := print "kubectl -n " .Release.Namespace " create secret" -}}
+Run these lines in the folder that has the certificates and access tokens of the cluster in replicas.from:
+  tidemark-node certs certs 'replicas={{ include "tidemark.hosts" . }}'
+  {{ $create }} tls {{ $prefix }}-client --cert=certs/replicas-client.pem --key=certs/replicas-client.key
+  {{ $create }} generic {{ $prefix }}-ca --from-file=certs/client-ca.pem
+  {{ $create }} generic {{ $prefix }}-tokens --from-file=tokens,replica.token{{ if (.Values.podMonitor).enabled }},monitor.token{{ end }}
+{{- end }}
+
 {{- define "tidemark.secretPrefix" -}}
 {{ .Values.secretPrefix | default (include "tidemark.name" .) }}
 {{- end }}
@@ -72,7 +85,11 @@ monitor: {ca: [client-ca.pem], tokens: [monitor.token]}
     {{- $foreign = append $foreign (print $name "-" .) -}}
   {{- end -}}
 {{- end -}}
-{{- if not (include "tidemark.connected" .) -}}
+{{- if not .Values.voters.count -}}
+A cluster elsewhere would not accept generated Secrets. {{ include "tidemark.createReplicaSecrets" . }}
+Then name them:
+  --set secretPrefix={{ $name }}
+{{- else if not (include "tidemark.connected" .) -}}
 The chart cannot see your cluster, as with `helm template` or Argo CD, so it would generate other keys each time.
 Create the four Secrets yourself, unless they exist:{{ include "tidemark.createSecrets" . }}
 Then name them:

@@ -17,7 +17,23 @@
         "and have no dot:\n  helm install tidemark-" (replace "." "-" .Release.Name) " ...") }}
 {{- end }}
 
-{{- if eq (mod $count 2) 0 }}
+{{- if not $count }}
+  {{- if not .Values.replicas.from }}
+    {{- $problems = append $problems (print "Without voters, the replicas need a cluster to follow. Name its nodes:"
+          "\n  --set 'replicas.from={HOST,HOST}'") }}
+  {{- end }}
+  {{- if not .Values.replicas.count }}
+    {{- $problems = append $problems "Without voters and replicas, nothing would run:\n  --set replicas.count=2" }}
+  {{- end }}
+  {{- range $key, $value := dict "backup.claim" $backup.claim "voters.survivor" .Values.voters.survivor }}
+    {{- if $value }}
+      {{- $problems = append $problems (print $key " is for the release that has the voters:\n  --set " $key "=") }}
+    {{- end }}
+  {{- end }}
+{{- else if .Values.replicas.from }}
+  {{- $problems = append $problems (print "With replicas.from, the replicas would serve another cluster than this "
+        "release's voters. Install them as a release of their own, with:\n  --set voters.count=0") }}
+{{- else if eq (mod $count 2) 0 }}
   {{- $problems = append $problems (print "The number of voters must be odd: " $count " survive no more failures than "
         (sub $count 1) ". For more reads, raise replicas.count.\n  --set voters.count=" (max 3 (sub $count 1))) }}
 {{- end }}
@@ -74,6 +90,7 @@
     {{- $problems = append $problems (print "Keep backup.restore until the voters are ready, or they could bootstrap "
           "an empty cluster. To see why they are not:\n  " $kubectl " logs " $name "-0 --all-containers") }}
   {{- end }}
+{{- else if not $count }}
 {{- else if $until.IsZero }}
   {{- $problems = append $problems (print "bootstrapUntil must be the time (RFC 3339) until which empty voters may "
         "bootstrap a cluster. An existing cluster keeps its old time. For a new cluster:" $setTime) }}
@@ -195,6 +212,9 @@
   {{- if and (eq (len $missing) 1) (hasPrefix "monitor.token" (first $missing)) }}
     {{- $problems = append $problems (print "The PodMonitor needs " (first $missing) ". To add an access token, see "
           "\"Your own Secrets\" in docs/containers.md.") }}
+  {{- else if and $missing (not $count) }}
+    {{- $problems = append $problems (print "Secrets are missing: " (uniq $missing | join ", ") ". "
+          (include "tidemark.createReplicaSecrets" .)) }}
   {{- else if $missing }}
     {{- $problems = append $problems (print "Secrets are missing: " (uniq $missing | join ", ")
           ". For a new cluster, these lines create all four:" (include "tidemark.createSecrets" .)) }}

@@ -37,13 +37,17 @@ spec:
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {{ $labels }}}}
+            {{- if .Values.trafficDistribution }}
+            - weight: 100
+              podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {{ $labels }}}}
+            {{- end }}
       containers:
         - name: tidemark
           {{- include "tidemark.container" (list . $replicas) | nindent 10 }}
           command: [tidemark-node, replica]
           args:
             - --id=$(POD_NAME)
-            - --from={{ include "tidemark.peers" . }}
+            - {{ print "--from=" (join "," $replicas.from | default (include "tidemark.peers" .)) | quote }}
             {{- include "tidemark.listenArgs" . | nindent 12 }}
             {{- if not .Values.insecure }}
             - --ca=/etc/tidemark/ca/client-ca.pem

@@ -1,3 +1,6 @@
+{{- $suffixes := dict "replica" "-replicas" }}
+{{- if .Values.voters.count }}
+{{- $_ := set $suffixes "voter" "" }}
 apiVersion: v1
 kind: Service
 {{ include "tidemark.metadata" (list . "voter" "-peers") }}
@@ -9,6 +12,7 @@ spec:
   ports:
     - {name: client, port: 7411}
     - {name: peer, port: 7412}
+{{- end }}
 {{- $readers := empty .Values.replicas.count | ternary "voter" "replica" }}
 ---
 apiVersion: v1
@@ -18,19 +22,15 @@ spec:
   # Without a majority no pod is ready, but each can still serve the reads that allow stale_if_error.
   publishNotReadyAddresses: true
   selector: {{ include "tidemark.labels" (list . $readers) }}
-  ports:
-    - {name: http, port: 7410, appProtocol: {{ empty .Values.insecure | ternary "https" "http" }}}
-    - {name: client, port: 7411}
-{{- range $component, $suffix := dict "voter" "" "replica" "-replicas" }}
+  {{- include "tidemark.serviceForClients" . | nindent 2 }}
+{{- range $component, $suffix := $suffixes }}
 ---
 apiVersion: v1
 kind: Service
 {{ include "tidemark.metadata" (list $ $component $suffix) }}
 spec:
   selector: {{ include "tidemark.labels" (list $ $component) }}
-  ports:
-    - {name: http, port: 7410, appProtocol: {{ empty $.Values.insecure | ternary "https" "http" }}}
-    - {name: client, port: 7411}
+  {{- include "tidemark.serviceForClients" $ | nindent 2 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,3 +1,4 @@
+{{- if .Values.voters.count }}
 {{- $name := include "tidemark.name" . }}
 {{- $peers := include "tidemark.peers" . }}
 {{- $labels := include "tidemark.labels" (list . "voter") }}
@@ -112,3 +113,4 @@ spec:
         {{- with $voters.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
+{{- end }}
