@@ -56,7 +56,7 @@ Time Attempts::NextTurn() const {
 std::optional<size_t> Attempts::Next(Time now) {
   // No endpoint is asked again before its answer is here.
   TM_ASSERT(asked_.size() + candidates_.size() <= plan_.endpoints.size());
-  if (IsOver(now) || (!asked_.empty() && now < NextTurn())) return std::nullopt;
+  if (IsOver(now) || held_refusal_ || (!asked_.empty() && now < NextTurn())) return std::nullopt;
   const auto next = std::find_if(candidates_.begin(), candidates_.end(),
                                  [now](const Candidate& one) { return one.not_before <= now; });
   if (next == candidates_.end()) return std::nullopt;
@@ -68,6 +68,7 @@ std::optional<size_t> Attempts::Next(Time now) {
 }
 
 Time Attempts::NextTime() const {
+  if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();
   for (const Candidate& candidate : candidates_) next = std::min(next, candidate.not_before);
   if (!candidates_.empty() && !asked_.empty()) next = std::max(next, NextTurn());
@@ -110,16 +111,20 @@ bool Attempts::MayHaveEffect() const {
 }
 
 void Attempts::OnReply(Reply reply, Time now) {
+  const bool overtakes = Find(reply.endpoint) != asked_.begin();
   const Asked asked = TakeAsked(reply.endpoint, now);
   std::erase_if(result_.problems,
                 [&reply](const Problem& one) { return one.endpoint == reply.endpoint; });
   if (IsLackOfOneNode(reply.typed)) {
-    plan_.repeat = false;  // the caller is not to wait for endpoints that are down
-    result_.reply = std::move(reply);
-    return;
+    TakeLack(std::move(reply), now);
+    return TakeHeldRefusal();
   }
   const Certainty certainty = CertaintyOf(reply.typed);
   const bool refused = certainty == Certainty::kRefused;
+  if (refused && overtakes && plan_.is_routed && !MayHaveEffect()) {
+    held_refusal_ = std::move(reply);
+    return;
+  }
   result_.decided = certainty == Certainty::kDecided || (refused && !MayHaveEffect());
   result_.uncertain |= certainty == Certainty::kUnknown;
   const auto pause = IsError(reply.typed) ? ErrorIn(reply.typed)->retry_after_ms.value_or(0) : 0;
@@ -129,6 +134,26 @@ void Attempts::OnReply(Reply reply, Time now) {
                           IsLackOfOneNode(result_.reply->typed));
   if (!says_less) result_.reply = std::move(reply);
   if (!result_.decided && !refused) Repeat(asked.candidate, Duration::Millis(pause), now);
+  TakeHeldRefusal();
+}
+
+void Attempts::TakeLack(Reply reply, Time now) {
+  const bool waits =
+      plan_.history_timeout.us > 0 && ErrorIn(reply.typed)->reason == protocol::Reason::kCompacted;
+  const bool is_first = !result_.reply || !IsLackOfOneNode(result_.reply->typed);
+  result_.reply = std::move(reply);
+  plan_.repeat = waits;  // otherwise the caller is not to wait for endpoints that are down
+  if (!waits || !is_first) return;
+  plan_.deadline = std::max(plan_.deadline, now + plan_.history_timeout);
+  for (const Candidate& again : std::exchange(given_up_, {})) candidates_.push_back(again);
+}
+
+void Attempts::TakeHeldRefusal() {
+  if (!held_refusal_ || result_.decided || !asked_.empty()) return;
+  // An earlier attempt of a write may have been sent since.
+  result_.decided = !MayHaveEffect();
+  if (result_.decided) result_.reply = std::move(held_refusal_);
+  held_refusal_.reset();
 }
 
 void Attempts::OnFailure(Problem problem, Time now) {
@@ -140,10 +165,11 @@ void Attempts::OnFailure(Problem problem, Time now) {
     Repeat(asked.candidate, Duration{0}, now);
   }
   AddProblem(std::move(problem));
+  TakeHeldRefusal();
 }
 
 void Attempts::Repeat(Candidate candidate, Duration pause, Time now) {
-  if (!plan_.repeat) return;
+  if (!plan_.repeat) return given_up_.push_back(candidate);
   candidate.not_before = now + std::max(pause, PauseAfter(candidate.failures));
   ++candidate.failures;
   candidates_.push_back(candidate);
@@ -163,6 +189,7 @@ AttemptsResult Attempts::Finish(Time now, bool cancelled) {
     AddProblem({asked.candidate.endpoint, kind, asked.sent ? "" : "no answer"});
     result_.uncertain |= asked.sent;
   }
+  if (!cancelled) TakeHeldRefusal();
   result_.cancelled = cancelled;
   result_.took = now - begun_at_;
   return std::move(result_);

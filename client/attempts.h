@@ -32,6 +32,12 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
+  // The core's router gives the order of all endpoints, in place of `endpoints`, and learns how
+  // they fare. A refusal does not end the attempts while an earlier one may still succeed.
+  bool is_routed = false;
+  // If an endpoint no longer has the changes that the request asks for, the others are tried for so
+  // long. Zero: each is tried once.
+  Duration history_timeout = {};
 };
 
 struct Reply {
@@ -112,12 +118,16 @@ class Attempts {
   std::vector<Asked>::iterator Find(size_t endpoint);
   Asked TakeAsked(size_t endpoint, Time now);
   bool MayHaveEffect() const;
+  void TakeLack(Reply reply, Time now);
+  void TakeHeldRefusal();
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
 
   AttemptsPlan plan_;
   const Time begun_at_;
   std::vector<Candidate> candidates_;
+  std::vector<Candidate> given_up_;    // have failed, and the plan does not repeat
+  std::optional<Reply> held_refusal_;  // decides, unless an earlier attempt does
   std::vector<Asked> asked_;  // have neither answered nor failed; the one asked last is the last
   Time next_turn_;            // when the next endpoint is asked although others have not answered
   AttemptsResult result_;

@@ -19,6 +19,8 @@ constexpr bool kTakesUntypedBraces = requires(Caller session) {
   { session.Call({.to = "n1"}) } -> std::same_as<TransferResult>;
   session.Start({.meta = true}, [](auto) {});
   Owner({});
+  Owner(Options(), {});
+  Owner(Options(), {"token"});
 };
 static_assert(kTakesUntypedBraces<Session, Client>);
 

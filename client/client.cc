@@ -52,7 +52,9 @@ ClientImpl::Callbacks CallbacksFor(const EndpointWords& words,
 }
 
 std::unique_ptr<ClientImpl> CreateClient(absl::StatusOr<Options> options,
-                                         const std::string& token_file) {
+                                         const std::string& token_file,
+                                         const absl::StatusOr<Client::Route>& route) {
+  if (!route.ok()) options = route.status();
   if (options.ok() && options->token.empty()) {
     if (const absl::StatusOr<std::string> token = ReadAccessToken(token_file); token.ok()) {
       options->token = *token;
@@ -61,7 +63,7 @@ std::unique_ptr<ClientImpl> CreateClient(absl::StatusOr<Options> options,
     }
   }
   const SignalsBlocked blocked;
-  return std::make_unique<ClientImpl>(options, token_file);
+  return std::make_unique<ClientImpl>(options, token_file, route.value_or(Client::Route::kOrdered));
 }
 
 // Starts a read, which may be answered with stale data if `stale` is not null.
@@ -281,7 +283,17 @@ ChangesResult Watcher::Next() {
 ChangesResult Watcher::Poll(std::chrono::milliseconds wait) {
   Changes request = request_;
   request.max_wait = wait;
-  ChangesResult result = session_.Call(request, timeout_);
+  ClientImpl* const client = session_.client_;
+  TM_ASSERT(!client->IsInCallback());
+  Call call = CallOf(request, session_.state_.get());
+  call.awaits_history = true;
+  auto promise = std::make_shared<std::promise<ChangesResult>>();
+  client->Start(
+      std::move(call), timeout_, session_.state_,
+      CallbacksFor<ChangesResult>(client->words(), ToChangesResult, [promise](ChangesResult one) {
+        promise->set_value(std::move(one));
+      }));
+  ChangesResult result = promise->get_future().get();
   if (const auto* ok = std::get_if<ChangesOk>(&result)) request_.since = ok->since;
   return result;
 }
@@ -290,8 +302,13 @@ ChangesResult Watcher::Poll(std::chrono::milliseconds wait) {
 
 Client::Client(Options options) : Client(std::move(options), "") {}
 Client::Client(Options options, const std::string& token_file)
-    : impl_(CreateClient(std::move(options), token_file)) {}
-Client::Client() : impl_(CreateClient(OptionsFromEnvironment(), TokenFileFromEnvironment())) {}
+    : Client(std::move(options), token_file, Route::kOrdered) {}
+Client::Client(Options options, Route route) : Client(std::move(options), "", route) {}
+Client::Client(Options options, const std::string& token_file, Route route)
+    : impl_(CreateClient(std::move(options), token_file, route)) {}
+Client::Client()
+    : impl_(CreateClient(OptionsFromEnvironment(), TokenFileFromEnvironment(),
+                         RouteFromEnvironment())) {}
 Client::~Client() = default;
 
 Session Client::NewSession() { return Session(impl_.get(), std::make_shared<SessionState>()); }
@@ -302,6 +319,12 @@ std::optional<Session> Client::ContinueSession(std::string_view token) {
   Session session = NewSession();
   session.state_->TakeOver(*parsed);
   return session;
+}
+
+Client::RouteInUse Client::route() const { return impl_->route(); }
+
+void Client::OnRouteChange(std::function<void(const RouteInUse&)> on_change) {
+  impl_->OnRouteChange(std::move(on_change));
 }
 
 }  // namespace tidemark::client

@@ -1,6 +1,6 @@
 // The client library of Tidemark: reads and writes the keys of a cluster.
 //
-//   Client client({.endpoints = {"db1:7411", "db2:7411", "db3:7411"}});
+//   Client client({.endpoints = {"db1:7411", "db2:7411", "db3:7411"}}, Client::Route::kNearest);
 //   Session session = client.NewSession();
 //   WriteResult written = session.Call(Write{"x", "new"});
 //   ReadResult x = session.Call(RywRead{"x"});  // "new", or what was written after it
@@ -41,7 +41,7 @@ struct Tls {
 
 struct Options {
   // HOST:PORT or HOST, which means port 7411. IPv6 addresses are in brackets: [::1]:7411. Requests
-  // go to the first endpoint; if it fails, to the next one, and so on.
+  // go to the first endpoint that works, unless the client has another Client::Route.
   std::vector<std::string> endpoints;
   std::optional<Tls> tls = {};
   std::string token = {};  // ID.SECRET, if the nodes ask for one
@@ -170,6 +170,7 @@ class Session {
  private:
   friend class Client;
   friend class LockHolder;
+  friend class Watcher;
   Session(ClientImpl* client, std::shared_ptr<SessionState> state);
 
   ClientImpl* client_;
@@ -225,7 +226,8 @@ class Watcher {
  public:
   // Waits for the next changes. There are none only if Changes::max_wait is over. After a Failure
   // it goes on where it was, which helps if that is kUnavailable. If the reason is "compacted", the
-  // changes are no longer known: scan again.
+  // changes are no longer known: scan again. Before it says so, it waits for up to one timeout for
+  // endpoints that do not answer.
   ChangesResult Next();
   // The position after the last result, from which another watcher can go on.
   const std::string& since() const { return request_.since; }
@@ -242,11 +244,23 @@ class Watcher {
 
 class Client {
  public:
+  // How the client chooses among its endpoints.
+  enum class Route {
+    kOrdered,  // the first one that works; it returns to an earlier one when that is ready again
+    kNearest,  // one of those that are ready and answer fastest
+  };
+  struct RouteInUse {
+    std::string endpoint;
+    std::string reason;  // why the client went there: one of the words in docs/regions.md
+  };
+
   // Connects when the first call needs it. If the options are wrong, each call fails and says why.
   explicit Client(Options options);
   // Takes the access token from a file unless `options` has one, and reads that file again whenever
   // a node refuses the token.
   Client(Options options, const std::string& token_file);
+  Client(Options options, Route route);
+  Client(Options options, const std::string& token_file, Route route);
   // Takes its options from the variables that the command line reads, such as TIDEMARK_CONNECT.
   // Without that one, it connects to `tidemark-node serve --dev` on this machine.
   Client();
@@ -260,6 +274,12 @@ class Client {
   Session NewSession();
   // Continues another session from its token(). Returns nullopt if `token` is malformed.
   std::optional<Session> ContinueSession(std::string_view token);
+
+  // Where calls go first.
+  RouteInUse route() const;
+  // From now on, `on_change` is called whenever route() has changed. It runs in the client's own
+  // thread, and must not block.
+  void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
 
  private:
   std::unique_ptr<ClientImpl> impl_;

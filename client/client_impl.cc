@@ -2,15 +2,17 @@
 
 #include <algorithm>
 #include <future>
-#include <numeric>
+#include <random>
 #include <string_view>
 #include <utility>
 
 #include "client/reply.h"
 #include "client/request_text.h"
+#include "client/routing.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/text/trimmed.h"
 
 namespace tidemark::client {
 namespace {
@@ -24,7 +26,8 @@ constexpr std::string_view kEmptySession = R"(, "session": {})";
 
 }  // namespace
 
-ClientImpl::ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file)
+ClientImpl::ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file,
+                       Client::Route route)
     : options_(options.value_or(Options())),
       words_{options_.endpoints},
       core_(options_.endpoints.size(), /*accepts_restored=*/true),
@@ -36,6 +39,8 @@ ClientImpl::ClientImpl(const absl::StatusOr<Options>& options, const std::string
             core_.OnTime(net::Now());
             CarryOut();
           }) {
+  core_.UseRouting(route, std::random_device()());
+  PublishRoute();
   absl::StatusOr<std::unique_ptr<Network>> network = Network::Create(
       thread_.io(), options_, [this](Event event) { OnEvent(std::move(event)); }, token_file);
   if (network.ok()) {
@@ -108,6 +113,15 @@ void ClientImpl::Start(Call call, std::chrono::milliseconds timeout,
       });
 }
 
+Client::RouteInUse ClientImpl::route() const {
+  const MutexLock lock(mutex_);
+  return route_;
+}
+
+void ClientImpl::OnRouteChange(std::function<void(const Client::RouteInUse&)> on_change) {
+  thread_.loop()->Post([this, on_change = std::move(on_change)] { on_route_change_ = on_change; });
+}
+
 void ClientImpl::Refuse(const std::function<void(Failure)>& refuse, Failure why) {
   refuses_for_good_ = ends_;
   refuse(std::move(why));
@@ -131,19 +145,23 @@ void ClientImpl::StartNow(Call call, Duration timeout, Pending pending) {
         {Failure::Kind::kUnavailable, "nothing was done, because this client is being destroyed"});
   }
   const Time now = net::Now();
-  call.plan = {EndpointsInOrder(), now + timeout, kTimeout, /*repeat=*/true};
-  call.plan.then_all = true;
+  call.plan = {
+      .deadline = now + timeout, .attempt_timeout = kTimeout, .repeat = true, .is_routed = true};
   pending_.emplace(core_.Start(std::move(call), now), std::move(pending));
   CarryOut();
 }
 
-std::vector<size_t> ClientImpl::EndpointsInOrder() const {
-  TM_ASSERT(last_answered_ < words_.names.size());
-  std::vector<size_t> endpoints(words_.names.size());
-  std::iota(endpoints.begin(), endpoints.end(), size_t{0});
-  std::rotate(endpoints.begin(), endpoints.begin() + static_cast<ptrdiff_t>(last_answered_),
-              endpoints.end());
-  return endpoints;
+void ClientImpl::PublishRoute() {
+  const Router& router = core_.routing()->router();
+  const std::string_view reason = NameOf(router.reason());
+  const std::string_view endpoint =
+      words_.names.empty() ? std::string_view() : Trimmed(words_.names[router.home()]);
+  {
+    const MutexLock lock(mutex_);
+    if (route_.endpoint == endpoint && route_.reason == reason) return;
+    route_ = {std::string(endpoint), std::string(reason)};
+  }
+  if (on_route_change_) on_route_change_(route());
 }
 
 // Events that come together are handled together.
@@ -172,6 +190,7 @@ void ClientImpl::CarryOut() {
     network_->Send(message.endpoint, message.body);
   }
   alarm_.Set(core_.NextTime());
+  PublishRoute();
   for (const CallResult& result : output.results) Finish(result);
 }
 
@@ -180,7 +199,6 @@ void ClientImpl::Finish(const CallResult& result) {
   TM_ASSERT(!call.empty());
   const Pending pending = std::move(call.mapped());
   Release(pending.bytes);
-  if (result.attempts.decided) last_answered_ = result.attempts.reply->endpoint;
   if (result.attempts.decided && !IsError(result.attempts.reply->typed)) ++successes_;
   if (core_.CanReleaseValues()) ReleaseValuesSoon();
   pending.callbacks.done(result);

@@ -22,6 +22,7 @@
 #include "client/lock_table.h"
 #include "client/network.h"
 #include "client/session_state.h"
+#include "common/base/mutex.h"
 #include "common/base/time.h"
 #include "common/net/io_thread.h"
 
@@ -37,7 +38,8 @@ class ClientImpl {
   };
 
   // If `options` is an error, each call fails with it. `token_file`: see Network::Create.
-  ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file);
+  ClientImpl(const absl::StatusOr<Options>& options, const std::string& token_file,
+             Client::Route route);
   // See Client::~Client.
   ~ClientImpl();
 
@@ -52,6 +54,9 @@ class ClientImpl {
   // Whether the calling thread is the client's own, which must not wait for calls.
   bool IsInCallback() const { return std::this_thread::get_id() == thread_id_; }
   LockTable* locks() { return &locks_; }
+  // See Client.
+  Client::RouteInUse route() const;
+  void OnRouteChange(std::function<void(const Client::RouteInUse&)> on_change);
 
  private:
   struct Pending {
@@ -73,8 +78,7 @@ class ClientImpl {
   void ReleaseValuesSoon();
   void Release(size_t bytes);
   void Refuse(const std::function<void(Failure)>& refuse, Failure why);
-  // All endpoints, beginning with the one that has answered last.
-  std::vector<size_t> EndpointsInOrder() const;
+  void PublishRoute();
 
   const Options options_;
   std::atomic<size_t> unfinished_ = 0;  // calls whose callbacks have not returned yet
@@ -83,6 +87,8 @@ class ClientImpl {
   std::string problem_;  // why no call can be made; empty if there is no reason
   std::atomic<std::thread::id> thread_id_;
   LockTable locks_;
+  mutable Mutex mutex_;
+  Client::RouteInUse route_ TM_GUARDED_BY(mutex_);
 
   net::IoThread thread_;
 
@@ -97,7 +103,7 @@ class ClientImpl {
   bool refuses_for_good_ = false;  // a caller is being told so
   bool releases_soon_ = false;
   uint64_t successes_ = 0;  // of calls; without one, a release is not repeated
-  size_t last_answered_ = 0;
+  std::function<void(const Client::RouteInUse&)> on_route_change_;
 };
 
 }  // namespace tidemark::client

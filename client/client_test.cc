@@ -2,6 +2,7 @@
 #include "client/client.h"
 
 #include <atomic>
+#include <cstdlib>
 #include <future>
 #include <optional>
 #include <string>
@@ -228,7 +229,8 @@ TEST_F(ClientTest, ReadsGoOnAtTheNextEndpoint) {
   other.Receive();
   other.Reply(kOneRead);
   EXPECT_EQ(std::get<ReadOk>(read.get()).value, Json(1));
-  // The endpoint that has answered is now the first to be asked.
+  EXPECT_EQ(client_->route().endpoint, second_.endpoint());
+  EXPECT_EQ(client_->route().reason, "failed");
   read = StartRead();
   other.Receive();
   other.Reply(kOneRead);
@@ -435,6 +437,14 @@ TEST(Client, WrongOptionsMakeEachCallFail) {
        {Tls{.ca = "ca.pem", .certificate = "a.pem"}, Tls{.ca = "ca.pem", .key = "a.key"}}) {
     EXPECT_THAT(problem({.endpoints = {"db1"}, .tls = half}), HasSubstr("only together"));
   }
+}
+
+TEST(Client, AnUnknownRouteInTheEnvironmentMakesEachCallFail) {
+  setenv("TIDEMARK_ROUTE", "closest", 1);
+  Client client;
+  unsetenv("TIDEMARK_ROUTE");
+  EXPECT_EQ(ErrorText(client.NewSession().Call(Read{"x"})),
+            R"(TIDEMARK_ROUTE must be ordered or nearest, not "closest")");
 }
 
 TEST_F(ClientTest, CallsEndWithTheirClient) {

@@ -49,6 +49,23 @@ TEST_F(ClusterTest, ASessionSeesItsWritesAtEachNodeAndAfterTheLeaderWasKilled) {
   }
 }
 
+TEST_F(ClusterTest, TheNearestRouteAvoidsADeadNodeAndSaysWhereItIs) {
+  const std::string dead = cluster_.EndpointsOf({KillLeader()}).front();
+  std::vector<Client::RouteInUse> changes;
+  Client::RouteInUse last;
+  {
+    Client client({.endpoints = cluster_.EndpointsOf(kNodes)}, Client::Route::kNearest);
+    client.OnRouteChange([&changes](const Client::RouteInUse& now) { changes.push_back(now); });
+    EXPECT_EQ(client.route().reason, "first");
+    EXPECT_EQ(ErrorText(client.NewSession().Call(Write{"x", 1})), "");
+    last = client.route();
+  }
+  EXPECT_NE(last.endpoint, dead);
+  EXPECT_NE(last.reason, "first");
+  ASSERT_FALSE(changes.empty());
+  EXPECT_EQ(changes.front().reason, "nearest");
+}
+
 // How often each number is in the list that `key` holds.
 std::map<int64_t, int> CountsIn(Session* session, const std::string& key) {
   const ReadResult read = session->Call(Read{key});

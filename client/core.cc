@@ -5,9 +5,10 @@
 #include <string_view>
 
 #include "client/reply.h"
+#include "client/routing.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/json/nested_limits.h"
+#include "common/base/overloaded.h"
 #include "common/text/one_line.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
@@ -19,15 +20,6 @@ namespace {
 // Writes with an unknown outcome that are remembered. The cluster keeps the outcomes of all writes
 // after the oldest of them.
 constexpr size_t kMaxUnsettled = 1'000;
-
-// Moves the body out of a message; nullopt if it has none.
-std::optional<json::Json> TakeBody(absl::StatusOr<json::Json> message) {
-  if (!message.ok() || !message->is_object()) return std::nullopt;
-  for (auto& [name, value] : message->mutable_members()) {
-    if (name == "body") return std::move(value);
-  }
-  return std::nullopt;
-}
 
 // The cluster has forgotten the client id of a write that was sent only once: so it was not the
 // outcome of an earlier attempt that was forgotten, and the write had no effect.
@@ -82,6 +74,11 @@ bool ClientCore::Output::empty() const {
          late_replies.empty();
 }
 
+ClientCore::ClientCore(size_t endpoints, bool accepts_restored)
+    : accepts_restored_(accepts_restored), endpoints_(endpoints) {}
+
+ClientCore::~ClientCore() = default;
+
 // --- Calls ---
 
 uint64_t ClientCore::Start(Call call, Time now) {
@@ -93,9 +90,7 @@ uint64_t ClientCore::Start(Call call, Time now) {
   // Send puts members before and after its own.
   TM_ASSERT(call.body.size() > 2 && call.body.front() == '{' && call.body.back() == '}');
   TM_ASSERT(!call.compact || (!call.is_write && call.session == nullptr));
-  for (size_t i = 0; call.plan.then_all && i < endpoints_.size(); ++i) {
-    if (std::ranges::count(call.plan.endpoints, i) == 0) call.plan.endpoints.push_back(i);
-  }
+  if (call.awaits_history) call.plan.history_timeout = call.plan.deadline - now;
   if (call.wait.us > 0) call.plan.deadline = call.plan.deadline + call.wait;
   std::optional<Seen> seen;
   if (call.session != nullptr && call.shows_token) seen = call.session->seen();
@@ -105,14 +100,22 @@ uint64_t ClientCore::Start(Call call, Time now) {
   running.call = std::move(call);
   running.begun_at = now;
   if (seen) running.token = seen->tokens.back();
-  if (seen && seen->tokens.size() > 1) {
-    running.validation.emplace(std::move(seen->tokens));
-    Judge(&running, now);
-  } else {
-    Begin(&running, now);
-  }
+  if (seen && seen->tokens.size() > 1) running.validation.emplace(std::move(seen->tokens));
+  running.call.plan.is_routed ? Route(&running, now) : Launch(&running, now);
   ContinueWrites(now);
   return number;
+}
+
+void ClientCore::Launch(Running* call, Time now) {
+  AttemptsPlan& plan = call->call.plan;
+  if (plan.is_routed) {
+    plan.endpoints = routing_->router().Order(now);
+    plan.then_all = true;
+  }
+  for (size_t i = 0; plan.then_all && i < endpoints_.size(); ++i) {
+    if (std::ranges::count(plan.endpoints, i) == 0) plan.endpoints.push_back(i);
+  }
+  call->validation ? Judge(call, now) : Begin(call, now);
 }
 
 void ClientCore::Judge(Running* call, Time now) {
@@ -187,20 +190,19 @@ void ClientCore::Schedule(Running* call, Time due) {
 
 void ClientCore::Ask(Running* call, size_t endpoint, Time now) {
   const uint64_t number = ++last_request_;
-  requests_[number] = {call->number, endpoint};
+  requests_[number] = {call->number, endpoint, now};
   call->requests.push_back(number);
   Endpoint& to = endpoints_.at(endpoint);
   to.requests.insert(number);
-  switch (to.state) {
-    case Endpoint::State::kConnected:
-      return Send(number, now);
-    case Endpoint::State::kConnecting:
-    case Endpoint::State::kDisconnecting:
-      return;
-    case Endpoint::State::kDisconnected:
-      to.state = Endpoint::State::kConnecting;
-      output_.to_connect.push_back(endpoint);
-  }
+  to.state == LinkState::kConnected ? Send(number, now) : Connect(endpoint);
+}
+
+// Does nothing unless the last connection has ended.
+void ClientCore::Connect(size_t endpoint) {
+  LinkState& state = endpoints_.at(endpoint).state;
+  if (state != LinkState::kDisconnected) return;
+  state = LinkState::kConnecting;
+  output_.to_connect.push_back(endpoint);
 }
 
 // If the endpoint is too old for the request, that attempt fails, and the call must be advanced.
@@ -266,6 +268,7 @@ void ClientCore::AppendMembers(const Running& call, const Endpoint& to, Time now
     case Stage::kJudges:
       body->append(call.validation->NextBody(), 1);
       return AddSession(call.validation->NextToken(), accepts_restored_, body);
+    case Stage::kAwaitsRoute:
     case Stage::kAwaitsClientId:
     case Stage::kGetsClientId:
       body->append(protocol::RequestText(protocol::WriteRequest{protocol::OpenClient{}}), 1);
@@ -286,6 +289,7 @@ void ClientCore::AppendMembers(const Running& call, const Endpoint& to, Time now
 void ClientCore::EndAttempts(Running* call, Time now, bool cancelled) {
   TM_ASSERT(call->attempts);
   AttemptsResult result = call->attempts->Finish(now, cancelled);
+  NoteEnd(call, result, now);
   if (call->stage == Stage::kJudges) return TakeJudgement(call, std::move(result), now);
   if (call->stage == Stage::kGetsClientId) return TakeClientId(call, std::move(result), now);
   const bool needs_client_id = IsClientIdForgotten(result) || IsClientIdShared(result);
@@ -348,7 +352,9 @@ void ClientCore::Finish(Running* call, AttemptsResult result, Time now) {
 void ClientCore::Cancel(uint64_t call, Time now) {
   const auto found = calls_.find(call);
   if (found == calls_.end()) return;
-  if (found->second.stage == Stage::kAwaitsClientId) {
+  if (await_route_.erase(call) > 0) {
+    Finish(&found->second, {.cancelled = true, .problems = {{routing_->router().home()}}}, now);
+  } else if (found->second.stage == Stage::kAwaitsClientId) {
     FinishWithoutClientId(&found->second, now, /*cancelled=*/true);
   } else {
     EndAttempts(&found->second, now, /*cancelled=*/true);
@@ -369,6 +375,9 @@ void ClientCore::FinishWithoutClientId(Running* call, Time now, bool cancelled) 
 }
 
 void ClientCore::OnTime(Time now) {
+  if (routing_ != nullptr) routing_->OnTime(now, &output_);
+  ContinueRouted(now);
+  ContinueWrites(now);
   while (!schedule_.empty() && schedule_.begin()->first <= now) {
     Running& call = calls_.at(schedule_.begin()->second);
     if (call.stage == Stage::kAwaitsClientId) {
@@ -381,7 +390,8 @@ void ClientCore::OnTime(Time now) {
 }
 
 Time ClientCore::NextTime() const {
-  return schedule_.empty() ? Time::Never() : schedule_.begin()->first;
+  return std::min(schedule_.empty() ? Time::Never() : schedule_.begin()->first,
+                  routing_ == nullptr ? Time::Never() : routing_->NextTime());
 }
 
 std::vector<size_t> ClientCore::AwaitedBy(uint64_t call) const {
@@ -393,22 +403,27 @@ std::vector<size_t> ClientCore::AwaitedBy(uint64_t call) const {
 // --- Events ---
 
 void ClientCore::Handle(const Event& event, Time now) {
-  std::visit([this, now](const auto& one) { On(one, now); }, event);
+  const auto of_link = [this, now](const auto& one) {
+    IsProbeLink(one.endpoint) ? routing_->On(one, now, &output_) : On(one, now);
+  };
+  std::visit(Overloaded{[this, now](const Found& found) { On(found, now); }, of_link}, event);
+  ContinueRouted(now);
   ContinueWrites(now);
 }
 
 void ClientCore::On(const Connected& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
-  TM_ASSERT(endpoint.state == Endpoint::State::kConnecting);
-  endpoint.state = Endpoint::State::kConnected;
+  TM_ASSERT(endpoint.state == LinkState::kConnecting);
+  endpoint.state = LinkState::kConnected;
   TM_ASSERT(!endpoint.knows_level);  // so no request fails here
   for (const uint64_t number : endpoint.requests) Send(number, now);
+  if (routing_ != nullptr) routing_->OnLookedUp(now);
 }
 
 void ClientCore::On(const Disconnected& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
-  TM_ASSERT(endpoint.state != Endpoint::State::kDisconnected);
-  endpoint.state = Endpoint::State::kDisconnected;
+  TM_ASSERT(endpoint.state != LinkState::kDisconnected);
+  endpoint.state = LinkState::kDisconnected;
   endpoint.knows_level.reset();
   endpoint.held.clear();
   endpoint.asks_level = 0;
@@ -426,17 +441,18 @@ void ClientCore::On(const Disconnected& event, Time now) {
     Running& call = calls_.at(request.call);
     std::erase(call.requests, number);
     const auto kind = request.sent ? Problem::Kind::kDisconnected : not_sent;
+    NoteFailure(&call, event.endpoint, now);
     call.attempts->OnFailure({event.endpoint, kind, detail}, now);
     Advance(&call, now);
   }
+  if (routing_ != nullptr) routing_->OnLookedUp(now);
 }
 
 void ClientCore::On(const LineReceived& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
-  if (endpoint.state != Endpoint::State::kConnected) return;
+  if (endpoint.state != LinkState::kConnected) return;
   const std::optional<std::string> shorter = WithoutOperations(event.line);
-  std::optional<json::Json> body =
-      TakeBody(json::ParseJson(shorter ? *shorter : event.line, json::kNestedLimits));
+  std::optional<json::Json> body = BodyOfMessage(shorter ? *shorter : event.line);
   if (!body) return DisconnectStranger(event);
   const std::optional<uint64_t> number = UintOf(*body, "in_reply_to");
   if (!number) {
@@ -459,6 +475,12 @@ void ClientCore::On(const LineReceived& event, Time now) {
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);
   Running& call = calls_.at(request.call);
   std::erase(call.requests, *number);
+  call.answered = *number;
+  if (IsFailureOfNode(reply.typed)) {
+    NoteFailure(&call, event.endpoint, now);
+  } else if (call.call.plan.is_routed && call.call.is_token_read && !judges) {
+    routing_->OnRead(reply, request.asked_at, now);
+  }
   call.attempts->OnReply(std::move(reply), now);
   Advance(&call, now);
 }
@@ -489,8 +511,9 @@ void ClientCore::On(const Found& event, Time now) {
   TM_ASSERT(event.endpoint <= endpoints_.size());
   if (event.endpoint < endpoints_.size()) return;
   AddEndpoint();
+  if (routing_ != nullptr) routing_->AddEndpoint(now, &output_);
   for (auto& [number, call] : calls_) {
-    if (!call.call.plan.then_all) continue;
+    if (!call.call.plan.then_all || call.stage == Stage::kAwaitsRoute) continue;
     call.call.plan.endpoints.push_back(event.endpoint);
     if (call.stage == Stage::kAwaitsClientId) continue;
     call.attempts->Add(event.endpoint, now);
@@ -503,7 +526,7 @@ void ClientCore::DisconnectStranger(const LineReceived& event) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   endpoint.complaint = Concat("it does not speak Tidemark's protocol: it sent \"",
                               OneLine(event.line.substr(0, kShown)), "\"");
-  endpoint.state = Endpoint::State::kDisconnecting;
+  endpoint.state = LinkState::kDisconnecting;
   output_.to_disconnect.push_back(event.endpoint);
 }
 

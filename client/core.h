@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -27,7 +28,18 @@
 
 namespace tidemark::client {
 
+class Routing;
+
 // --- Events. Endpoints are numbered from 0. ---
+
+// Probes have a connection of their own, so that they do not measure the client's own queue. In
+// events and in ClientCore::Output, its number stands in place of the endpoint's.
+inline constexpr size_t kFirstProbeLink = size_t{1} << 30;
+inline size_t ProbeLinkOf(size_t endpoint) { return kFirstProbeLink + endpoint; }
+inline bool IsProbeLink(size_t link) { return link >= kFirstProbeLink; }
+inline size_t EndpointOf(size_t link) { return link % kFirstProbeLink; }
+
+enum class LinkState { kDisconnected, kConnecting, kConnected, kDisconnecting };
 
 struct Connected {
   size_t endpoint = 0;
@@ -82,6 +94,9 @@ struct Call {
   // The operations that a txn_ok repeats may be left out, which saves parsing them.
   bool ignores_operations = false;
   bool only_releases = false;  // see ReleaseCall
+  // It is a read that a node serves by itself if it has what the session needs.
+  bool is_token_read = false;
+  bool awaits_history = false;  // the plan's timeout is also its history_timeout
 };
 struct CallResult {
   uint64_t call = 0;
@@ -119,10 +134,17 @@ class ClientCore {
   };
 
   // With `accepts_restored`, sessions go on in a cluster that was restored from a backup of theirs.
-  explicit ClientCore(size_t endpoints, bool accepts_restored = false)
-      : accepts_restored_(accepts_restored), endpoints_(endpoints) {}
+  explicit ClientCore(size_t endpoints, bool accepts_restored = false);
+  ~ClientCore();
 
-  // There is one more endpoint from now on, with the next number.
+  // Allows plans that are routed. `seed` must differ from process to process.
+  void UseRouting(Client::Route route, uint64_t seed);
+  // Null without UseRouting.
+  const Routing* routing() const { return routing_.get(); }
+  Routing* routing() { return routing_.get(); }
+
+  // There is one more endpoint from now on, with the next number. With routing, only a Found event
+  // may add one.
   void AddEndpoint() { endpoints_.emplace_back(); }
   // Returns the number of the call, which its result will have.
   uint64_t Start(Call call, Time now);
@@ -146,6 +168,7 @@ class ClientCore {
 
  private:
   enum class Stage {
+    kAwaitsRoute,     // the first probes are under way
     kJudges,          // the session has several tokens, and a request takes one
     kAwaitsClientId,  // another call is getting one
     kGetsClientId,
@@ -164,16 +187,18 @@ class ClientCore {
     bool has_new_client_id = false;  // the first client id had been forgotten
     std::vector<uint64_t> requests = {};
     Time due = {};
+    uint64_t answered = 0;     // the request whose reply came last
+    bool has_failure = false;  // the router has been told of one
   };
   struct Request {
     uint64_t call = 0;
     size_t endpoint = 0;
+    Time asked_at;
     bool sent = false;
     std::optional<WriteId> unsettled = {};  // its call has ended
   };
   struct Endpoint {
-    enum class State { kDisconnected, kConnecting, kConnected, kDisconnecting };
-    State state = State::kDisconnected;
+    LinkState state = LinkState::kDisconnected;
     std::set<uint64_t> requests = {};  // not answered; not sent before there is a connection
     std::string complaint = {};        // what it said that answers no request
     // On this connection; the next one may lead to another release.
@@ -189,6 +214,13 @@ class ClientCore {
     std::set<uint64_t> requests;  // may still be answered
   };
 
+  void Route(Running* call, Time now);
+  void ContinueRouted(Time now);
+  void NoteFailure(Running* call, size_t endpoint, Time now);
+  void NoteEnd(Running* call, const AttemptsResult& result, Time now);
+
+  void Launch(Running* call, Time now);
+  void Connect(size_t endpoint);
   void Judge(Running* call, Time now);
   void TakeJudgement(Running* call, AttemptsResult result, Time now);
   void Begin(Running* call, Time now);
@@ -222,6 +254,8 @@ class ClientCore {
 
   bool accepts_restored_;
   std::vector<Endpoint> endpoints_;
+  std::unique_ptr<Routing> routing_;
+  std::set<uint64_t> await_route_;
   Writer writer_;
   std::map<uint64_t, Running> calls_;
   std::set<std::pair<Time, uint64_t>> schedule_;

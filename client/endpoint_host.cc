@@ -51,34 +51,41 @@ Host::~Host() = default;
 size_t Host::AddEndpoint() {
   const size_t endpoint = context_->hosts.size();
   context_->hosts.push_back(this);
-  ways_[endpoint].link = std::make_unique<EndpointLink>(
-      context_->io, address_, context_->tls, context_->options,
-      EndpointLink::Callbacks{
-          .on_connected = [this, endpoint] { context_->on_event(Connected{endpoint}); },
-          .on_disconnected =
-              [this, endpoint](const std::string& detail, bool denied) {
-                context_->on_event(Disconnected{endpoint, detail, denied});
-              },
-          .on_line =
-              [this, endpoint](std::string_view line) {
-                has_served_ = has_served_ || Serves(line);
-                context_->on_event(LineReceived{endpoint, std::string(line)});
-              }});
+  addresses_[endpoint] = {};
+  AddLink(endpoint);
+  AddLink(ProbeLinkOf(endpoint));
   return endpoint;
 }
 
-void Host::Connect(size_t endpoint) {
-  const uint64_t connect = ways_.at(endpoint).waits = ++connects_;
-  context_->io.loop->RunAfter(kLookupTimeout, [this, endpoint, connect] {
-    const Way& way = ways_.at(endpoint);
-    if (way.waits == connect && !way.addresses.empty()) Dial(endpoint, "");
+void Host::AddLink(size_t link) {
+  links_[link] = std::make_unique<EndpointLink>(
+      context_->io, address_, context_->tls, context_->options,
+      EndpointLink::Callbacks{.on_connected = [this, link] { context_->on_event(Connected{link}); },
+                              .on_disconnected =
+                                  [this, link](const std::string& detail, bool denied) {
+                                    context_->on_event(Disconnected{link, detail, denied});
+                                  },
+                              .on_line =
+                                  [this, link](std::string_view line) {
+                                    has_served_ =
+                                        has_served_ || (!IsProbeLink(link) && Serves(line));
+                                    context_->on_event(LineReceived{link, std::string(line)});
+                                  }});
+}
+
+void Host::Connect(size_t link) {
+  const uint64_t connect = waiting_[link] = ++connects_;
+  context_->io.loop->RunAfter(kLookupTimeout, [this, link, connect] {
+    const auto waits = waiting_.find(link);
+    if (waits == waiting_.end() || waits->second != connect) return;
+    if (!addresses_.at(EndpointOf(link)).empty()) Dial(link, "");
   });
   LookUp();
 }
 
-void Host::Send(size_t endpoint, const std::string& body) {
-  ways_.at(endpoint).link->Send(body);
-  if (std::exchange(watches_, true)) return;
+void Host::Send(size_t link, const std::string& body) {
+  links_.at(link)->Send(body);
+  if (IsProbeLink(link) || std::exchange(watches_, true)) return;
   has_served_ = false;
   context_->io.loop->RunAfter(kDoubtAfter, [this] {
     watches_ = false;
@@ -95,43 +102,42 @@ void Host::LookUp() {
     if (absl::IsNotFound(found.status())) Assign({});
     const std::string problem = found.ok() ? Concat(address_.host, " no longer has this address")
                                            : std::string(found.status().message());
-    for (const auto& [endpoint, way] : ways_) {
-      if (way.waits != 0) Dial(endpoint, problem);
-    }
+    while (!waiting_.empty()) Dial(waiting_.begin()->first, problem);
   });
 }
 
-// An endpoint keeps its address as long as the name has it, or a connection leads there. Endpoints
-// that have lost theirs get the new ones, so their number does not grow with each change.
+// An endpoint keeps its address as long as the name has it, or a connection for calls leads there.
+// Endpoints that have lost theirs get the new ones, so their number does not grow with each change.
 void Host::Assign(std::vector<Addresses> nodes) {
   const bool several = nodes.size() > 1;
   std::vector<size_t> unused;
-  for (auto& [endpoint, way] : ways_) {
-    const auto same = std::ranges::find_if(nodes, [&own = way.addresses](const Addresses& node) {
+  for (auto& [endpoint, addresses] : addresses_) {
+    const auto same = std::ranges::find_if(nodes, [&own = addresses](const Addresses& node) {
       return !own.empty() && std::find(node.begin(), node.end(), own.front()) != node.end();
     });
     if (same != nodes.end()) {
-      way.addresses = std::move(*same);
+      addresses = std::move(*same);
       nodes.erase(same);
-    } else if (way.link->is_idle()) {
-      way.addresses.clear();
+    } else if (links_.at(endpoint)->is_idle()) {
+      addresses.clear();
+      Disconnect(ProbeLinkOf(endpoint));
       // One that a call is waiting for comes first.
-      unused.insert(way.waits != 0 ? unused.begin() : unused.end(), endpoint);
+      unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
     }
   }
   for (size_t i = 0; i < nodes.size(); ++i) {
     const size_t endpoint = i < unused.size() ? unused[i] : AddEndpoint();
-    ways_.at(endpoint).addresses = nodes[i];
-    if (!several && ways_.size() == 1) continue;
+    addresses_.at(endpoint) = nodes[i];
+    if (!several && addresses_.size() == 1) continue;
     context_->on_event(Found{endpoint, Concat(address_.host, "/", nodes[i].front().ToString())});
   }
 }
 
-void Host::Dial(size_t endpoint, const std::string& problem) {
-  Way& way = ways_.at(endpoint);
-  way.waits = 0;
-  if (way.addresses.empty()) return context_->on_event(Disconnected{endpoint, problem});
-  way.link->ConnectTo(way.addresses);
+void Host::Dial(size_t link, const std::string& problem) {
+  waiting_.erase(link);
+  const Addresses& addresses = addresses_.at(EndpointOf(link));
+  if (addresses.empty()) return context_->on_event(Disconnected{link, problem});
+  links_.at(link)->ConnectTo(addresses);
 }
 
 }  // namespace tidemark::client

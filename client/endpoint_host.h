@@ -37,27 +37,27 @@ class Host {
   Host(HostContext* context, net::Address address);
   ~Host();
 
-  // These require one of its endpoints. Connect looks the name up again.
-  void Connect(size_t endpoint);
-  void Disconnect(size_t endpoint) { ways_.at(endpoint).link->Disconnect(); }
-  void Send(size_t endpoint, const std::string& body);
+  // These require one of its endpoints, or its ProbeLinkOf. Connect looks the name up again.
+  void Connect(size_t link);
+  void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
+  void Send(size_t link, const std::string& body);
 
  private:
   using Addresses = std::vector<net::Endpoint>;
-  struct Way {
-    std::unique_ptr<EndpointLink> link;
-    Addresses addresses = {};  // are tried in turn; empty if the name has none for this endpoint
-    uint64_t waits = 0;        // the number of the Connect that awaits the look-up; 0 if none does
-  };
 
   size_t AddEndpoint();
+  void AddLink(size_t link);
   void LookUp();
   void Assign(std::vector<Addresses> nodes);
-  void Dial(size_t endpoint, const std::string& problem);
+  void Dial(size_t link, const std::string& problem);
 
   HostContext* const context_;
   const net::Address address_;
-  std::map<size_t, Way> ways_;  // by endpoint
+  // By endpoint. They are tried in turn, and are empty if the name has none for this endpoint.
+  std::map<size_t, Addresses> addresses_;
+  std::map<size_t, std::unique_ptr<EndpointLink>> links_;
+  std::map<size_t, uint64_t>
+      waiting_;  // by link: the number of the Connect that awaits the look-up
   uint64_t connects_ = 0;
   bool looks_up_ = false;
   bool watches_ = false;  // whether any endpoint serves a request

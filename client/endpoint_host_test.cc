@@ -119,5 +119,15 @@ TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsButNotIfTheNameIsGone) 
   EXPECT_EQ(Told(2), (Lines{"0: ", "0: no such name"}));
 }
 
+TEST_F(HostTest, TheLinkOfProbesFollowsItsEndpointToAnotherAddress) {
+  const size_t probes = ProbeLinkOf(0);
+  host_->Connect(probes);
+  Answer(std::vector{At(1)});
+  EXPECT_EQ(Told(1), Lines{Concat(probes, " connected")});
+  host_->Connect(0);
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(2), (Lines{Concat(probes, ": "), "0 connected"}));
+}
+
 }  // namespace
 }  // namespace tidemark::client

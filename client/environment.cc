@@ -13,6 +13,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/address.h"
+#include "common/text/one_line.h"
 #include "common/text/shell_word.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
@@ -106,6 +107,19 @@ absl::StatusOr<Options> OptionsFromEnvironment() {
         "encrypted");
   }
   return options;
+}
+
+absl::StatusOr<Client::Route> RouteFromEnvironment() {
+  const std::string route = VariableOrEmpty("TIDEMARK_ROUTE");
+  if (route.empty()) return Client::Route::kOrdered;
+  return ParseRoute("TIDEMARK_ROUTE", route);
+}
+
+absl::StatusOr<Client::Route> ParseRoute(std::string_view source, const std::string& value) {
+  if (value == "ordered") return Client::Route::kOrdered;
+  if (value == "nearest") return Client::Route::kNearest;
+  return absl::InvalidArgumentError(
+      Concat(source, " must be ordered or nearest, not \"", OneLine(value, 100), "\""));
 }
 
 }  // namespace tidemark::client

@@ -3,6 +3,7 @@
 #define TIDEMARK_CLIENT_ENVIRONMENT_H_
 
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
@@ -22,6 +23,10 @@ bool RereadAccessToken(const std::string& path, std::string* token);
 std::string TokenFileFromEnvironment();
 // Reads the variables that stand for the flags of the command line.
 absl::StatusOr<Options> OptionsFromEnvironment();
+absl::StatusOr<Client::Route> RouteFromEnvironment();
+
+// `source` is the flag or the variable that has this value.
+absl::StatusOr<Client::Route> ParseRoute(std::string_view source, const std::string& value);
 
 }  // namespace tidemark::client
 

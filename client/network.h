@@ -33,15 +33,15 @@ class Network {
   // Adds an endpoint with this address, which leads to a Found event.
   void Add(net::Address address);
   // Leads to a Connected or a Disconnected event. REQUIRES: the last one has led to the latter.
-  void Connect(size_t endpoint) { context_.hosts.at(endpoint)->Connect(endpoint); }
+  // `link` is an endpoint, or its ProbeLinkOf.
+  void Connect(size_t link) { HostOf(link).Connect(link); }
   // Work as those of EndpointLink.
-  void Disconnect(size_t endpoint) { context_.hosts.at(endpoint)->Disconnect(endpoint); }
-  void Send(size_t endpoint, const std::string& body) {
-    context_.hosts.at(endpoint)->Send(endpoint, body);
-  }
+  void Disconnect(size_t link) { HostOf(link).Disconnect(link); }
+  void Send(size_t link, const std::string& body) { HostOf(link).Send(link, body); }
 
  private:
   explicit Network(std::unique_ptr<net::Tls> tls) : tls_(std::move(tls)) {}
+  Host& HostOf(size_t link) { return *context_.hosts.at(EndpointOf(link)); }
 
   const std::unique_ptr<net::Tls> tls_;  // may be null
   HostContext context_;

@@ -1,8 +1,10 @@
 #include "client/reply.h"
 
+#include <utility>
 #include <variant>
 
 #include "common/base/overloaded.h"
+#include "common/json/nested_limits.h"
 
 namespace tidemark::client {
 namespace {
@@ -17,6 +19,15 @@ Certainty DecidedUnless(bool is_of_one_node) {
 }
 
 }  // namespace
+
+std::optional<json::Json> BodyOfMessage(std::string_view line) {
+  absl::StatusOr<json::Json> message = json::ParseJson(line, json::kNestedLimits);
+  if (!message.ok() || !message->is_object()) return std::nullopt;
+  for (auto& [name, value] : message->mutable_members()) {
+    if (name == "body") return std::move(value);
+  }
+  return std::nullopt;
+}
 
 std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member) {
   const json::Json* value = body.Find(member);
@@ -94,6 +105,12 @@ bool IsLackOfOneNode(const protocol::Reply& reply) {
   const protocol::Error* const error = ErrorIn(reply);
   return error != nullptr &&
          (error->reason == Reason::kCompacted || error->reason == Reason::kBehind);
+}
+
+bool IsFailureOfNode(const protocol::Reply& reply) {
+  const Certainty certainty = CertaintyOf(reply);
+  return (certainty == Certainty::kNoEffect || certainty == Certainty::kUnknown) &&
+         !IsLackOfOneNode(reply);
 }
 
 bool IsForgotten(const protocol::Reply& reply) {

@@ -12,6 +12,8 @@
 
 namespace tidemark::client {
 
+// Returns nullopt if the line is no message with a body.
+std::optional<json::Json> BodyOfMessage(std::string_view line);
 // For messages that may be no reply to a call. A member of the wrong type counts as absent.
 std::optional<uint64_t> UintOf(const json::Json& body, std::string_view member);
 std::string StringOf(const json::Json& body, std::string_view member);
@@ -42,6 +44,8 @@ enum class Certainty {
 Certainty CertaintyOf(const protocol::Reply& reply);
 // Returns true if this node lacks what a read needs, while another one may have it.
 bool IsLackOfOneNode(const protocol::Reply& reply);
+// Returns true if this node cannot serve now, so that the next call had better go to another one.
+bool IsFailureOfNode(const protocol::Reply& reply);
 // Returns true if the cluster has forgotten the outcome: no node can tell what became of the write.
 bool IsForgotten(const protocol::Reply& reply);
 

@@ -49,6 +49,11 @@ std::string TextOrNone(const std::optional<Key>& key) {
 
 bool IsBounded(const auto& read) { return read.max_staleness > std::chrono::milliseconds(0); }
 
+bool IsTokenRead(const auto& read) {
+  return read.prefer_follower && read.max_staleness != std::chrono::milliseconds(0) &&
+         read.if_behind != IfBehind::kRedirect;
+}
+
 uint32_t StoreLevelIf(bool needed) { return needed ? kStoreLevel : 0; }
 
 uint32_t LevelOf(const Write& write) { return StoreLevelIf(write.if_index || write.ttl); }
@@ -220,7 +225,8 @@ Call CallOf(const ReadRequest& request, SessionState* session) {
           .session = session,
           .shows_token = !IsByIndexAlone(request),
           .level = LevelFor(request),
-          .is_bounded = ryw != nullptr && IsBounded(*ryw)};
+          .is_bounded = ryw != nullptr && IsBounded(*ryw),
+          .is_token_read = ryw != nullptr && IsTokenRead(*ryw)};
 }
 
 Call CallOf(const BatchRead& request, SessionState* session) {
@@ -238,7 +244,8 @@ Call CallOf(const BatchRead& request, SessionState* session) {
   return {.body = protocol::RequestText(std::move(batch)),
           .session = session,
           .level = kBatchLevel,
-          .is_bounded = IsBounded(request)};
+          .is_bounded = IsBounded(request),
+          .is_token_read = IsTokenRead(request)};
 }
 
 Call CallOf(const Scan& request, SessionState* session) {

@@ -39,6 +39,17 @@ constexpr char kFooter[] =
     "kept, 8 the system refuses memory or file descriptors. After several commands, it\n"
     "is the highest of their statuses. `help lock` and `help backup` explain further ones.";
 
+[[noreturn]] void Refuse(const std::string& why) {
+  throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
+}
+
+client::Client::Route RouteIn(const std::string& text) {
+  const absl::StatusOr<client::Client::Route> route =
+      client::ParseRoute("--route (TIDEMARK_ROUTE)", text);
+  if (!route.ok()) Refuse(MessageOf(route.status()));
+  return *route;
+}
+
 void DescribeConnection(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";
   app->add_option(
@@ -48,6 +59,13 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->allow_extra_args(false)  // a command may follow
       ->type_name("HOST:PORT,…")
       ->envname("TIDEMARK_CONNECT")
+      ->group(group);
+  app->add_option_function<std::string>(
+         "--route", [flags](const std::string& text) { flags->route = RouteIn(text); },
+         "Which of these addresses to use: the first one that works, or one of those that are "
+         "ready and answer fastest [ordered]")
+      ->type_name("ordered|nearest")
+      ->envname("TIDEMARK_ROUTE")
       ->group(group);
   app->add_option("--ca", flags->ca,
                   "Use TLS, and accept only nodes whose certificates this CA has signed")
@@ -103,10 +121,6 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
   app->add_flag("--replayable", flags->replayable,
                 "Give the nodes virtual time, so that the commands `record` and `diagram` work")
       ->group(group);
-}
-
-[[noreturn]] void Refuse(const std::string& why) {
-  throw CLI::ValidationError(why, CLI::ExitCodes::ValidationError);
 }
 
 std::chrono::milliseconds MaxAgeIn(const std::string& text) {

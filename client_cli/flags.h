@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "client/client.h"
+
 namespace tidemark::cli {
 
 // Of a new cluster on this machine.
@@ -18,6 +20,7 @@ struct Flags {
   // A cluster that runs already.
   std::vector<std::string> connect;  // empty: start one on this machine
   bool connects_by_default = false;  // the user has named no cluster for a single command
+  client::Client::Route route = client::Client::Route::kOrdered;
   std::string ca;
   std::string cert;
   std::string key;

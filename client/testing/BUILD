@@ -33,3 +33,11 @@ cc_binary(
     visibility = ["//clients:__pkg__"],
     deps = ["//client"],
 )
+
+cc_binary(
+    name = "router_user",
+    testonly = True,
+    srcs = ["router_user.cc"],
+    visibility = ["//clients:__pkg__"],
+    deps = ["//client:core"],
+)

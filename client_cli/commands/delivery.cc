@@ -66,13 +66,14 @@ Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* repo
     : caller_(caller), session_(session), reporter_(reporter), words_(*words), timeout_(timeout) {}
 
 ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
-                             std::vector<size_t> endpoints) {
+                             std::vector<size_t> endpoints, bool is_routed) {
   since_ = caller_->Now();
   reads_ = Reads(write);
   if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
   client::Call call = client::CallOf(write, session_);
   call.plan = caller_->PlanFor(endpoints, timeout_);
   call.plan.then_all = true;
+  call.plan.is_routed = is_routed;
   const client::CallResult result = caller_->Run(std::move(call));
   has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
   if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);

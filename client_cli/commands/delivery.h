@@ -43,8 +43,9 @@ class Delivery {
 
   // Sends `write` to `endpoints`, in this order, and reports its outcome to the reporter. `line` is
   // what the user typed. Returns kOk if the write took effect, and what it has read is known.
+  // `is_routed`: see client::AttemptsPlan.
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
-                     std::vector<size_t> endpoints);
+                     std::vector<size_t> endpoints, bool is_routed = false);
 
   // Plain nodes have no `open`, so they cannot recognise a write that is sent twice.
   bool has_plain_nodes() const { return has_plain_nodes_; }

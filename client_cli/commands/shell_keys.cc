@@ -312,6 +312,7 @@ client::AttemptsResult Shell::Poll(const client::Changes& request, std::optional
                               EndpointsFrom(answered.value_or(in_use_)), options_.timeout);
   call.plan.attempt_timeout = kSilence;
   call.plan.repeat = answered.has_value();
+  call.awaits_history = options_.mode == Mode::kRemote;  // local nodes do not return by themselves
   return caller_->Run(std::move(call)).attempts;
 }
 

@@ -151,7 +151,7 @@ LockExit ConnectAndRun(const Flags& flags, const LockAndRun& command, const Prin
     return {CannotStart(MessageOf(begun), kUsage)};
   }
   const std::optional<client::Seen> before = state.seen();
-  client::Client client(*options, flags.token_file);
+  client::Client client(*options, flags.token_file, flags.route);
   // Clients that the command starts with the same file then see what earlier holders have written.
   const auto keep_session = [&](const std::string& token) {
     const absl::StatusOr<client::Seen> seen = client::ParseToken(token);

@@ -665,6 +665,7 @@ TEST(ClientCli, WrongUseIsExplained) {
     return RunningClient(arguments).Finish();
   };
   EXPECT_THAT(refused("--nodes 1 get x"), HasSubstr("a single command needs --data-dir"));
+  EXPECT_THAT(refused("--connect a --route near get x"), HasSubstr("must be ordered or nearest"));
   EXPECT_THAT(refused("--connect a --bogus get x"), HasSubstr("unknown flag --bogus"));
   EXPECT_THAT(refused("--token-file x"), HasSubstr("--token-file needs --connect"));
   for (const char* flag : {"--cert", "--key"}) {

@@ -1,0 +1,85 @@
+// A client's router, with the probes that inform it. Only calls start probes, so an idle client
+// sends nothing. Does no I/O and has no clock.
+#ifndef TIDEMARK_CLIENT_ROUTING_H_
+#define TIDEMARK_CLIENT_ROUTING_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/core.h"
+#include "client/router.h"
+#include "common/base/random.h"
+#include "common/base/time.h"
+#include "protocol/requests.h"
+
+namespace tidemark::client {
+
+// Functions with `out` add to it what is to be done on the links of probes.
+class Routing {
+ public:
+  Routing(size_t endpoints, Client::Route route, uint64_t seed);
+  ~Routing();
+  Routing(const Routing&) = delete;
+  Routing& operator=(const Routing&) = delete;
+
+  Router& router() { return router_; }
+  const Router& router() const { return router_; }
+  bool wants_nearest() const { return wants_nearest_; }
+  // Returns the name of the node that has answered the endpoint's probe; empty if none has.
+  const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
+  // Whether calls have to wait before they take their endpoints.
+  bool holds_calls() const { return awaits_lookup_ || !router_.is_settled(); }
+  // Whether they wait for the look-up of the only host, which may have several addresses.
+  bool awaits_lookup() const { return awaits_lookup_; }
+
+  void AddEndpoint(Time now, ClientCore::Output* out);
+  // A call with this timeout begins.
+  void OnCall(Duration timeout, Time now, ClientCore::Output* out);
+  // A connection for calls was made or has failed, so its host has been looked up.
+  void OnLookedUp(Time now);
+  // A token read that was sent at this time has been answered.
+  void OnRead(const Reply& reply, Time sent_at, Time now);
+
+  // REQUIRE: the event is about the link of a probe.
+  void On(const Connected& event, Time now, ClientCore::Output* out);
+  void On(const Disconnected& event, Time now, ClientCore::Output* out);
+  void On(const LineReceived& event, Time now, ClientCore::Output* out);
+  // Must be called at NextTime().
+  void OnTime(Time now, ClientCore::Output* out);
+  Time NextTime() const;
+
+ private:
+  // A probe has two requests. `status` is timed, because every node answers it by itself and at
+  // once. The bounded read that follows tells whether the node is ready, but it may wait for the
+  // leader, and a replica with a prefix forwards it.
+  struct Probe {
+    enum class Step { kIdle, kConnects, kAsksStatus, kReads };
+    Step step = Step::kIdle;
+    LinkState link = LinkState::kDisconnected;
+    Time since;  // of the step
+    std::optional<Duration> round_trip;
+    std::string node;
+  };
+
+  void StartProbes(Time now, ClientCore::Output* out);
+  void Send(size_t endpoint, Probe::Step step, const std::string& members, Time now,
+            ClientCore::Output* out);
+  void TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now, ClientCore::Output* out);
+  void Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out);
+  void SettleIfDue(Time now);
+
+  const bool wants_nearest_;
+  Random random_;
+  Router router_;
+  std::vector<Probe> probes_;  // by endpoint
+  bool awaits_lookup_;
+  bool has_found_ready_ = false;
+  Time settle_at_ = Time::Never();  // only while a call is held
+};
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_ROUTING_H_
