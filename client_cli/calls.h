@@ -34,6 +34,7 @@ class Calls final : public Background {
   std::vector<client::LateReply> TakeLateReplies() { return std::exchange(late_replies_, {}); }
   NodeLinks* nodes() { return nodes_; }
   const client::ClientCore& core() const { return core_; }
+  client::ClientCore& core() { return core_; }
 
   Time Now() const override { return nodes_->Now(); }
   void AddTo(std::vector<pollfd>* fds) const override { nodes_->AddTo(fds); }

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <random>
 #include <utility>
 #include <vector>
 
+#include "client/routing.h"
 #include "client/token.h"
 #include "client_cli/terminal/libedit.h"
 #include "client_cli/terminal/plain_prompt.h"
@@ -65,7 +67,9 @@ Conversation::Conversation(const Flags& flags, NodeLinks* nodes, size_t count, S
       session_file_(flags.session_file),
       calls_(nodes, count),
       pump_(&calls_, signals, /*interrupt_ends=*/!interactive_),
-      caller_(&calls_, &pump_) {}
+      caller_(&calls_, &pump_) {
+  if (nodes->is_remote()) calls_.core().UseRouting(flags.route, std::random_device()());
+}
 
 int Conversation::Run(ClusterControl* cluster, Duration timeout,
                       std::optional<Duration> request_timeout, bool resumed) {
@@ -73,6 +77,10 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
     return CannotStart(MessageOf(begun), kUsage);
   }
   if (!flags_.session.empty()) KeepSession();
+  if (client::Routing* const routing = calls_.core().routing()) {
+    // These have not told their names, and the first command is not to wait for them again.
+    for (size_t i = 0; i < cluster->first(); ++i) routing->router().Failed(i, calls_.Now());
+  }
   ShellOptions options;
   options.format = FormatOfResults();
   options.raw = flags_.raw;

@@ -51,6 +51,9 @@ class WaitingCaller final : public Caller {
   // Like Await, but the call times out at `limit`, and is not reported as slow.
   client::CallResult AwaitUntil(uint64_t call, const Limit& limit);
 
+  // Null for a cluster on this machine.
+  const client::Routing* routing() const { return calls_->core().routing(); }
+
   // Ends a call now. It must still be awaited.
   void Cancel(uint64_t call) { calls_->Cancel(call); }
   // Lets the calls go on until `fd` is readable. Returns false if the user interrupts before.

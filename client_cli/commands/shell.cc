@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "client/routing.h"
 #include "client_cli/commands/help.h"
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
@@ -188,6 +189,12 @@ void Shell::PrintSession(std::string_view first, Printer::Members more) {
   if (out_.format() == OutputFormat::kBare) return out_.PrintLine(token);
   std::string text =
       Concat(first, RenderSession(seen, index), "\nlast_write_index ", index, ", using ", in_use());
+  const client::Router::Reason reason =
+      IsRouted() ? caller_->routing()->router().reason() : client::Router::Reason::kFirst;
+  if (reason != client::Router::Reason::kFirst) {
+    ConcatTo(&text, " (", client::NameOf(reason), ")");
+    more.push_back(TextMember("reason", std::string(client::NameOf(reason))));
+  }
   const std::string partition = cluster_->partition();
   if (!partition.empty()) ConcatTo(&text, ", partition ", partition);
   Printer::Members own = {TypeMember("session_ok"),
@@ -209,7 +216,6 @@ void Shell::Do(const Use& use) {
   }
   in_use_ = *endpoint;
   chosen_ = true;
-  deputy_.reset();
   out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
 }
 
@@ -230,12 +236,25 @@ std::vector<size_t> Shell::EndpointsFrom(size_t endpoint) const {
   return endpoints;
 }
 
-// Otherwise each command of a script would wait for the same silent endpoint.
-void Shell::NoteWhoAnswered(size_t endpoint, int64_t took_ms) {
-  if (options_.mode != Mode::kRemote || options_.has_prompt || chosen_) return;
-  const int64_t share_ms = options_.timeout.ToMillis() / static_cast<int64_t>(nodes().size());
-  constexpr int64_t kToConnectMs = 1'000;
-  if (took_ms >= std::min(share_ms - 1, kToConnectMs)) deputy_ = endpoint;
+// A prompt stays at its node, so that a user can examine that one, unless the user wants the
+// nearest.
+bool Shell::IsRouted() const {
+  const client::Routing* const routing = caller_->routing();
+  return routing != nullptr && !chosen_ && (!options_.has_prompt || routing->wants_nearest());
+}
+
+size_t Shell::InUse() const { return IsRouted() ? caller_->routing()->router().home() : in_use_; }
+
+std::string Shell::FollowRouter() {
+  const client::Routing* const routing = caller_->routing();
+  if (!IsRouted() || !routing->wants_nearest()) return "";
+  for (size_t i = 0; i < nodes().size(); ++i) {
+    if (!routing->NodeAt(i).empty()) cluster_->SetName(i, routing->NodeAt(i));
+  }
+  const client::Router::Reason reason = routing->router().reason();
+  const bool has_moved = std::exchange(told_home_, InUse()) != InUse();
+  if (!has_moved || reason == client::Router::Reason::kNearest) return "";
+  return Concat("now using ", in_use(), " (", client::NameOf(reason), ")");
 }
 
 std::optional<size_t> Shell::AnotherThatRuns(size_t endpoint) const {
@@ -248,7 +267,7 @@ std::optional<size_t> Shell::AnotherThatRuns(size_t endpoint) const {
 std::string Shell::WhatToDo() const {
   std::string text;
   if (!cluster_->Runs(in_use())) ConcatTo(&text, "; `restart ", in_use(), "` brings it back");
-  const std::optional<size_t> other = AnotherThatRuns(in_use_);
+  const std::optional<size_t> other = AnotherThatRuns(InUse());
   if (other && !options_.one_command) {
     ConcatTo(&text, text.empty() ? "; " : ", ", "`use ", nodes()[*other],
              "` continues with another node");
@@ -274,6 +293,7 @@ std::vector<std::string> Shell::TakeNodeEvents() {
     news.push_back(delivery_.Describe(late));
   }
   for (const std::string& text : cluster_->TakeNodeEvents()) news.push_back(text + MoveOn());
+  if (std::string move = FollowRouter(); !move.empty()) news.push_back(std::move(move));
   return news;
 }
 

@@ -227,13 +227,18 @@ class Shell final : public Host, private Reporter {
   client::AttemptsResult RunAtMember(client::Call call);
   NodeStatus ToNodeStatus(size_t endpoint, const client::AttemptsResult& attempts);
 
-  const std::string& in_use() const { return nodes()[in_use_]; }
+  // Whether the client's router chooses the node in use. Otherwise it is `in_use_`.
+  bool IsRouted() const;
+  size_t InUse() const;
+  const std::string& in_use() const { return nodes()[InUse()]; }
   std::optional<size_t> Find(const std::string& node);
   // Returns all nodes in their order, rotated so that `endpoint` is the first.
   std::vector<size_t> EndpointsFrom(size_t endpoint) const;
-  // The same from the node in use, or from the one that has answered while that was silent.
-  std::vector<size_t> Endpoints() const { return EndpointsFrom(deputy_.value_or(in_use_)); }
-  void NoteWhoAnswered(size_t endpoint, int64_t took_ms);
+  // The same from the node in use. A call that is planned with these is routed, if IsRouted().
+  std::vector<size_t> Endpoints() const { return EndpointsFrom(InUse()); }
+  // Takes the names that probes have found. Returns what to tell the user about a move; may be
+  // empty.
+  std::string FollowRouter();
   std::optional<size_t> AnotherThatRuns(size_t endpoint) const;
   // Returns advice for when the node in use cannot be reached.
   std::string WhatToDo() const;
@@ -255,7 +260,7 @@ class Shell final : public Host, private Reporter {
   std::string with_semicolon_;         // see Line
   bool caught_up_ = !options_.resumed;
   size_t in_use_ = 0;
-  std::optional<size_t> deputy_;
+  size_t told_home_ = 0;       // where the user knows the router to be
   bool chosen_ = false;        // by `use`
   uint64_t committed_at_ = 0;  // the last write
   bool completes_change_ = false;

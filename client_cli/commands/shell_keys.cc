@@ -67,7 +67,6 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
     options_.on_answer();
     NoteStaleness(attempts.reply->typed);
     answered = attempts.reply->endpoint;
-    NoteWhoAnswered(*answered, attempts.took.ToMillis());
     scan.after.reset();
     if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
     const Asked asked{nodes()[*answered], need, attempts.took.ToMillis()};
@@ -140,7 +139,6 @@ void Shell::Do(const client::BatchRead& request) {
   if (ok == nullptr) return Report(attempts, need);
   options_.on_answer();
   NoteStaleness(attempts.reply->typed);
-  NoteWhoAnswered(attempts.reply->endpoint, attempts.took.ToMillis());
   const bool bare = out_.format() == OutputFormat::kBare;
   std::string lines;
   uint64_t found = 0;
@@ -308,8 +306,9 @@ bool Shell::Follow(const WatchKeys& watch, client::Changes* request) {
 // Unlike other reads, this one leaves the node in use.
 client::AttemptsResult Shell::Poll(const client::Changes& request, std::optional<size_t> answered) {
   constexpr Duration kSilence = Duration::Millis(2'000);
-  client::Call call = Planned(client::CallOf(request, session_),
-                              EndpointsFrom(answered.value_or(in_use_)), options_.timeout);
+  const size_t first = answered && !IsRouted() ? *answered : InUse();
+  client::Call call =
+      Planned(client::CallOf(request, session_), EndpointsFrom(first), options_.timeout);
   call.plan.attempt_timeout = kSilence;
   call.plan.repeat = answered.has_value();
   call.awaits_history = options_.mode == Mode::kRemote;  // local nodes do not return by themselves

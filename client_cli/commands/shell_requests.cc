@@ -119,7 +119,9 @@ client::Call Shell::CallFor(std::string body, std::vector<size_t> endpoints,
 
 client::Call Shell::Planned(client::Call call, std::vector<size_t> endpoints,
                             Duration timeout) const {
+  const bool is_routed = IsRouted() && endpoints == Endpoints();
   call.plan = caller_->PlanFor(std::move(endpoints), timeout);
+  call.plan.is_routed = is_routed;
   call.plan.then_all = call.plan.endpoints.size() == nodes().size();
   return call;
 }
@@ -148,7 +150,7 @@ void Shell::ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const 
 
 bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
-  const ExitStatus status = delivery_.Deliver(line_, request, Endpoints());
+  const ExitStatus status = delivery_.Deliver(line_, request, Endpoints(), IsRouted());
   out_.RaiseExitStatus(status);
   has_changed_ |= status == kOk;
   if (status == kOk) HintAtSemicolon();
@@ -196,7 +198,7 @@ std::optional<protocol::MembersOk> Shell::CurrentMembers() {
   if (attempts.reply && client::HasSeenTheState(attempts.reply->typed)) {
     client::Call list = CallFor(client::TextOf(client::ListMembers{}), {attempts.reply->endpoint},
                                 options_.timeout);
-    list.plan.then_all = false;
+    list.plan.then_all = list.plan.is_routed = false;
     attempts = caller_->Run(std::move(list)).attempts;
   }
   if (const auto* const members = ReplyAs<protocol::MembersOk>(attempts)) return *members;
@@ -272,7 +274,7 @@ void Shell::Do(const Transfer& transfer) {
 
 void Shell::Do(const DataLimit& limit) {
   const auto call = [this](std::string body) {
-    return CallFor(std::move(body), EndpointsFrom(in_use_), options_.timeout);
+    return CallFor(std::move(body), Endpoints(), options_.timeout);
   };
   constexpr char kStatus[] = R"({"type": "status", "meta": true})";
   if (!limit.bytes) {
@@ -346,7 +348,6 @@ void Shell::Do(const Ping&) {
   if (ReplyAs<protocol::EchoOk>(attempts) == nullptr) return Report(attempts, 0);
   const std::string& node = nodes()[attempts.reply->endpoint];
   const int64_t ms = attempts.took.ToMillis();
-  NoteWhoAnswered(attempts.reply->endpoint, ms);
   if (out_.format() == OutputFormat::kBare) return out_.PrintLine("PONG");
   out_.Print(Concat("PONG (", node, ", ", ms, " ms)"),
              {TypeMember("ping_ok"), TextMember("node", node), {"ms", Json::Number(ms)}});
@@ -388,7 +389,7 @@ client::AttemptsResult Shell::RunAtMember(client::Call call) {
       return attempts;
     }
     replicas.push_back(attempts.reply->endpoint);
-    call.plan.then_all = false;
+    call.plan.then_all = call.plan.is_routed = false;
     call.plan.endpoints = Endpoints();
     for (const size_t replica : replicas) std::erase(call.plan.endpoints, replica);
     if (call.plan.endpoints.empty() || caller_->Now() >= call.plan.deadline) return attempts;
@@ -422,7 +423,7 @@ void Shell::Report(const client::AttemptsResult& attempts, uint64_t need) {
 }
 
 client::Call Shell::PlannedRead(client::Call call, Duration timeout) const {
-  const bool stays = options_.has_prompt || chosen_;
+  const bool stays = !IsRouted() && (options_.has_prompt || chosen_);
   call = Planned(std::move(call), stays ? std::vector{in_use_} : Endpoints(), timeout);
   if (chosen_) call.plan.then_all = false;
   call.stale_if_error = options_.stale_if_error;
@@ -456,7 +457,6 @@ void Shell::ReportNoReply(const client::AttemptsResult& attempts, std::string_vi
 
 void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   options_.on_answer();
-  NoteWhoAnswered(reply.endpoint, asked.took_ms);
   const bool error = client::IsError(reply.typed);
   const uint64_t commit_index = client::CommitIndexIn(reply.typed);
   if (commit_index > 0) committed_at_ = commit_index;

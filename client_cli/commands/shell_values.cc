@@ -89,7 +89,7 @@ void Shell::Do(const Pasted& request) {
   // A write has no id here, so it must not go to a second node.
   if (!OnlyReads(request) || !request.node.empty()) {
     call.plan.endpoints = {*node};
-    call.plan.then_all = false;
+    call.plan.then_all = call.plan.is_routed = false;
   }
   const client::AttemptsResult attempts = caller_->Run(std::move(call)).attempts;
   // Also if the request had a token of its own: the next `get` must show what it has written.

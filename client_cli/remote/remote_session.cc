@@ -65,7 +65,7 @@ void ReleaseDeletedValues(WaitingCaller* caller) {
                .deadline = caller->Now() + timeout,
                .attempt_timeout = timeout,
                .repeat = true,
-               .then_all = true};
+               .is_routed = true};
   caller->Run(std::move(call));
 }
 
@@ -103,7 +103,10 @@ int RunRemoteSession(const Flags& flags) {
       RemoteNodes::Create(options, flags.token_file, &cluster);
   if (!nodes.ok()) return CannotStart(MessageOf(nodes.status()), kUsage);
   Conversation conversation(flags, nodes->get(), options.endpoints.size(), &signals);
-  if (NeedsNames(flags.command)) FindNames(&cluster, conversation.caller());
+  // A script does not wait for endpoints that it is not going to use. Its probes bring the names.
+  const bool probes_names = flags.route == client::Client::Route::kNearest &&
+                            flags.command.empty() && !conversation.is_interactive();
+  if (NeedsNames(flags.command) && !probes_names) FindNames(&cluster, conversation.caller());
   if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
   const Duration timeout = Duration::Millis(options.timeout.count());
   const int status = conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,

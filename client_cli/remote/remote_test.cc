@@ -312,6 +312,15 @@ TEST_F(RemoteTest, AScriptReadsFromTheNextEndpointUntilItChoosesOne) {
                                       "line 4: [^ ]* cannot be reached .*\\(3\\)"));
 }
 
+TEST_F(RemoteTest, ASessionSaysWhyItHasLeftTheFirstEndpoint) {
+  first_.Close();
+  RunningClient client(Connect("-c 'read x; session'"));
+  FakeConnection n2 = ReportName(&second_, "n2");
+  n2.Receive();
+  n2.Reply(R"({"type": "read_ok", "value": 1})");
+  EXPECT_THAT(client.Finish(), ::testing::EndsWith("using n2 (failed)\n(0)"));
+}
+
 TEST_F(RemoteTest, AProgramGetsTheOutcomeThatItAskedFor) {
   RunningClient client(Connect("fate 37 1 00000000000000ab"));
   FakeConnection connection = first_.Accept();
