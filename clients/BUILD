@@ -248,7 +248,10 @@ sh_test(
         "--with node",
         "clients/testing/routing_test.py",
     ],
-    data = DATA,
+    data = DATA + [
+        "//client/testing:router_user",
+        "//client_cli:without_harness",
+    ],
     tags = [
         "external",
         "long",

@@ -25,12 +25,13 @@ from link import Link
 from loopback import TIMEOUT, Node, Relay, Stack, start_cluster, wait_for
 
 HERE = pathlib.Path(__file__).absolute().parent
-ROUTERS = {"python": [sys.executable, HERE / "router_user.py"], "javascript": ["node", HERE / "router_user.js"]}
+ROUTERS = {"python": [sys.executable, HERE / "router_user.py"], "javascript": ["node", HERE / "router_user.js"],
+           "c++": ["client/testing/router_user"]}
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 LIBRARIES = {"threads": [sys.executable, HERE / "routing_user.py", "threads"],
              "asyncio": [sys.executable, HERE / "routing_user.py", "asyncio"],
              "javascript": ["node", HERE / "routing_user.js"]}
-CLIENTS = [*LIBRARIES]
+CLIENTS = [*LIBRARIES, "command"]
 SILENT = "silent", 0
 ROUND_MS = 2010  # a little more than the time between probes
 NAMES, RULES, RUNS = {}, {}, {}
@@ -377,6 +378,8 @@ class Routing(unittest.TestCase):
         for kind, words in ROUTERS.items():
             ask = started(self.enterContext(contextlib.ExitStack()), words)
             for name, rule in RULES.items():
+                if kind == "c++" and rule is lazy:
+                    continue  # the line protocol does not say that a replica is lazy
                 with self.subTest((name, kind)):
                     rule(World(ask))
 
