@@ -127,8 +127,6 @@ def one_compacted(run):
 
 @scenario("The node that has the changes returns later")
 def late_return(run):
-    if run.kind in ("c++", "command"):
-        return
     run.links[0] = run.link_to(run.forgetful)
     run.links[1].go_down()
     missed = run.write("first")
