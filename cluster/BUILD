@@ -18,6 +18,10 @@ bundled_library(
     srcs = [
         "entry_holds.cc",
         "envelope.cc",
+        "fault.cc",
+        "fault_log.cc",
+        "fault_state.cc",
+        "fields.cc",
         "network.cc",
         "process.cc",
         "real_world.cc",
@@ -29,6 +33,10 @@ bundled_library(
     hdrs = [
         "entry_holds.h",
         "envelope.h",
+        "fault.h",
+        "fault_log.h",
+        "fault_state.h",
+        "fields.h",
         "network.h",
         "process.h",
         "real_world.h",

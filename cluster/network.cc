@@ -1,42 +1,25 @@
 #include "cluster/network.h"
 
 #include <algorithm>
-#include <limits>
+#include <variant>
 
 namespace tidemark::cluster {
 
-void Network::SetDelay(Duration delay) {
-  delay_ = delay;
-  link_delays_.clear();
-}
-
-void Network::SetDelay(const std::string& from, const std::string& to, Duration delay) {
-  link_delays_[{from, to}] = delay;
-}
-
-void Network::Partition(const std::vector<std::vector<std::string>>& groups) {
-  groups_.clear();
-  for (size_t i = 0; i < groups.size(); ++i) {
-    for (const std::string& name : groups[i]) groups_[name] = i;
+void Network::Apply(const Fault& fault, Time now) {
+  faults_.Apply(fault, now);
+  if (const auto* const hold = std::get_if<HoldEntries>(&fault)) {
+    entry_holds_.Begin(hold->node, hold->until_read);
   }
-}
-
-void Network::Drop(const std::string& from, const std::string& to) { dropped_.insert({from, to}); }
-
-void Network::Heal() {
-  entry_holds_.EndAll();
-  groups_.clear();
-  dropped_.clear();
-}
-
-void Network::Release(const Link& link) {
-  holding_.erase(link);
-  if (auto held = held_.extract(link)) in_flight_.merge(held.mapped());
-}
-
-void Network::ReleaseAll() {
-  holding_.clear();
-  for (auto& [link, messages] : std::exchange(held_, {})) in_flight_.merge(messages);
+  if (faults_.state().entry_holds().empty()) entry_holds_.EndAll();
+  // Messages that are released are due at once, in their order.
+  for (auto held = held_.begin(); held != held_.end();) {
+    if (faults_.state().HoldingOf(held->first) == FaultState::Holding::kNone) {
+      in_flight_.merge(held->second);
+      held = held_.erase(held);
+    } else {
+      ++held;
+    }
+  }
 }
 
 void Network::LoseHeld(Time now) {
@@ -48,7 +31,7 @@ void Network::LoseHeld(Time now) {
 }
 
 bool Network::Intercepted(const Link& link) const {
-  return holding_.contains(link) && !IsCut(link) ? held_.contains(link) : intercepts_ != link;
+  return Holds(link) && !IsCut(link) ? held_.contains(link) : intercepts_ != link;
 }
 
 void Network::Send(std::string_view from, std::string_view to, std::string_view line, Time now) {
@@ -64,7 +47,7 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
     return;
   }
   Time& last_arrival = last_arrival_.try_emplace(link, now).first->second;
-  last_arrival = std::max(last_arrival, now + DelayOf(link));
+  last_arrival = std::max(last_arrival, now + faults_.state().DelayOf(link));
   in_flight_.try_emplace(
       {last_arrival, sent_++},
       Message{{std::move(link.first), std::move(link.second), std::string(line)}});
@@ -76,14 +59,18 @@ Time Network::NextDelivery() const {
 }
 
 std::optional<Network::Delivery> Network::TakeDue(Time now) {
-  if (std::optional<Delivery> released = TakeReleasedEntries(now)) return released;
+  std::optional<Delivery> released = TakeReleasedEntries(now);
+  for (const auto& [node, until_read] : std::map(faults_.state().entry_holds())) {
+    if (!entry_holds_.Has(node)) faults_.EndEntryHold(node, now);  // a read has ended it
+  }
+  if (released) return released;
   constexpr size_t kMaxHeld = 100'000;  // on one link
   while (!in_flight_.empty() && in_flight_.begin()->first.first <= now) {
     auto due = in_flight_.extract(in_flight_.begin());
     const uint64_t number = due.key().second;
     Delivery& delivery = due.mapped().delivery;
     const Link link = {delivery.from, delivery.to};
-    const bool holds = holding_.contains(link) && !due.mapped().was_held;
+    const bool holds = Holds(link) && !due.mapped().was_held;
     if (IsCut(link) || (holds && held_[link].size() >= kMaxHeld)) {
       if (observer_ != nullptr) observer_->Lost(number, delivery, now);
     } else if (holds) {
@@ -120,22 +107,6 @@ std::optional<Network::Delivery> Network::TakeReleasedEntries(Time now) {
     if (observer_ != nullptr) observer_->Lost(kept->number, delivery, now);
   }
   return std::nullopt;
-}
-
-bool Network::IsCut(const Link& link) const {
-  const bool apart = !groups_.empty() && GroupOf(link.first) != GroupOf(link.second);
-  if (apart && !reachable_.contains(link.first) && !reachable_.contains(link.second)) return true;
-  return dropped_.contains(link);
-}
-
-size_t Network::GroupOf(const std::string& name) const {
-  auto group = groups_.find(name);
-  return group == groups_.end() ? std::numeric_limits<size_t>::max() : group->second;
-}
-
-Duration Network::DelayOf(const Link& link) const {
-  auto own = link_delays_.find(link);
-  return own == link_delays_.end() ? delay_ : own->second;
 }
 
 }  // namespace tidemark::cluster

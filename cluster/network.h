@@ -12,21 +12,19 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "cluster/entry_holds.h"
+#include "cluster/fault_log.h"
 #include "common/base/time.h"
 
 namespace tidemark::cluster {
 
 class Network {
  public:
-  using Link = std::pair<std::string, std::string>;  // from, to
-
   struct Delivery {
     std::string from;
     std::string to;
@@ -42,7 +40,7 @@ class Network {
     virtual void Lost(uint64_t number, const Delivery& delivery, Time now) = 0;
   };
 
-  explicit Network(Duration delay) : delay_(delay) {}
+  explicit Network(Duration delay) : faults_(delay) {}
 
   // May be null; otherwise it must outlive this object.
   void set_observer(Observer* observer) { observer_ = observer; }
@@ -51,30 +49,11 @@ class Network {
     tap_ = std::move(tap);
   }
 
-  // Sets the delay of messages sent from now on, either on every link (which overrides earlier
-  // delays of single links) or on one.
-  void SetDelay(Duration delay);
-  void SetDelay(const std::string& from, const std::string& to, Duration delay);
-
-  // Only members of the same group reach each other. All names that are in no group form one more
-  // group, so {{"n1"}} cuts n1 off from all others. Replaces an earlier partition.
-  void Partition(const std::vector<std::vector<std::string>>& groups);
-  // Partitions do not cut off `name`, as it is no machine of the cluster.
-  void KeepReachable(const std::string& name) { reachable_.insert(name); }
-  // Heal ends these too.
+  // The network obeys `faults().state()`. Users of a World inject their faults there.
+  void Apply(const Fault& fault, Time now);
+  FaultLog& faults() { return faults_; }
+  const FaultLog& faults() const { return faults_; }
   EntryHolds& entry_holds() { return entry_holds_; }
-  // Loses every message in this direction.
-  void Drop(const std::string& from, const std::string& to);
-  // Ends partitions and drops; delays and holds stay as they are.
-  void Heal();
-
-  // Keeps the messages of this link when they would arrive.
-  void Hold(const Link& link) { holding_.insert(link); }
-  // Lets later messages pass, and keeps those that are held.
-  void LetOvertake(const Link& link) { holding_.erase(link); }
-  // Ends the hold. The held messages are due at once, in their order.
-  void Release(const Link& link);
-  void ReleaseAll();
   void LoseHeld(Time now);
 
   // The next message of this link gets under way even if the link is cut, so that the caller can
@@ -99,24 +78,20 @@ class Network {
   };
   using Messages = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and number
 
-  bool IsCut(const Link& link) const;
-  size_t GroupOf(const std::string& name) const;
-  Duration DelayOf(const Link& link) const;
+  bool IsCut(const Link& link) const { return faults_.state().IsCut(link); }
+  bool Holds(const Link& link) const {
+    return faults_.state().HoldingOf(link) == FaultState::Holding::kHeld;
+  }
   // Lets a message arrive, or as much of it as `entry_holds_` admits.
   std::optional<Delivery> Arrive(uint64_t number, Delivery delivery, Time now);
   std::optional<Delivery> TakeReleasedEntries(Time now);
 
-  Duration delay_;
-  std::map<Link, Duration> link_delays_;
-  std::map<std::string, size_t> groups_;  // empty: no partition
-  std::set<std::string> reachable_;
-  std::set<Link> dropped_;
+  FaultLog faults_;
   EntryHolds entry_holds_;
   std::map<Link, Time> last_arrival_;
   Observer* observer_ = nullptr;
   uint64_t sent_ = 0;
   Messages in_flight_;
-  std::set<Link> holding_;
   std::map<Link, Messages> held_;
   std::optional<Link> intercepts_;
   std::function<void(const Link&, std::string_view)> tap_;

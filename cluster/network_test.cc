@@ -23,6 +23,7 @@ class NetworkTest : public ::testing::Test {
   void Send(const std::string& from, const std::string& to, const std::string& line, int64_t ms) {
     network_.Send(from, to, line, At(ms));
   }
+  void Apply(const Fault& fault) { network_.Apply(fault, At(0)); }
 
   Network network_{Duration::Millis(1)};
 };
@@ -37,40 +38,40 @@ TEST_F(NetworkTest, DeliversAfterTheDelay) {
 
 TEST_F(NetworkTest, HeldMessagesArriveInOrderWhenReleased) {
   Send("n1", "n2", "in flight", 0);
-  network_.Hold({"n1", "n2"});
+  Apply(Hold{{"n1", "n2"}});
   Send("n1", "n2", "second", 0);
   Send("n2", "n1", "back", 0);
   EXPECT_EQ(Arrived(5), Strings{"back"});
-  network_.Release({"n1", "n2"});
-  network_.Hold({"n1", "n2"});
+  Apply(Release{{"n1", "n2"}});
+  Apply(Hold{{"n1", "n2"}});
   Send("n1", "n2", "third", 5);
   EXPECT_EQ(Arrived(10), (Strings{"in flight", "second"}));
 }
 
 TEST_F(NetworkTest, LaterMessagesOvertakeHeldOnes) {
-  network_.Hold({"n1", "n2"});
+  Apply(Hold{{"n1", "n2"}});
   Send("n1", "n2", "old", 0);
   EXPECT_EQ(Arrived(5), Strings{});
-  network_.LetOvertake({"n1", "n2"});
+  Apply(Overtake{{"n1", "n2"}});
   Send("n1", "n2", "new", 5);
   EXPECT_EQ(Arrived(10), Strings{"new"});
-  network_.ReleaseAll();
+  Apply(Release{});
   EXPECT_EQ(Arrived(10), Strings{"old"});
 }
 
 TEST_F(NetworkTest, AnInterceptedMessageSurvivesACutThatEndsBeforeItArrives) {
-  network_.Drop("n1", "n2");
-  network_.Intercept(Network::Link{"n1", "n2"});
+  Apply(Drop{"n1", "n2"});
+  network_.Intercept(Link{"n1", "n2"});
   EXPECT_FALSE(network_.Intercepted({"n1", "n2"}));
   Send("n1", "n2", "first", 0);
   Send("n1", "n2", "second", 0);
   EXPECT_TRUE(network_.Intercepted({"n1", "n2"}));
-  network_.Heal();
+  Apply(Heal{});
   EXPECT_EQ(Arrived(5), Strings{"first"});
 }
 
 TEST_F(NetworkTest, OrdersByTimeThenBySending) {
-  network_.SetDelay("n1", "n3", Duration::Millis(5));
+  Apply(Delay{Duration::Millis(5), {"n1", "n3"}});
   Send("n1", "n3", "late", 0);
   Send("n2", "n1", "first", 0);
   Send("n1", "n2", "second", 0);
@@ -79,9 +80,9 @@ TEST_F(NetworkTest, OrdersByTimeThenBySending) {
 }
 
 TEST_F(NetworkTest, ALinkIsFirstInFirstOutThoughItsDelayShrinks) {
-  network_.SetDelay("n1", "n2", Duration::Millis(10));
+  Apply(Delay{Duration::Millis(10), {"n1", "n2"}});
   Send("n1", "n2", "a", 0);
-  network_.SetDelay(Duration::Millis(1));
+  Apply(Delay{Duration::Millis(1)});
   Send("n1", "n2", "b", 1);
   Send("n2", "n1", "other way", 1);
   EXPECT_EQ(Arrived(9), Strings{"other way"});
@@ -89,53 +90,74 @@ TEST_F(NetworkTest, ALinkIsFirstInFirstOutThoughItsDelayShrinks) {
 }
 
 TEST_F(NetworkTest, APartitionLosesWhatIsSentAcrossIt) {
-  network_.Partition({{"n1"}, {"n2", "n3"}});
+  Apply(Partition{{{"n1"}, {"n2", "n3"}}});
   Send("n1", "n2", "lost", 0);
   Send("n2", "n3", "inside", 0);
-  network_.Heal();
+  Apply(Heal{});
   Send("n1", "n2", "healed", 1);
   EXPECT_EQ(Arrived(10), (Strings{"inside", "healed"}));
 }
 
 TEST_F(NetworkTest, APartitionLosesWhatWouldArriveDuringIt) {
   Send("n1", "n2", "in flight", 0);
-  network_.Partition({{"n1"}});
+  Apply(Partition{{{"n1"}}});
   EXPECT_EQ(Arrived(1), Strings{});
-  network_.Heal();
+  Apply(Heal{});
   EXPECT_EQ(Arrived(10), Strings{}) << "it must not come back";
 }
 
 TEST_F(NetworkTest, WhatArrivesAfterTheHealingArrives) {
-  network_.SetDelay(Duration::Millis(10));
+  Apply(Delay{Duration::Millis(10)});
   Send("n1", "n2", "slow", 0);
-  network_.Partition({{"n1"}});
+  Apply(Partition{{{"n1"}}});
   EXPECT_EQ(Arrived(5), Strings{});
-  network_.Heal();
+  Apply(Heal{});
   EXPECT_EQ(Arrived(10), Strings{"slow"});
 }
 
 TEST_F(NetworkTest, NamesInNoGroupAreOneGroup) {
-  network_.Partition({{"n1"}});
+  Apply(Partition{{{"n1"}}});
   Send("n2", "n3", "rest", 0);
   Send("n3", "n1", "lost", 0);
   EXPECT_EQ(Arrived(1), Strings{"rest"});
 }
 
 TEST_F(NetworkTest, ANewPartitionReplacesTheOld) {
-  network_.Partition({{"n1"}});
-  network_.Partition({{"n2"}});
+  Apply(Partition{{{"n1"}}});
+  Apply(Partition{{{"n2"}}});
   Send("n1", "n3", "a", 0);
   EXPECT_EQ(Arrived(1), Strings{"a"});
 }
 
 TEST_F(NetworkTest, ADropIsOneWay) {
-  network_.Drop("n1", "n2");
+  Apply(Drop{"n1", "n2"});
   Send("n1", "n2", "lost", 0);
   Send("n2", "n1", "back", 0);
   EXPECT_EQ(Arrived(1), Strings{"back"});
-  network_.Heal();
+  Apply(Heal{});
   Send("n1", "n2", "there", 1);
   EXPECT_EQ(Arrived(2), Strings{"there"});
+}
+
+TEST_F(NetworkTest, OnlyAFaultThatNamesItsLinkConcernsAService) {
+  network_.faults().AddService("lin-kv");
+  Apply(Partition{{{"n1"}}});
+  Apply(Hold{});
+  Apply(Drop{"n2", "lin-kv"});
+  Send("n1", "lin-kv", "passes", 0);
+  Send("n2", "lin-kv", "lost", 0);
+  EXPECT_EQ(Arrived(1), Strings{"passes"});
+}
+
+TEST_F(NetworkTest, AHoldThatAReadEndsIsLoggedAsEnded) {
+  Apply(HoldEntries{"n2", /*until_read=*/true});
+  network_.entry_holds().Asked("n2", R"({"src": "c1", "dest": "n2", "body": {"type": "read"}})",
+                               At(10));
+  network_.entry_holds().Answered("n2", At(10));
+  Arrived(59);
+  EXPECT_EQ(network_.faults().periods().at(0).to, Time::Never());
+  Arrived(60);
+  EXPECT_EQ(network_.faults().periods().at(0).to, At(60));
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ absl::Status RealWorld::CloseStdin(const std::string& name) {
 }
 
 absl::Status RealWorld::ApplyPause(Node& node) {
-  node.paused ? node.process->Pause() : node.process->Resume();
+  Paused(node.name) ? node.process->Pause() : node.process->Resume();
   return absl::OkStatus();
 }
 

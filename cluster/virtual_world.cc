@@ -72,7 +72,7 @@ absl::Status VirtualWorld::ApplyPause(Node& node) {
 }
 
 Time VirtualWorld::DeadlineOf(const Node& node) const {
-  if (node.process == nullptr || node.paused || node.next_ms < 0) return Time::Never();
+  if (node.process == nullptr || Paused(node.name) || node.next_ms < 0) return Time::Never();
   return node.started_at + Duration::Millis(node.next_ms);
 }
 
@@ -110,7 +110,7 @@ absl::Status VirtualWorld::AdvanceDueNode() {
 }
 
 absl::Status VirtualWorld::Deliver(Node& node, const std::string_view* line) {
-  if (node.paused) {
+  if (Paused(node.name)) {
     if (line != nullptr) node.unread.emplace_back(*line);
     return absl::OkStatus();
   }
@@ -146,8 +146,7 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
 
 absl::Status VirtualWorld::GiveUp(Node& node, absl::Status why) {
   if (!kills_strays_) return why;
-  seen_.push_back(Exit{now_, node.name, node.process->Kill()});
-  node.process.reset();
+  NoteExit(node, node.process->Kill());
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_join.h"
 #include "cluster/envelope.h"
@@ -97,8 +98,12 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   node.started_at = Now();
   node.now_ms = 0;
   node.next_ms = -1;
-  node.paused = false;
   node.unread.clear();
+  if (faults().state().nodes().contains(name)) {
+    network_.Apply(cluster::Restart{name}, Now());
+  } else {
+    network_.faults().AddNode(name, Now());
+  }
   return absl::OkStatus();
 }
 
@@ -175,11 +180,33 @@ absl::Status World::StartAndInit(const std::vector<std::string>& names) {
   return Init(names);
 }
 
+absl::Status World::Inject(const Fault& fault) {
+  if (const auto* const kill = std::get_if<cluster::Kill>(&fault)) return Kill(kill->node);
+  if (const auto* const pause = std::get_if<cluster::Pause>(&fault)) return Pause(pause->node);
+  if (const auto* const resume = std::get_if<cluster::Resume>(&fault)) return Resume(resume->node);
+  if (const auto* const restart = std::get_if<cluster::Restart>(&fault)) {
+    return Restart(restart->node, restart->wipe ? Data::kWipe : Data::kKeep);
+  }
+  network_.Apply(fault, Now());
+  return absl::OkStatus();
+}
+
+void World::CutOnly(const std::set<Link>& links) {
+  network_.Apply(Heal{}, Now());
+  network_.faults().CutOnly(links, Now());
+}
+
+void World::End() {
+  for (auto& [name, node] : nodes_) node.process.reset();
+  network_.LoseHeld(Now());
+}
+
 absl::Status World::Kill(const std::string& name) {
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
   (*node)->process->Kill();
   (*node)->process.reset();
+  network_.Apply(cluster::Kill{name}, Now());
   return absl::OkStatus();
 }
 
@@ -187,8 +214,7 @@ absl::Status World::Restart(const std::string& name, Data data) {
   if (!Owns(name)) {
     return absl::FailedPreconditionError(Concat(name, " was never started"));
   }
-  Node& node = nodes_.at(name);
-  node.process.reset();
+  Kill(name).IgnoreError();  // it need not run
   if (data == Data::kWipe && !options_.data_dir.empty()) {
     std::error_code error;
     const std::string directory = Concat(options_.data_dir, "/", FileNameFor(name));
@@ -196,13 +222,13 @@ absl::Status World::Restart(const std::string& name, Data data) {
     if (error)
       return absl::InternalError(Concat("cannot remove ", directory, ": ", error.message()));
   }
-  return Start(name, std::vector<std::string>(node.args));
+  return Start(name, std::vector<std::string>(nodes_.at(name).args));
 }
 
 absl::Status World::SetPaused(const std::string& name, bool paused) {
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
-  (*node)->paused = paused;
+  network_.Apply(paused ? Fault(cluster::Pause{name}) : Fault(cluster::Resume{name}), Now());
   return ApplyPause(**node);
 }
 
@@ -251,7 +277,7 @@ absl::StatusOr<World::Node*> World::FindRunning(const std::string& name) {
 
 void World::AddService(const std::string& name) {
   services_.try_emplace(name);
-  network_.KeepReachable(name);
+  network_.faults().AddService(name);
 }
 
 void World::AddAllServices() {
@@ -280,9 +306,10 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
   }
 }
 
-void World::NoteExit(Node& node) {
-  seen_.push_back(Exit{Now(), node.name, node.process->Reap(options_.timeout)});
+void World::NoteExit(Node& node, ExitStatus status) {
+  seen_.push_back(Exit{Now(), node.name, status});
   node.process.reset();
+  network_.faults().NoteExit(node.name, Now());
 }
 
 }  // namespace tidemark::cluster

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cluster/fault_log.h"
 #include "cluster/network.h"
 #include "cluster/process.h"
 #include "cluster/service.h"
@@ -107,6 +108,14 @@ class World {
   absl::Status Init(const std::string& name) { return Init(std::vector{name}); }
   // Calls Start for each node, then Init for all.
   absl::Status StartAndInit(const std::vector<std::string>& names);
+  // Carries out a fault. After a Restart, the caller must call Init. Errors: as Kill, Restart,
+  // Pause and Resume, which do the same as their faults.
+  absl::Status Inject(const Fault& fault);
+  // Replaces all partitions and drops by drops of these links.
+  void CutOnly(const std::set<Link>& links);
+  const FaultLog& faults() const { return network_.faults(); }
+  // Ends all nodes, which is no fault. What is still held counts as lost.
+  void End();
   // Kills the node with SIGKILL. Messages that it has sent stay under way. Errors:
   // FailedPrecondition if it does not run.
   absl::Status Kill(const std::string& name);
@@ -120,7 +129,9 @@ class World {
   // FailedPrecondition if the node does not run.
   absl::Status Pause(const std::string& name) { return SetPaused(name, true); }
   absl::Status Resume(const std::string& name) { return SetPaused(name, false); }
-  bool Paused(const std::string& name) const { return Running(name) && nodes_.at(name).paused; }
+  bool Paused(const std::string& name) const {
+    return faults().state().Is(name, FaultState::Condition::kPaused);
+  }
   bool Running(const std::string& name) const;
   bool AnyRuns() const;
   // Returns what the node has printed since its last newline; valid until time passes.
@@ -164,7 +175,6 @@ class World {
     int starts = 0;
     Time started_at;
     std::unique_ptr<Process> process;  // null: it does not run
-    bool paused = false;
     // The rest is for virtual time only, in milliseconds since the start.
     int64_t now_ms = 0;
     int64_t next_ms = -1;  // the next deadline; -1: none
@@ -174,7 +184,7 @@ class World {
 
   World(WorldOptions options, Duration init_timeout);
 
-  // Makes the process follow `node.paused`.
+  // Makes the process follow Paused.
   virtual absl::Status ApplyPause(Node& node) = 0;
   // Returns further arguments for this start.
   virtual std::vector<std::string> ClockArguments(const Node& node) const = 0;
@@ -185,7 +195,8 @@ class World {
   // Hands a line that a node has printed to the network or to the caller.
   void Route(const Node& node, std::string_view to, std::string_view line);
   // To be called when a node's output has ended, which means that it is dead or about to be.
-  void NoteExit(Node& node);
+  void NoteExit(Node& node) { NoteExit(node, node.process->Reap(options_.timeout)); }
+  void NoteExit(Node& node, ExitStatus status);
 
   const WorldOptions options_;
   std::map<std::string, Node> nodes_;

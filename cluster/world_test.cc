@@ -161,10 +161,10 @@ TEST(VirtualWorld, EachStartHasASeedOfItsOwnAndTheSameEachTime) {
 
 TEST(VirtualWorld, APartitionSilencesAndHealingHelps) {
   Cluster cluster = Cluster::Virtual();
-  cluster->network().Partition({{"n1"}, {"n2", "n3"}});
+  ASSERT_EQ(cluster->Inject(Partition{{{"n1"}, {"n2", "n3"}}}), absl::OkStatus());
   cluster.Send("n1", Ask("n1", "n2"));
   EXPECT_EQ(cluster.Next(Duration::Millis(100)), "nothing");
-  cluster->network().Heal();
+  ASSERT_EQ(cluster->Inject(Heal{}), absl::OkStatus());
   cluster.Send("n1", Ask("n1", "n2"));
   EXPECT_EQ(cluster.NextFrom("at_ms"), R"(at_ms": 102}})");
 }
@@ -315,10 +315,10 @@ TEST(RealWorld, InitIsTheFirstThingThatANodeGets) {
 
 TEST(RealWorld, APartitionSilencesAndHealingHelps) {
   Cluster cluster = Cluster::Real();
-  cluster->network().Partition({{"n1"}});
+  ASSERT_EQ(cluster->Inject(Partition{{{"n1"}}}), absl::OkStatus());
   cluster.Send("n1", Ask("n1", "n2"));
   EXPECT_EQ(cluster.Next(Duration::Millis(30)), "nothing");
-  cluster->network().Heal();
+  ASSERT_EQ(cluster->Inject(Heal{}), absl::OkStatus());
   cluster.Send("n1", Ask("n1", "n2"));
   EXPECT_NE(cluster.Next(), "nothing");
 }

@@ -56,14 +56,14 @@ void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, i
       ->check(NumberFrom("0"));
 }
 
-std::set<run::Fault> FaultsNamed(const std::vector<std::string>& names) {
-  constexpr std::pair<std::string_view, run::Fault> kFaults[] = {
-      {"partition", run::Fault::kPartition},
-      {"lag", run::Fault::kLag},
-      {"pause", run::Fault::kPause},
-      {"kill", run::Fault::kKill},
-      {"restart", run::Fault::kRestart}};
-  std::set<run::Fault> faults;
+std::set<run::FaultKind> FaultsNamed(const std::vector<std::string>& names) {
+  constexpr std::pair<std::string_view, run::FaultKind> kFaults[] = {
+      {"partition", run::FaultKind::kPartition},
+      {"lag", run::FaultKind::kLag},
+      {"pause", run::FaultKind::kPause},
+      {"kill", run::FaultKind::kKill},
+      {"restart", run::FaultKind::kRestart}};
+  std::set<run::FaultKind> faults;
   for (const auto& [name, fault] : kFaults) {
     if (std::find(names.begin(), names.end(), name) != names.end()) faults.insert(fault);
   }
@@ -90,7 +90,7 @@ int RunNodes(const RunArguments& arguments) {
     options.workloads.push_back(name == "ryw" ? run::Workload::kRyw : run::Workload::kLinKv);
   }
   if (!arguments.faults.empty()) options.faults = FaultsNamed(arguments.faults);
-  if (arguments.durable) options.faults.insert(run::Fault::kRestart);
+  if (arguments.durable) options.faults.insert(run::FaultKind::kRestart);
   options.exponential_latency = arguments.latency_dist == "exponential";
   return run::RunWorkloads(std::move(options));
 }

@@ -24,15 +24,14 @@ LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTran
       voters_(this->nodes().begin(), this->nodes().end()) {}
 
 absl::StatusOr<std::string> LocalCluster::Kill(const std::string& node) {
-  if (!local_nodes_->Kill(node).ok()) {
+  if (!local_nodes_->Inject(cluster::Kill{node}).ok()) {
     return absl::FailedPreconditionError(Concat(node, " is not running"));
   }
   return WithoutMajority();
 }
 
 absl::StatusOr<std::string> LocalCluster::Restart(const std::string& node, bool wipe) {
-  const auto data = wipe ? cluster::World::Data::kWipe : cluster::World::Data::kKeep;
-  const absl::Status status = local_nodes_->Restart(node, data);
+  const absl::Status status = local_nodes_->Inject(cluster::Restart{node, wipe});
   if (!status.ok()) return WhyItFailed(node, status);
   if (!wipe) return "";
   wiped_.insert(node);
@@ -95,10 +94,12 @@ absl::Status LocalCluster::WhyItFailed(const std::string& node, const absl::Stat
 }
 
 absl::Status LocalCluster::Partition(const std::vector<std::vector<std::string>>& groups) {
-  local_nodes_->Partition(groups);
-  partition_ = RenderGroups(groups);
-  if (groups.size() == 1) partition_ += " | all others";
-  return absl::OkStatus();
+  return local_nodes_->Inject(cluster::Partition{groups});
+}
+
+std::string LocalCluster::partition() const {
+  const auto& groups = world_->faults().state().groups();
+  return Concat(RenderGroups(groups), groups.size() == 1 ? " | all others" : "");
 }
 
 absl::Status LocalCluster::Lag(const std::string& node, Duration lag) {
@@ -107,20 +108,19 @@ absl::Status LocalCluster::Lag(const std::string& node, Duration lag) {
 }
 
 absl::Status LocalCluster::Hold(const std::string& node, bool until_read) {
-  local_nodes_->Hold(node, until_read);
-  return absl::OkStatus();
+  return local_nodes_->Inject(cluster::HoldEntries{node, until_read});
 }
 
 absl::Status LocalCluster::Heal() {
   local_nodes_->Heal();
-  partition_.clear();
   return absl::OkStatus();
 }
 
 std::string LocalCluster::HoldsAndLags() const {
   std::string text;
   for (const std::string& node : nodes()) {
-    if (local_nodes_->IsHeld(node)) ConcatTo(&text, text.empty() ? "" : "; ", node, " is held");
+    if (world_->faults().state().entry_holds().contains(node))
+      ConcatTo(&text, text.empty() ? "" : "; ", node, " is held");
     const int64_t lag_ms = local_nodes_->LagOf(node).ToMillis();
     if (lag_ms > 0) ConcatTo(&text, text.empty() ? "" : "; ", node, " lags by ", lag_ms, " ms");
   }
@@ -135,7 +135,7 @@ std::string LocalCluster::WhatIsWrong() const {
   for (const std::string& node : wiped_) {
     ConcatTo(&text, "; ", node, " was wiped and does not count toward a majority");
   }
-  if (!partition_.empty()) ConcatTo(&text, "; partition ", partition_);
+  if (!partition().empty()) ConcatTo(&text, "; partition ", partition());
   if (const std::string faults = HoldsAndLags(); !faults.empty()) ConcatTo(&text, "; ", faults);
   return text;
 }
@@ -145,7 +145,7 @@ std::string LocalCluster::RecoveryHint() const {
     return "a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start "
            "another one";
   }
-  if (!partition_.empty()) return "`heal` ends the partition";
+  if (!partition().empty()) return "`heal` ends the partition";
   for (const std::string& node : nodes()) {
     if (!Runs(node)) return Concat("`restart ", node, "` brings it back");
   }

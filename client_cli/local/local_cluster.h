@@ -39,7 +39,7 @@ class LocalCluster final : public ClusterControl {
   std::vector<std::string> wiped() const override { return {wiped_.begin(), wiped_.end()}; }
   void CountsAgain(const std::string& node) override { wiped_.erase(node); }
 
-  std::string partition() const override { return partition_; }
+  std::string partition() const override;
   std::string HoldsAndLags() const override;
   std::string WhatIsWrong() const override;
   std::string RecoveryHint() const override;
@@ -60,7 +60,6 @@ class LocalCluster final : public ClusterControl {
   KeptCluster* const kept_;
   const std::string program_;
   const std::string log_dir_;
-  std::string partition_;
   std::set<std::string> voters_;  // as they will be when all changes are made
   std::set<std::string> wiped_;
   // Nodes that were removed, and whether each is to vote again. They join only once they are wiped.

@@ -5,17 +5,13 @@
 #include <string_view>
 #include <variant>
 
-#include "client_cli/output/render.h"
 #include "cluster/envelope.h"
 #include "common/base/assert.h"
 #include "common/base/overloaded.h"
-#include "common/json/json.h"
 #include "common/json/object_writer.h"
 
 namespace tidemark::cli {
 namespace {
-
-using json::Json;
 
 int64_t IdIn(const std::string& message, std::string_view member) {
   const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(message);
@@ -33,30 +29,22 @@ void LocalNodes::Hear() {
   }
 }
 
-void LocalNodes::Direct(const Json& directive) {
-  Hear();
-  transcript_->Direct(world_->Now(), directive.Spaced());
-}
-
 size_t LocalNodes::EndpointOf(const std::string& name) const {
   const auto found = std::find(names_.begin(), names_.end(), name);
   TM_ASSERT(found != names_.end());
   return static_cast<size_t>(found - names_.begin());
 }
 
-absl::Status LocalNodes::Kill(const std::string& name) {
-  Disconnect(EndpointOf(name));
-  if (world_->Running(name)) Direct(Json::Object({{"kill", Json::String(name)}}));
-  return world_->Kill(name);
-}
-
-absl::Status LocalNodes::Restart(const std::string& name, cluster::World::Data data) {
-  Disconnect(EndpointOf(name));
-  std::vector<Json::Member> directive = {{"restart", Json::String(name)}};
-  if (data == cluster::World::Data::kWipe) directive.emplace_back("wipe", Json::Bool(true));
-  Direct(Json::Object(std::move(directive)));
-  if (absl::Status status = world_->Restart(name, data); !status.ok()) return status;
-  return world_->Init(name);
+absl::Status LocalNodes::Inject(const cluster::Fault& fault) {
+  const auto* const kill = std::get_if<cluster::Kill>(&fault);
+  const auto* const restart = std::get_if<cluster::Restart>(&fault);
+  if (kill != nullptr || restart != nullptr) Disconnect(EndpointOf(*NodeOf(fault)));
+  if (kill == nullptr || world_->Running(kill->node)) {
+    Hear();
+    transcript_->Direct(world_->Now(), FaultLine(fault));
+  }
+  const absl::Status status = world_->Inject(fault);
+  return status.ok() && restart != nullptr ? world_->Init(restart->node) : status;
 }
 
 absl::Status LocalNodes::StartNew(const std::string& name) {
@@ -72,11 +60,6 @@ absl::Status LocalNodes::StartNew(const std::string& name) {
     SetDelay(other, name);
   }
   return absl::OkStatus();
-}
-
-void LocalNodes::Partition(const std::vector<std::vector<std::string>>& groups) {
-  Direct(Json::Object({{"partition", ToJson(groups)}}));
-  world_->network().Partition(groups);
 }
 
 void LocalNodes::Lag(const std::string& name, Duration lag) {
@@ -95,30 +78,12 @@ Duration LocalNodes::LagOf(const std::string& name) const {
 
 void LocalNodes::SetDelay(const std::string& from, const std::string& to) {
   const Duration delay{delay_.us + LagOf(from).us + LagOf(to).us};
-  Direct(Json::Object({{"delay_ms", Json::Number(delay.ToMillis())},
-                       {"link", Json::Array({Json::String(from), Json::String(to)})}}));
-  world_->network().SetDelay(from, to, delay);
-}
-
-void LocalNodes::Hold(const std::string& name, bool until_read) {
-  std::vector<Json::Member> directive = {{"hold_entries", Json::String(name)}};
-  if (until_read) directive.emplace_back("until_read", Json::Bool(true));
-  Direct(Json::Object(std::move(directive)));
-  world_->network().entry_holds().Begin(name, until_read);
-}
-
-bool LocalNodes::IsHeld(const std::string& name) const {
-  return world_->network().entry_holds().Has(name);
+  Inject(cluster::Delay{delay, {from, to}}).IgnoreError();  // only faults of processes can fail
 }
 
 void LocalNodes::Heal() {
-  Direct(Json::Object({{"heal", Json::Bool(true)}}));
-  world_->network().Heal();
-  if (!lags_.empty()) {
-    lags_.clear();
-    Direct(Json::Object({{"delay_ms", Json::Number(delay_.ToMillis())}}));
-    world_->network().SetDelay(delay_);
-  }
+  Inject(cluster::Heal{}).IgnoreError();
+  if (!std::exchange(lags_, {}).empty()) Inject(cluster::Delay{delay_}).IgnoreError();
   pace_->GoOn();  // held entries arrive before the next request
 }
 

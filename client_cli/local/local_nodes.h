@@ -15,7 +15,6 @@
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/node_links.h"
 #include "cluster/world.h"
-#include "common/json/json.h"
 
 namespace tidemark::cli {
 
@@ -34,19 +33,13 @@ class LocalNodes final : public NodeLinks {
         names_(std::move(names)),
         connected_(names_.size()) {}
 
-  // See cluster::World.
-  absl::Status Kill(const std::string& name);
-  absl::Status Restart(const std::string& name, cluster::World::Data data);
+  // Carries out the fault, and notes it in the transcript. A restarted node gets its init.
+  absl::Status Inject(const cluster::Fault& fault);
   // Starts a node that is to join the cluster. It is the next endpoint, even if it does not start.
   absl::Status StartNew(const std::string& name);
-  // See cluster::Network.
-  void Partition(const std::vector<std::vector<std::string>>& groups);
   // Messages between this node and the others take so much longer.
   void Lag(const std::string& name, Duration lag);
   Duration LagOf(const std::string& name) const;
-  // See cluster::EntryHolds.
-  void Hold(const std::string& name, bool until_read);
-  bool IsHeld(const std::string& name) const;
   // Ends the partition, all lags and all holds.
   void Heal();
   // Takes what the nodes have said and done. TakeEvents returns it later.
@@ -64,7 +57,6 @@ class LocalNodes final : public NodeLinks {
 
  private:
   size_t EndpointOf(const std::string& name) const;
-  void Direct(const json::Json& directive);
   void SetDelay(const std::string& from, const std::string& to);
   void SendOne(size_t endpoint, const std::string& body);
   void OnLine(const cluster::Line& line);

@@ -121,7 +121,7 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   if (absl::Status status = world.StartAndInit(options.names); !status.ok()) {
     return CannotStart(DescribeFailure(status, options));
   }
-  world.network().SetDelay(delay);
+  world.Inject(cluster::Delay{delay}).IgnoreError();
   // The user need not find out at the end of the session.
   if (const absl::StatusOr<std::string> harness = FindHarness(); !harness.ok()) {
     PrintError(MessageOf(harness.status()));

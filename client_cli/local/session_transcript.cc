@@ -42,7 +42,7 @@ void SessionTranscript::Begin(const std::vector<std::string>& nodes, uint64_t se
   writer.Integer("seed", seed);
   writer.Close();
   Add(start);
-  if (delay != kTick) Add(Concat(R"({"delay_ms": )", delay.ToMillis(), "}"));
+  if (delay != kTick) Add(FaultLine(cluster::Delay{delay}));
 }
 
 void SessionTranscript::Start(Time now, const std::string& node) {
@@ -90,7 +90,7 @@ void SessionTranscript::Hear(const cluster::Exit& exit) {
   if (exit.status.signal == SIGKILL) {
     const Time before = std::max(written_, exit.at - kTick);
     passed_ = before > written_;
-    Direct(before, Concat(R"({"kill": ")", exit.node, "\"}"));
+    Direct(before, FaultLine(cluster::Kill{exit.node}));
     return Pass();
   }
   Add(ExitLine(exit));

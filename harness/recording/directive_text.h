@@ -28,12 +28,6 @@ inline std::string AdvanceLine(int64_t ms) { return Concat(R"({"advance_ms": )",
 inline std::string NoteLine(std::string_view text) {
   return Concat(R"({"note": )", JsonText(text), "}");
 }
-inline std::string KillLine(std::string_view node) {
-  return Concat(R"({"kill": )", JsonText(node), "}");
-}
-inline std::string RestartLine(std::string_view node, bool wipes) {
-  return Concat(R"({"restart": )", JsonText(node), wipes ? R"(, "wipe": true})" : "}");
-}
 
 }  // namespace tidemark::recording
 

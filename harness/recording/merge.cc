@@ -3,6 +3,7 @@
 #include <set>
 #include <string_view>
 
+#include "cluster/fault.h"
 #include "common/base/concat.h"
 #include "common/json/object_writer.h"
 #include "harness/recording/directive_text.h"
@@ -26,11 +27,11 @@ class Printer {
       case Event::Kind::kLost:
         return Message(event, Concat("[", event.us, ", null]"));
       case Event::Kind::kKill:
-        return Directive(event.us, KillLine(event.node));
+        return Directive(event.us, FaultLine(cluster::Kill{event.node}));
       case Event::Kind::kEnd:
         return Directive(event.us, NoteLine(Concat(event.node, " ends")));
       case Event::Kind::kRestart:
-        return Directive(event.us, RestartLine(event.node, event.wipes));
+        return Directive(event.us, FaultLine(cluster::Restart{event.node, event.wipes}));
     }
   }
 
@@ -68,7 +69,8 @@ std::string Merge(const std::vector<Timeline>& tests) {
     }
     // Otherwise the picture would show them as dead in this test too.
     for (const std::string& node : tests[i].recorded) {
-      if (down.erase(node) > 0) printer.Directive(us, RestartLine(node, /*wipes=*/true));
+      if (down.erase(node) > 0)
+        printer.Directive(us, FaultLine(cluster::Restart{node, /*wipe=*/true}));
     }
     for (const Event& event : tests[i].events) {
       printer.Print(event);

@@ -56,7 +56,6 @@ bundled_library(
     name = "report",
     srcs = [
         "groups.cc",
-        "links.cc",
         "mismatch.cc",
         "page.cc",
         "read_file.cc",
@@ -76,7 +75,6 @@ bundled_library(
     ],
     hdrs = [
         "groups.h",
-        "links.h",
         "mismatch.h",
         "page.h",
         "read_file.h",
@@ -142,10 +140,13 @@ bundled_tests(
     ],
     deps = [
         ":report",
+        "//cluster",
+        "//cluster/testing:fake_node_path",
         "//common/base",
         "//common/base:status_text",
         "//common/text:files",
         "//common/text/testing:saved_forms",
+        "//harness/transcript",
         "//third_party:absl",
         "//third_party:gtest_main",
     ],

@@ -7,16 +7,18 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cluster/fault_log.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
+#include "common/base/overloaded.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/text_file.h"
-#include "harness/report/links.h"
 #include "harness/report/states.h"
 #include "harness/report/words.h"
 #include "harness/transcript/script/directive.h"
@@ -61,9 +63,23 @@ bool IsBorder(std::string_view note) {
   return shape == "test  of  begins";
 }
 
+std::string MessagesOn(const std::vector<std::string>& link) {
+  if (link.size() == 2) return Concat("messages from ", link[0], " to ", link[1]);
+  return link.empty() ? "messages" : Concat("messages to and from ", link[0]);
+}
+
+std::string WordsFor(const cluster::Partition& partition) {
+  std::string words = "partition:";
+  for (const std::vector<std::string>& group : partition.groups) {
+    if (&group != partition.groups.data()) words += " |";
+    for (const std::string& name : group) ConcatTo(&words, " ", name);
+  }
+  return words;
+}
+
 class Reader {
  public:
-  explicit Reader(bool has_times) : links_(&run_.bands) { run_.has_times = has_times; }
+  explicit Reader(bool has_times) { run_.has_times = has_times; }
 
   absl::Status Take(const TextLine& line) {
     line_before_ = std::exchange(line_, line.number);
@@ -79,6 +95,7 @@ class Reader {
   }
 
   Run Finish() && {
+    AddBands();
     std::stable_sort(run_.events.begin(), run_.events.end(),
                      [](const Event& a, const Event& b) { return a.at_us < b.at_us; });
     run_.states = std::move(states_).Take();
@@ -100,12 +117,16 @@ class Reader {
     const auto lane = static_cast<int64_t>(run_.lanes.size());
     run_.lanes.push_back({name, is_node});
     lanes_.emplace(name, lane);
-    if (is_node) nodes_.emplace(name, lane);
+    if (!is_node) return lane;
+    nodes_.emplace(name, lane);
+    faults_.AddNode(name, Now());
     return lane;
   }
   bool IsNode(const std::string& name) const { return nodes_.contains(name); }
 
   // --- Time ---
+
+  Time Now() const { return Time{now_us_}; }
 
   // Without times in the file, each event gets a millisecond of its own, so that the order shows.
   void Tick() { now_us_ += run_.has_times ? 1 : kMs; }
@@ -166,15 +187,15 @@ class Reader {
     event.text = body->Spaced();
     event.line = line_;
     if (IsNode(from) && IsNode(to)) {
-      event.lost |= links_.IsDown(event.to);
-      StopAfter(event);
+      event.lost |= IsDown(to);
+      StopAfter(event, from);
       states_.Infer(event, *body);
     } else if (IsNode(to) && !cluster::IsServiceName(from)) {
       Ask(event, {from, to, NumberAt(*body, "msg_id")}, *body);
     } else if (body->Find("in_reply_to") != nullptr) {
       Answer(event, {to, from, NumberAt(*body, "in_reply_to")}, *body);
     }
-    EndHoldAfterRead(event, *body);
+    EndHoldAfterRead(event, {from, to}, *body);
     run_.events.push_back(std::move(event));
     return absl::OkStatus();
   }
@@ -238,20 +259,19 @@ class Reader {
     if (name == "start") return Start(json);
     if (name == "unanswered" || name == "show") return absl::OkStatus();
     Tick();
-    if (name == "partition") return Partition(value);
-    if (name == "drop") return Drop(value);
-    if (name == "hold" || name == "overtake" || name == "release") return Hold(name, value);
-    if (name == "hold_entries")
-      HoldEntries(TextAt(json, name), TextAt(json, "until_read") == "true");
-    if (name == "pause" || name == "resume") Pause(TextAt(json, name), name == "pause");
-    if (name == "heal") Heal();
-    if (name == "kill" && value.is_string()) Stop(value.string_value(), "is killed");
-    if (name == "restart" && value.is_string()) Restart(value.string_value());
-    if (name == "exit") Stop(TextAt(value, "node"), "ends");
-    if (name == "delay_ms") {
-      AddFault(kNone,
-               value.is_number() ? Concat("messages take ", value.Spaced(), " ms") : json.Spaced());
+    if (name == "exit" && IsNode(TextAt(value, "node"))) {
+      const std::string node = TextAt(value, "node");
+      NoteStop(node, "ends");
+      faults_.NoteExit(node, Now());
     }
+    if (std::ranges::count(cluster::FaultDirectives(), name) == 0) return absl::OkStatus();
+    cluster::Fields fields(json);
+    const absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(name, fields);
+    if (!fault.ok()) return Wrong(MessageOf(fault.status()));
+    const std::string* const node = cluster::NodeOf(*fault);
+    if (node != nullptr && !IsNode(*node)) return absl::OkStatus();  // a capture
+    Announce(*fault);
+    faults_.Apply(*fault, Now());
     return absl::OkStatus();
   }
 
@@ -296,135 +316,116 @@ class Reader {
   // Nothing of one test lasts into the next.
   void Border(std::string_view words) {
     Tick();
-    links_.Cut(now_us_, nodes_, {});
+    faults_.Apply(cluster::Heal{}, Now());
+    faults_.Apply(cluster::Release{}, Now());
     for (const auto& [node, lane] : nodes_) {
-      links_.Up(now_us_, lane);
+      faults_.Apply(cluster::Restart{node}, Now());
       states_.Forget(now_us_, lane);
     }
     open_.clear();
     AddWords(kNone, "border", std::string(words));
   }
 
-  absl::Status Partition(const Json& groups) {
-    std::map<std::string, size_t> group_of;
-    std::string words = "partition:";
-    if (!groups.is_array()) return Wrong("\"partition\" must be a list of groups");
-    for (size_t i = 0; i < groups.items().size(); ++i) {
-      if (!IsStrings(groups.items()[i])) return Wrong("a group must be a list of names");
-      if (i > 0) words += " |";
-      for (const Json& name : groups.items()[i].items()) {
-        group_of[name.string_value()] = i + 1;
-        ConcatTo(&words, " ", name.string_value());
-      }
-    }
-    std::set<Links::Link> cut;
-    for (const auto& [a, lane_a] : nodes_) {
-      for (const auto& [b, lane_b] : nodes_) {
-        if (group_of[a] != group_of[b]) cut.emplace(a, b);
-      }
-    }
-    links_.Cut(now_us_, nodes_, std::move(cut));
-    AddFault(kNone, std::move(words));
-    return absl::OkStatus();
+  // --- Faults ---
+
+  bool IsDown(const std::string& node) const {
+    using Condition = cluster::FaultState::Condition;
+    return faults_.state().Is(node, Condition::kKilled) ||
+           faults_.state().Is(node, Condition::kEnded);
   }
 
-  absl::Status Drop(const Json& link) {
-    if (!IsStrings(link) || link.items().size() != 2) return Wrong("\"drop\" must be two names");
-    std::set<Links::Link> cut = links_.cut();
-    cut.emplace(link.items()[0].string_value(), link.items()[1].string_value());
-    links_.Cut(now_us_, nodes_, std::move(cut));
-    return absl::OkStatus();
-  }
-
-  // `which` is a link, a node for all of its links, or true for all links.
-  absl::Status Hold(std::string_view directive, const Json& which) {
-    const bool is_link = IsStrings(which) && which.items().size() == 2;
-    if (!is_link && !which.is_string() && which != Json::Bool(true)) {
-      return Wrong(Concat("\"", directive, "\" must be one name or two"));
-    }
-    const std::string node = which.is_string() ? which.string_value() : "";
-    const Links::Link link =
-        is_link ? Links::Link(which.items()[0].string_value(), which.items()[1].string_value())
-                : Links::Link();
-    std::set<Links::Link> held = links_.held();
-    for (const auto& [a, lane_a] : nodes_) {
-      for (const auto& [b, lane_b] : nodes_) {
-        const bool meant =
-            is_link ? link == Links::Link(a, b) : node.empty() || node == a || node == b;
-        if (!meant || a == b) continue;
-        if (directive == "hold") held.emplace(a, b);
-        if (directive == "release") held.erase({a, b});
+  // Returns whether a fault of this kind is in force on some link.
+  bool HasLinks(cluster::FaultKind kind) const {
+    for (const auto& [from, from_lane] : nodes_) {
+      for (const auto& [to, to_lane] : nodes_) {
+        const cluster::Link link(from, to);
+        if (kind == cluster::FaultKind::kPartition
+                ? faults_.state().IsCut(link)
+                : faults_.state().HoldingOf(link) != cluster::FaultState::Holding::kNone)
+          return true;
       }
     }
-    if (directive == "release" && held == links_.held()) return absl::OkStatus();
-    links_.Hold(now_us_, nodes_, std::move(held));
-    std::string words = "messages";
-    if (is_link) ConcatTo(&words, " from ", link.first, " to ", link.second);
-    if (!node.empty()) ConcatTo(&words, " to and from ", node);
-    if (directive == "overtake") {
-      AddWords(kNone, "fault", Concat("new ", words, " overtake the held ones"));
-    } else {
-      AddWords(kNone, "fault", words + (directive == "hold" ? " are held" : " are released"));
-    }
-    return absl::OkStatus();
+    return false;
   }
 
-  void HoldEntries(const std::string& node, bool until_read) {
-    if (!IsNode(node)) return;
-    entry_holds_[lanes_[node]] = until_read;
-    links_.SetEntriesHeld(now_us_, lanes_[node], true);
-    AddWords(lanes_[node], "fault", Concat(node, " is held", until_read ? " until a read" : ""));
+  // Adds the words for a fault that is about to be applied.
+  void Announce(const cluster::Fault& fault) {
+    const auto at = [this](const std::string& node, std::string_view words) {
+      AddWords(lanes_[node], "fault", Concat(node, words));
+    };
+    std::visit(
+        Overloaded{
+            [&](const cluster::Delay& delay) {
+              AddFault(kNone,
+                       Concat(MessagesOn(delay.link), " take ", delay.span.ToMillis(), " ms"));
+            },
+            [&](const cluster::Partition& partition) { AddFault(kNone, WordsFor(partition)); },
+            [](const cluster::Drop&) {},  // its bands say it
+            [&](const cluster::HoldEntries& hold) {
+              at(hold.node, hold.until_read ? " is held until a read" : " is held");
+            },
+            [&](const cluster::Heal&) {
+              if (HasLinks(cluster::FaultKind::kPartition)) AddFault(kNone, "the partition ends");
+              for (const auto& [node, until_read] : faults_.state().entry_holds())
+                AddWords(lanes_[node], "fault", "the hold ends");
+            },
+            [&](const cluster::Hold& hold) {
+              AddWords(kNone, "fault", MessagesOn(hold.link) + " are held");
+            },
+            [&](const cluster::Overtake& overtake) {
+              AddWords(kNone, "fault",
+                       Concat("new ", MessagesOn(overtake.link), " overtake the held ones"));
+            },
+            [&](const cluster::Release& release) {
+              if (HasLinks(cluster::FaultKind::kLag))
+                AddWords(kNone, "fault", MessagesOn(release.link) + " are released");
+            },
+            [&](const cluster::Pause& pause) { at(pause.node, " is paused"); },
+            [&](const cluster::Resume& resume) { at(resume.node, " resumes"); },
+            [&](const cluster::Kill& kill) { NoteStop(kill.node, "is killed"); },
+            [&](const cluster::Restart& restart) {
+              AddFault(lanes_[restart.node], Concat(restart.node, " starts again"));
+            },
+        },
+        fault);
   }
 
   // No directive ends such a hold. It is over when entries arrive, or the node answers a read.
-  void EndHoldAfterRead(const Event& message, const Json& body) {
-    if (entry_holds_.empty() || message.lost) return;
+  void EndHoldAfterRead(const Event& message, const cluster::Link& link, const Json& body) {
+    const auto& holds = faults_.state().entry_holds();
+    if (holds.empty() || message.lost) return;
     const bool answers = message.kind.ends_with("read_ok") || NumberAt(body, "code") == 20;
     if (!answers && TextAt(body, "entries").size() <= std::string_view("[]").size()) return;
-    const auto hold = entry_holds_.find(answers ? message.from : message.to);
-    if (hold == entry_holds_.end() || !hold->second) return;
-    links_.SetEntriesHeld(message.at_us, hold->first, false);
-    entry_holds_.erase(hold);
+    const std::string& node = answers ? link.first : link.second;
+    if (holds.contains(node) && holds.at(node)) faults_.EndEntryHold(node, Time{message.at_us});
   }
 
-  void Pause(const std::string& node, bool paused) {
-    if (!IsNode(node)) return;
-    links_.SetPaused(now_us_, lanes_[node], paused);
-    AddWords(lanes_[node], "fault", node + (paused ? " is paused" : " resumes"));
-  }
-
-  void Heal() {
-    if (!links_.cut().empty()) AddFault(kNone, "the partition ends");
-    links_.Cut(now_us_, nodes_, {});
-    for (const auto& [lane, until_read] : std::exchange(entry_holds_, {})) {
-      links_.SetEntriesHeld(now_us_, lane, false);
-      AddWords(lane, "fault", "the hold ends");
-    }
-  }
-
-  void Stop(const std::string& node, std::string_view how) {
-    if (!IsNode(node)) return;
-    const bool was_up = !links_.IsDown(lanes_[node]);
-    links_.Down(now_us_, lanes_[node]);
+  // To be called just before the node goes down, so that the next period is that one.
+  void NoteStop(const std::string& node, std::string_view how) {
     states_.Restart(now_us_, lanes_[node]);
     AddFault(lanes_[node], Concat(node, " ", how));
-    if (was_up) stops_[lanes_[node]] = {run_.events.size() - 1, run_.bands.size() - 1};
+    if (!IsDown(node)) stops_[node] = {run_.events.size() - 1, faults_.periods().size()};
   }
 
   // A stop is stated in whole milliseconds, and above the node's last messages if these arrive
   // later.
-  void StopAfter(const Event& message) {
-    if (!run_.has_times || !links_.IsDown(message.from)) return;
-    const auto [event, band] = stops_.at(message.from);
+  void StopAfter(const Event& message, const std::string& sender) {
+    if (!run_.has_times || !IsDown(sender)) return;
+    const auto [event, period] = stops_.at(sender);
     Event& stop = run_.events[event];
     if (message.sent_us < stop.at_us || message.sent_us / kMs != stop.at_us / kMs) return;
-    run_.bands[band].from_us = stop.sent_us = stop.at_us = message.sent_us + 1;
+    late_stops_us_[period] = stop.sent_us = stop.at_us = message.sent_us + 1;
   }
 
-  void Restart(const std::string& node) {
-    if (!IsNode(node)) return;
-    links_.Up(now_us_, lanes_[node]);
-    AddFault(lanes_[node], Concat(node, " starts again"));
+  void AddBands() {
+    for (size_t i = 0; i < faults_.periods().size(); ++i) {
+      const cluster::FaultPeriod& period = faults_.periods()[i];
+      if (period.label.empty() || !IsNode(period.node)) continue;
+      run_.bands.push_back({late_stops_us_.contains(i) ? late_stops_us_[i] : period.from.us,
+                            period.to == Time::Never() ? kNone : period.to.us, lanes_[period.node],
+                            period.label});
+    }
+    std::ranges::stable_sort(run_.bands, {}, &Band::from_us);
   }
 
   // --- Notes ---
@@ -458,12 +459,12 @@ class Reader {
   // A note in which a recorder states a fact.
   absl::Status TakeFact(const Json& fact) {
     if (const Json* const cut = fact.Find("cut"); cut != nullptr && cut->is_array()) {
-      std::set<Links::Link> links;
+      std::set<cluster::Link> links;
       for (const Json& link : cut->items()) {
         if (!IsStrings(link) || link.items().size() != 2) return Wrong("a link must be two names");
         links.emplace(link.items()[0].string_value(), link.items()[1].string_value());
       }
-      links_.Cut(now_us_, nodes_, std::move(links));
+      faults_.CutOnly(links, Now());
     } else if (fact.Find("violation") != nullptr) {
       run_.problems.push_back(
           {TextAt(fact, "violation"), TextAt(fact, "text"), now_us_, std::vector<size_t>()});
@@ -500,14 +501,15 @@ class Reader {
   }
 
   Run run_;
-  Links links_;
+  cluster::FaultLog faults_;
   States states_;
   std::map<std::string, int64_t> lanes_;
   std::map<std::string, int64_t> nodes_;
   std::map<std::string, Json> roles_;  // the names of their nodes
   std::map<RequestName, size_t> open_;
-  std::map<int64_t, std::pair<size_t, size_t>> stops_;  // by lane: the last one's event and band
-  std::map<int64_t, bool> entry_holds_;                 // by lane: whether a read ends it
+  // By node: the event and the period of its last stop.
+  std::map<std::string, std::pair<size_t, size_t>> stops_;
+  std::map<size_t, int64_t> late_stops_us_;  // by period: its true beginning
   size_t line_ = 0;
   size_t fault_note_line_ = 0;  // of the last note that describes a fault
   size_t line_before_ = 0;      // the last one above it that is not empty

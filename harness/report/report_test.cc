@@ -226,7 +226,16 @@ TEST(ReadTranscript, HeldLinksAndPausesAreDrawnAtTheNodesOfTheirRoles) {
 {"overtake": "$A"}
 {"resume": "$L"}
 {"release": true})"),
-              ElementsAre("n2 2-6: messages from n1 are held", "n1 3-5: paused"));
+              ElementsAre("n2 2-4: messages from n1 are held", "n1 3-5: paused",
+                          "n2 4-6: older messages from n1 are held"));
+}
+
+TEST(ReadTranscript, ADropOutlastsAPartition) {
+  EXPECT_THAT(BandsIn(R"({"start": ["n1", "n2", "n3"]}
+{"drop": ["n1", "n2"]}
+{"partition": [["n1", "n2", "n3"]]}
+{"heal": true})"),
+              ElementsAre("n1 1-3: cannot reach n2", "n2 1-3: cannot hear n1"));
 }
 
 TEST(ReadTranscript, AFaultRightAfterAnotherOneIsNamedToo) {
@@ -324,9 +333,9 @@ TEST(ReadTranscript, WhatCannotBeRead) {
       {R"({"src": "c1", "dest": "n1", "body": {}, "us": "now"})", "1: \"us\" must be a time"},
       {R"({"advance_ms": -1})", "1: \"advance_ms\" must be a number from 0"},
       {R"({"start": [1]})", "1: \"start\" must be a list of names"},
-      {R"({"partition": 5})", "1: \"partition\" must be a list of groups"},
-      {R"({"partition": [5]})", "1: a group must be a list of names"},
-      {R"({"drop": ["n1"]})", "1: \"drop\" must be two names"},
+      {R"({"partition": 5})", "1: \"partition\" must be a list of lists of nodes"},
+      {R"({"partition": [5]})", "1: \"partition\" must be a list of lists of nodes"},
+      {R"({"drop": ["n1"]})", "1: \"drop\" must be two nodes"},
       {R"({"note": {"cut": [1]}})", "1: a link must be two names"},
   };
   for (const auto& one : kCases) {

@@ -3,33 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/concat.h"
-
 namespace tidemark::run {
-namespace {
-
-// Loses the messages between these nodes and the others.
-void CutOff(const std::vector<std::string>& nodes, Testbed* bed) {
-  Testbed::Links links;
-  std::string names;
-  for (const std::string& node : nodes) {
-    ConcatTo(&names, names.empty() ? "" : ", ", node);
-    for (const std::string& other : bed->names()) {
-      if (std::find(nodes.begin(), nodes.end(), other) != nodes.end()) continue;
-      links.emplace(node, other);
-      links.emplace(other, node);
-    }
-  }
-  bed->Cut(links, nodes.size() == 1 ? names : "",
-           Concat("messages between ", names, " and the other nodes are lost"));
-}
-
-}  // namespace
 
 Nemesis::Nemesis(const Options& options, Testbed* bed)
     : options_(options), bed_(*bed), random_(~options.seed) {
-  for (const Fault fault : options.faults) {
-    if (fault != Fault::kKill)
+  for (const FaultKind fault : options.faults) {
+    if (fault != FaultKind::kKill)
       due_[fault] = bed_.Now() + Duration::Millis(random_.Between(150, 550));
   }
 }
@@ -54,38 +33,53 @@ Time Nemesis::Next() const {
 }
 
 void Nemesis::EndAll() {
-  for (const Fault fault : std::exchange(active_, {})) End(fault);
+  for (const FaultKind fault : std::exchange(active_, {})) End(fault);
 }
 
-void Nemesis::Begin(Fault fault) {
+void Nemesis::Begin(FaultKind fault) {
   switch (fault) {
-    case Fault::kPartition:
+    case FaultKind::kPartition:
       return Partition();
-    case Fault::kLag:
-      if (random_.Between(0, 1) == 0) return bed_.Hold(Shuffled(1)[0]);
-      return bed_.Slow(Duration::Millis(random_.Between(5, 60)));
-    case Fault::kPause:
-      for (const std::string& name : Some()) bed_.Pause(name);
+    case FaultKind::kLag:
+      if (random_.Between(0, 1) == 0) return Inject(cluster::Hold{Shuffled(1)});
+      return Inject(cluster::Delay{
+          {bed_.world().faults().usual_delay().us + Duration::Millis(random_.Between(5, 60)).us}});
+    case FaultKind::kPause:
+      for (const std::string& name : Some()) Inject(cluster::Pause{name});
       return;
-    case Fault::kKill:
-    case Fault::kRestart:
-      for (const std::string& name : Some()) bed_.Kill(name, fault);
+    case FaultKind::kKill:
+    case FaultKind::kRestart:
+      for (const std::string& name : Some()) Inject(cluster::Kill{name});
       return;
   }
 }
 
-void Nemesis::End(Fault fault) {
+void Nemesis::End(FaultKind fault) {
   switch (fault) {
-    case Fault::kPartition:
-      return bed_.Heal();
-    case Fault::kLag:
-      return bed_.EndLag();
-    case Fault::kPause:
-      return bed_.ResumeAll();
-    case Fault::kKill:
-    case Fault::kRestart:
-      return bed_.LaunchKilled();
+    case FaultKind::kPartition:
+      return Inject(cluster::Heal{});
+    case FaultKind::kLag:
+      if (const cluster::FaultLog& faults = bed_.world().faults();
+          faults.state().delay() != faults.usual_delay()) {
+        return Inject(cluster::Delay{faults.usual_delay()});
+      }
+      return Inject(cluster::Release{});
+    case FaultKind::kPause:
+      for (const std::string& name : bed_.names()) {
+        if (bed_.world().Paused(name)) Inject(cluster::Resume{name});
+      }
+      return;
+    case FaultKind::kKill:
+    case FaultKind::kRestart:
+      for (const std::string& name : bed_.names()) {
+        if (!bed_.Running(name)) bed_.Launch(name);
+      }
+      return;
   }
+}
+
+void Nemesis::Inject(const cluster::Fault& fault) {
+  bed_.world().Inject(fault).IgnoreError();  // another fault may have killed the node
 }
 
 void Nemesis::Partition() {
@@ -93,16 +87,16 @@ void Nemesis::Partition() {
   const size_t majority = count / 2 + 1;
   const size_t sizes[] = {1, std::max<size_t>(1, count / 3), count - majority, 0};
   if (const size_t size = sizes[random_.Between(0, 3)]; size > 0) {
-    return CutOff(Shuffled(size), &bed_);
+    return Inject(cluster::Partition{{Shuffled(size)}});
   }
   const std::vector<std::string> ring = Shuffled(count);
-  Testbed::Links links;
+  std::set<cluster::Link> links;
   for (size_t first = 0; first < count; ++first) {
     for (size_t other = majority; other < count; ++other) {
       links.emplace(ring[(first + other) % count], ring[(first + majority / 2) % count]);
     }
   }
-  bed_.Cut(links, "", "each node hears only a majority, and each another one");
+  bed_.world().CutOnly(links);  // each node hears only a majority, and each another one
 }
 
 std::vector<std::string> Nemesis::Shuffled(size_t count) {

@@ -15,7 +15,7 @@
 namespace tidemark::run {
 
 // Under Maelstrom the kinds of faults overlap. Otherwise they take turns, so that more requests
-// succeed in a short run. Fault::kKill cannot end, and is left to the caller.
+// succeed in a short run. FaultKind::kKill cannot end, and is left to the caller.
 class Nemesis {
  public:
   Nemesis(const Options& options, Testbed* bed);
@@ -26,17 +26,18 @@ class Nemesis {
   void EndAll();
 
  private:
-  void Begin(Fault fault);
-  void End(Fault fault);
+  void Begin(FaultKind fault);
+  void End(FaultKind fault);
   void Partition();
+  void Inject(const cluster::Fault& fault);
   std::vector<std::string> Shuffled(size_t count);
   std::vector<std::string> Some();
 
   const Options& options_;
   Testbed& bed_;
   Random random_;
-  std::map<Fault, Time> due_;
-  std::set<Fault> active_;
+  std::map<FaultKind, Time> due_;
+  std::set<FaultKind> active_;
 };
 
 }  // namespace tidemark::run

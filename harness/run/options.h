@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/fault.h"
 #include "common/base/time.h"
 #include "harness/workload/workload.h"
 
@@ -16,13 +17,15 @@ namespace tidemark::run {
 // The exit statuses, apart from 128 plus the number of a signal.
 enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdict = 3 };
 
-using workload::Fault;
+using cluster::FaultKind;
 using workload::Workload;
 
 struct Options {
   std::vector<std::string> command;
   std::vector<Workload> workloads;  // empty: ryw, and lin-kv if the node knows its requests
-  std::set<Fault> faults = {Fault::kPartition, Fault::kLag, Fault::kPause, Fault::kKill};
+  // kKill is for good, and hits a minority: that is fair to a node that keeps nothing on disk.
+  std::set<FaultKind> faults = {FaultKind::kPartition, FaultKind::kLag, FaultKind::kPause,
+                                FaultKind::kKill};
   int nodes = 3;
   double rate = 200;                             // random requests a second
   Duration time_limit = Duration::Millis(3000);  // of the random requests of a workload

@@ -24,7 +24,7 @@ class PictureBuilder {
     for (const std::string& name : result_.names) LaneOf(name, true);
     for (size_t i = 0; i < result_.calls.size(); ++i) AddCall(i);
     for (const Trace::Message& message : trace.messages()) AddMessage(message);
-    for (const Trace::FaultPeriod& spell : trace.spells()) AddFaultPeriod(spell);
+    for (const cluster::FaultPeriod& period : result_.faults.periods()) AddFaultPeriod(period);
     if (!trace.has_all_messages()) run_.left_out = "Only the last messages are shown.";
     std::stable_sort(run_.events.begin(), run_.events.end(),
                      [](const auto& a, const auto& b) { return a.at_us < b.at_us; });
@@ -71,15 +71,15 @@ class PictureBuilder {
     event.text = message.body;
   }
 
-  void AddFaultPeriod(const Trace::FaultPeriod& spell) {
-    const int64_t lane = spell.node.empty() ? report::kNone : LaneOf(spell.node);
-    run_.bands.push_back(
-        {spell.from.us, spell.to == Time::Never() ? report::kNone : spell.to.us, lane, spell.text});
+  void AddFaultPeriod(const cluster::FaultPeriod& period) {
+    const int64_t lane = period.node.empty() ? report::kNone : LaneOf(period.node);
+    run_.bands.push_back({period.from.us, period.to == Time::Never() ? report::kNone : period.to.us,
+                          lane, period.text});
     report::Event& event = run_.events.emplace_back();
-    event.sent_us = event.at_us = spell.from.us;
+    event.sent_us = event.at_us = period.from.us;
     event.from = event.to = lane;
     event.kind = "fault";
-    event.text = spell.text;
+    event.text = period.text;
   }
 
   void AddProblem(const Verdict& verdict) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/strings/str_join.h"
@@ -52,11 +53,24 @@ void AddRequests(const workload::Result& failed, const std::vector<size_t>& name
                                   failed.calls[other].key() == call.key();
                          });
     if (std::ranges::count(named, i) == 0 && (!related || more-- <= 0)) continue;
-    const bool overlaps_fault = std::ranges::any_of(failed.trace.spells(), [&](const auto& spell) {
-      const auto during = [&](Time at) { return call.invoked < at && at < call.ended; };
-      return during(spell.from) || during(spell.to);
-    });
+    const bool overlaps_fault =
+        std::ranges::any_of(failed.faults.periods(), [&](const auto& period) {
+          const auto during = [&](Time at) { return call.invoked < at && at < call.ended; };
+          return during(period.from) || during(period.to);
+        });
     events->emplace(call.invoked, RequestLine(call, call.reply && !overlaps_fault));
+  }
+}
+
+// Adds the faults from the beginning of the first one that touches this span of time.
+void AddFaults(const cluster::FaultLog& faults, Time from, Time to, Events* events) {
+  const std::vector<const cluster::FaultPeriod*> periods = faults.During(from, to);
+  for (auto [at, fault] : faults.applied()) {
+    if (periods.empty() || at < periods[0]->from || at >= to) continue;
+    // The run's own latency is added to each scenario when it is played.
+    if (auto* const delay = std::get_if<cluster::Delay>(&fault))
+      delay->span.us = std::max<int64_t>(1000, delay->span.us - faults.usual_delay().us);
+    events->emplace(at, cluster::FaultLine(fault) + "\n");
   }
 }
 
@@ -68,10 +82,7 @@ std::string Reenact(const workload::Result& failed, bool other_writes) {
   Events events;
   AddRequests(failed, named, &events);
   const Time first_request = events.begin()->first, end = failed.calls[named[0]].ended;
-  for (const auto* spell : failed.trace.During(first_request - Duration::Millis(500), end)) {
-    events.emplace(spell->from, spell->begin_lines);
-    if (spell->to < end) events.emplace(spell->to, spell->end_lines);
-  }
+  AddFaults(failed.faults, first_request - Duration::Millis(500), end, &events);
 
   std::vector<std::pair<std::string, std::string>> roles;
   std::vector<std::string> captures;

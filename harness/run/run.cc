@@ -225,8 +225,8 @@ class Runner {
   // Nodes could hide a lost write by never serving again. But a simple design without elections
   // need not send again what was lost.
   bool MustRecover(const WorkloadRun& test) const {
-    return options_.faults.contains(Fault::kRestart) ||
-           !options_.faults.contains(Fault::kPartition) ||
+    return options_.faults.contains(FaultKind::kRestart) ||
+           !options_.faults.contains(FaultKind::kPartition) ||
            std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 

@@ -35,16 +35,19 @@ std::vector<Json> JsonLines(std::string_view text) {
 Json* MemberOf(Json* object, std::string_view key) { return const_cast<Json*>(object->Find(key)); }
 
 bool IsAllowed(const std::vector<Json>& lines, const Options& options) {
-  std::map<std::string_view, Fault> faults = {
-      {"partition", Fault::kPartition}, {"drop", Fault::kPartition}, {"hold", Fault::kLag},
-      {"delay_ms", Fault::kLag},        {"pause", Fault::kPause},    {"kill", Fault::kKill},
-      {"restart", Fault::kRestart}};
+  std::map<std::string_view, FaultKind> faults = {{"partition", FaultKind::kPartition},
+                                                  {"drop", FaultKind::kPartition},
+                                                  {"hold", FaultKind::kLag},
+                                                  {"delay_ms", FaultKind::kLag},
+                                                  {"pause", FaultKind::kPause},
+                                                  {"kill", FaultKind::kKill},
+                                                  {"restart", FaultKind::kRestart}};
   const auto has = [&](std::string_view name) {
     return std::ranges::any_of(lines,
                                [name](const Json& line) { return line.Find(name) != nullptr; });
   };
   // A node need not keep anything on disk, unless it acknowledges a write that only it has.
-  if (has("if_served")) faults["restart"] = Fault::kKill;
+  if (has("if_served")) faults["restart"] = FaultKind::kKill;
   if (has("restart")) faults.erase("kill");
   for (const auto& [name, fault] : faults) {
     if (has(name) && !options.faults.contains(fault)) return false;

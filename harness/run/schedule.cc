@@ -194,7 +194,7 @@ void Schedule::GoOnUntilServed(size_t count) {
 }
 
 Outcome Schedule::Finish() {
-  bed_.Stop();
+  bed_.world().End();
   if (!bed_.services_used().empty()) {
     trial_.Note(
         Concat("The nodes used ", absl::StrJoin(bed_.services_used(), ", "),

@@ -36,6 +36,7 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   cluster::WorldOptions world;
   world.names = NodeNames(options);
   world.command = options.command;
+  world.delay = options.exponential_latency ? Duration() : options.latency;
   world.stderr_dir = place.scratch;
   world.timeout = Duration::Millis(1000);  // for a node that has closed its stdout to end
   world.numbers_messages = true;
@@ -43,12 +44,6 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   if (place.own_folder) world.scratch = place.scratch;
   return world;
 }
-
-std::string DirectiveLine(std::string_view name, std::string_view value) {
-  return Concat("{\"", name, "\": ", value, "}\n");
-}
-
-std::string InQuotes(const std::string& node) { return Json::String(node).Spaced(); }
 
 // Returns why Maelstrom would not take the line for a message; empty if it would.
 std::string SchemaViolation(const std::string& line) {
@@ -81,7 +76,6 @@ Testbed::Testbed(const Options& options, Place place)
   }
   if (!options.like_maelstrom) clients_.insert("c0");
   world_.AddAllServices();
-  world_.network().SetDelay(SteadyLatency());
   world_.network().set_observer(this);
   world_.set_show_peers(true);
   world_.set_filter([this](cluster::Network::Delivery* delivery) {
@@ -118,8 +112,9 @@ void Testbed::Launch(const std::string& name) {
 }
 
 bool Testbed::AwaitsInit() const {
-  return std::any_of(nodes_.begin(), nodes_.end(),
-                     [](const auto& node) { return !node.second.init_client.empty(); });
+  return std::ranges::any_of(nodes_, [this](const auto& node) {
+    return !node.second.init_client.empty() && Running(node.first);
+  });
 }
 
 std::string Testbed::NewClient() { return *clients_.insert(Concat("c", clients_.size())).first; }
@@ -235,7 +230,7 @@ void Testbed::NoteExit(const cluster::Exit& exit) {
 
 void Testbed::CheckInits() {
   for (auto& [name, node] : nodes_) {
-    if (node.init_client.empty()) continue;
+    if (node.init_client.empty() || !Running(name)) continue;
     if (world_.Paused(name)) node.init_due = Now() + options_.init_limit;
     if (Now() <= node.init_due) continue;
     const std::string_view unfinished = world_.UnfinishedLine(name);
@@ -270,10 +265,6 @@ void Testbed::Lost(uint64_t number, const cluster::Network::Delivery& delivery, 
   sent_.erase(number);
 }
 
-Duration Testbed::SteadyLatency() const {
-  return options_.exponential_latency ? Duration() : options_.latency;
-}
-
 // The network keeps the order of a link. Random latencies must not, so they are added here.
 void Testbed::Arrive(DelayedMessage delayed) {
   const auto sender = nodes_.find(delayed.delivery.from);
@@ -289,84 +280,6 @@ void Testbed::Deliver(const DelayedMessage& delayed) {
   const cluster::Network::Delivery& message = delayed.delivery;
   trace_.Add(delayed.sent, Running(message.to) ? Now() : Time::Never(), message.line);
   Write(message.to, message.line);
-}
-
-// --- Faults ---
-
-void Testbed::Hold(const std::string& name) {
-  trace_.Begin(Fault::kLag, Now(), name,
-               Concat("messages between ", name, " and the other nodes are held back"),
-               DirectiveLine("hold", InQuotes(name)), DirectiveLine("release", "true"));
-  for (const std::string& other : names_) {
-    if (other == name) continue;
-    world_.network().Hold({name, other});
-    world_.network().Hold({other, name});
-  }
-}
-
-void Testbed::Slow(Duration lag) {
-  trace_.Begin(Fault::kLag, Now(), "",
-               Concat("messages between nodes are ", lag.ToMillis(), " ms late"),
-               DirectiveLine("delay_ms", Concat(lag.ToMillis())), DirectiveLine("delay_ms", "1"));
-  world_.network().SetDelay(Duration{SteadyLatency().us + lag.us});
-}
-
-void Testbed::EndLag() {
-  trace_.End(Fault::kLag, Now());
-  world_.network().SetDelay(SteadyLatency());
-  world_.network().ReleaseAll();
-}
-
-void Testbed::Cut(const Links& links, std::string node, std::string text) {
-  const Time now = Now();
-  trace_.End(Fault::kPartition, now);
-  world_.network().Heal();
-  std::string lines;
-  for (const auto& [from, to] : links) {
-    world_.network().Drop(from, to);
-    lines += DirectiveLine("drop", Concat("[", InQuotes(from), ", ", InQuotes(to), "]"));
-  }
-  if (!node.empty()) lines = DirectiveLine("partition", Concat("[[", InQuotes(node), "]]"));
-  trace_.Begin(Fault::kPartition, now, std::move(node), std::move(text), lines,
-               DirectiveLine("heal", "true"));
-}
-
-void Testbed::Heal() {
-  trace_.End(Fault::kPartition, Now());
-  world_.network().Heal();
-}
-
-void Testbed::Pause(const std::string& name) {
-  if (!world_.Pause(name).ok()) return;
-  trace_.Begin(Fault::kPause, Now(), name, Concat(name, " is paused"),
-               DirectiveLine("pause", InQuotes(name)), DirectiveLine("resume", InQuotes(name)));
-}
-
-void Testbed::ResumeAll() {
-  trace_.End(Fault::kPause, Now());
-  for (const std::string& name : names_) {
-    if (world_.Paused(name)) world_.Resume(name).IgnoreError();
-  }
-}
-
-void Testbed::Kill(const std::string& name, Fault fault) {
-  if (!world_.Kill(name).ok()) return;
-  nodes_[name].init_client.clear();
-  trace_.Begin(fault, Now(), name, Concat(name, " is killed"),
-               DirectiveLine("kill", InQuotes(name)), DirectiveLine("restart", InQuotes(name)));
-}
-
-void Testbed::LaunchKilled() {
-  trace_.End(Fault::kKill, Now());
-  trace_.End(Fault::kRestart, Now());
-  for (const std::string& name : names_) {
-    if (!Running(name)) Launch(name);
-  }
-}
-
-void Testbed::Stop() {
-  for (const std::string& name : names_) world_.Kill(name).IgnoreError();
-  world_.network().LoseHeld(Now());
 }
 
 }  // namespace tidemark::run

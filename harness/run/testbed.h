@@ -1,5 +1,6 @@
-// The nodes of a run and the faults that can happen to them. Nothing is assumed of the nodes: what
-// keeps one from being tested is put into words (`trouble`).
+// The nodes of a run. Nothing is assumed of them: what keeps one from being tested is put into
+// words
+// (`trouble`).
 #ifndef TIDEMARK_HARNESS_RUN_TESTBED_H_
 #define TIDEMARK_HARNESS_RUN_TESTBED_H_
 
@@ -9,7 +10,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "cluster/real_world.h"
@@ -30,8 +30,6 @@ struct Place {
 
 class Testbed final : public workload::Transport, private cluster::Network::Observer {
  public:
-  using Links = std::set<std::pair<std::string, std::string>>;  // from, to
-
   // `options` must outlive this object.
   Testbed(const Options& options, Place place);
   ~Testbed() override;
@@ -57,21 +55,6 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
   void Pass(Time until) override;
 
-  // Keeps back the messages between this node and the others.
-  void Hold(const std::string& name);
-  void Slow(Duration lag);
-  // Ends Hold and Slow. What was kept back is delivered.
-  void EndLag();
-  void Cut(const Links& links, std::string node, std::string text);
-  void Heal();
-  void Pause(const std::string& name);
-  void ResumeAll();
-  // `fault` is kKill or kRestart.
-  void Kill(const std::string& name, Fault fault);
-  void LaunchKilled();
-  // Kills all nodes at the end of the run. What is still held back counts as lost.
-  void Stop();
-
   // The messages between nodes so far.
   uint64_t between() const { return between_; }
   // Maelstrom's services that have got a message.
@@ -96,7 +79,6 @@ class Testbed final : public workload::Transport, private cluster::Network::Obse
   void Arrive(DelayedMessage delayed);
   void Deliver(const DelayedMessage& delayed);
   void Write(const std::string& name, std::string_view line);
-  Duration SteadyLatency() const;
 
   void Hear(const cluster::Line& line);
   std::string Violation(const cluster::Line& line) const;

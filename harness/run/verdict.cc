@@ -33,8 +33,8 @@ struct Tally {
   // A node without a leader may refuse a lot in a short time.
   bool Enough() const { return served >= 40 || (served >= 10 && calm_served * 10 >= calm_asked); }
 
-  void Add(const Call& call, const Trace& trace) {
-    const bool calm = trace.During(call.invoked, call.ended).empty();
+  void Add(const Call& call, const cluster::FaultLog& faults) {
+    const bool calm = faults.During(call.invoked, call.ended).empty();
     ++asked;
     served += call.served ? 1 : 0;
     calm_asked += calm ? 1 : 0;
@@ -82,22 +82,20 @@ std::string FollowerReads(const std::vector<Outcome>& outcomes) {
 }
 
 std::string FaultsText(const std::vector<Outcome>& outcomes, const Options& options) {
-  std::set<Fault> happened;
-  for (const Outcome& outcome : outcomes) {
-    for (const Trace::FaultPeriod& spell : outcome.result.trace.spells())
-      happened.insert(spell.fault);
-  }
-  constexpr std::pair<Fault, std::string_view> kNames[] = {{Fault::kPartition, "partitions"},
-                                                           {Fault::kLag, "lag"},
-                                                           {Fault::kPause, "pauses"},
-                                                           {Fault::kKill, "a kill"},
-                                                           {Fault::kRestart, "restarts"}};
+  constexpr std::pair<FaultKind, std::string_view> kNames[] = {
+      {FaultKind::kPartition, "partitions"},
+      {FaultKind::kLag, "lag"},
+      {FaultKind::kPause, "pauses"},
+      {FaultKind::kKill, "a kill"},
+      {FaultKind::kRestart, "restarts"}};
   std::string names;
-  for (const auto& [fault, name] : kNames) {
-    if (happened.contains(fault)) ConcatTo(&names, names.empty() ? "" : ", ", name);
+  for (const auto& kind : kNames) {
+    const auto had = [&](const Outcome& one) { return one.result.faults.Had(kind.first); };
+    if (std::ranges::any_of(outcomes, had))
+      ConcatTo(&names, names.empty() ? "" : ", ", kind.second);
   }
   return Concat("Faults: ", names.empty() ? "none" : names, ".\n",
-                options.faults.contains(Fault::kRestart)
+                options.faults.contains(FaultKind::kRestart)
                     ? ""
                     : "Nodes did not have to keep anything on disk: --durable demands that.\n");
 }
@@ -147,7 +145,7 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     if (!outcome.result.unjudged.empty())
       return NotTested("The answers could not be judged.", outcome.result.unjudged);
     for (const Call& call : outcome.result.calls)
-      (call.IsRead() ? reads : writes).Add(call, outcome.result.trace);
+      (call.IsRead() ? reads : writes).Add(call, outcome.result.faults);
   }
   const std::string served = Concat(writes.served, " of ", writes.asked, " writes and ",
                                     reads.served, " of ", reads.asked, " reads were served.\n");

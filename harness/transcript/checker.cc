@@ -176,7 +176,7 @@ absl::StatusOr<std::vector<std::string>> Checker::FindRoles(std::vector<std::str
   return group;
 }
 
-absl::Status Checker::AwaitMessage(const cluster::Network::Link& link) {
+absl::Status Checker::AwaitMessage(const cluster::Link& link) {
   cluster::Network& network = world_.network();
   trial_.clients().set_leader("");  // the message may begin an election
   network.Intercept(link);
@@ -187,18 +187,13 @@ absl::Status Checker::AwaitMessage(const cluster::Network::Link& link) {
                                             " within ", workload::Seconds(options_.election_wait)));
 }
 
-bool Checker::Happened(workload::Fault fault) const {
-  return std::ranges::any_of(trace_.spells(),
-                             [fault](const auto& spell) { return spell.fault == fault; });
-}
-
 // Nodes could hide a lost write by never serving again. But a simple design without elections need
 // not survive a dead node or a lost message.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&
-         (Happened(workload::Fault::kRestart) || leaders_.size() > 1 ||
-          !Happened(workload::Fault::kPartition));
+         (world_.faults().Had(cluster::FaultKind::kRestart) || leaders_.size() > 1 ||
+          !world_.faults().Had(cluster::FaultKind::kPartition));
 }
 
 absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
@@ -209,7 +204,8 @@ absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
       must_recover ? options_.start_wait : options_.election_wait, options_.start_wait);
   if (!result.leader.empty()) leaders_.insert(result.leader);
   const absl::Status unavailable = absl::UnavailableError(
-      Concat(Happened(workload::Fault::kRestart) ? "after a restart, " : "after the faults, ",
+      Concat(world_.faults().Had(cluster::FaultKind::kRestart) ? "after a restart, "
+                                                               : "after the faults, ",
              result.why));
   switch (result.kind) {
     case Kind::kRead:

@@ -41,7 +41,7 @@ class Checker final : private workload::Transport {
   bool LastWasServed(const std::string& client) const;
   // Returns the group with its leader first. An empty group stands for all nodes.
   absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
-  absl::Status AwaitMessage(const cluster::Network::Link& link);
+  absl::Status AwaitMessage(const cluster::Link& link);
   absl::Status ReadBack(const std::vector<std::string>& group);
   // An error unless the checker had something to judge.
   absl::Status CheckServed();
@@ -64,7 +64,6 @@ class Checker final : private workload::Transport {
   void Pass(Time until) override { step_(until); }
 
   void AwaitReply(const LastRequest& last);
-  bool Happened(workload::Fault fault) const;
   bool MustRecover() const;
 
   const Script& script_;

@@ -14,9 +14,9 @@
 #include "common/process/progress.h"
 #include "harness/transcript/checker.h"
 #include "harness/transcript/conversation.h"
-#include "harness/transcript/faults.h"
 #include "harness/transcript/match/assign.h"
 #include "harness/transcript/script/fill_in.h"
+#include "harness/transcript/tracer.h"
 
 namespace tidemark::transcript {
 namespace {
@@ -201,40 +201,32 @@ class Player {
     Check(world_->Pass(Duration::Millis(advance.ms)));
   }
 
-  void Do(const DelayMs& delay) { Inject(delay); }
-  void Do(const Partition& partition) { Inject(partition); }
-  void Do(const Drop& drop) { Inject(drop); }
-  void Do(const Heal& heal) { Inject(heal); }
-  void Do(const Hold& hold) { Inject(hold); }
-  void Do(const Overtake& overtake) { Inject(overtake); }
-  void Do(const Release& release) { Inject(release); }
-  void Do(const Pause& pause) { Inject(pause, pause.node); }
-  void Do(const Resume& resume) { Inject(resume, resume.node); }
   void Do(const Show& show) {
     if (Directive()) world_->set_show_peers(show.raft);
   }
 
-  void Do(const Kill& kill) {
-    if (Inject(kill, kill.node)) conversation_.Lose(ValueOf(kill.node));
+  void Do(cluster::Fault fault) {
+    if (!Directive()) return;
+    for (std::string* name : cluster::NamesIn(&fault)) *name = ValueOf(*name);
+    const std::string node = cluster::NodeOf(fault) != nullptr ? *cluster::NodeOf(fault) : "";
+    const absl::Status status = world_->Inject(fault);
+    if (absl::IsFailedPrecondition(status)) return Cannot(MessageOf(status), node);
+    if (!Check(status)) return;
+    const bool restarts = std::holds_alternative<cluster::Restart>(fault);
+    if (restarts || std::holds_alternative<cluster::Kill>(fault)) conversation_.Lose(node);
+    if (restarts && init_) Check(world_->Init(node));
   }
 
-  void Do(const Restart& restart) {
-    if (!Inject(restart, restart.node)) return;
-    conversation_.Lose(ValueOf(restart.node));
-    if (init_) Check(world_->Init(ValueOf(restart.node)));
-  }
-
-  template <typename Fault>
-  bool Inject(const Fault& fault, const std::string& node = "") {
-    if (!Directive()) return false;
-    const absl::Status status = faults_->Inject(fault);
-    if (!absl::IsFailedPrecondition(status)) return Check(status);
-    Cannot(MessageOf(status), ValueOf(node));
-    return false;
-  }
-
-  void Do(const HoldEntries& hold) {
-    if (Directive()) world_->network().entry_holds().Begin(ValueOf(hold.node), hold.until_read);
+  // Ends partitions, drops, holds and pauses.
+  void EndFaults() {
+    std::vector<cluster::Fault> ends = {cluster::Heal{}, cluster::Release{}};
+    for (const std::string& node : script_.run) {
+      if (world_->Paused(node)) ends.emplace_back(cluster::Resume{node});
+    }
+    for (const cluster::Fault& end : ends) {
+      conversation_.RecordDirective(world_->Now(), cluster::FaultLine(end));
+      Check(world_->Inject(end));
+    }
   }
 
   void Do(const CloseStdin& close) {
@@ -290,14 +282,14 @@ class Player {
 
   void Do(const ReadBack& read_back) {
     if (!BeginDirective()) return;
-    if (read_back.nodes.empty()) Check(faults_->EndAll(&conversation_));
+    if (read_back.nodes.empty()) EndFaults();
     Require(checker().ReadBack(ValuesOf(read_back.nodes)));
   }
 
   Checker& checker() {
     if (checker_) return *checker_;
     return checker_.emplace(
-        script_, options_, world_.get(), &faults_->trace(), &conversation_,
+        script_, options_, world_.get(), &tracer_->trace(), &conversation_,
         [this](Time until) { TakeStep(until); }, &stop_);
   }
 
@@ -501,9 +493,9 @@ class Player {
       std::filesystem::remove(StderrFile(options_, node), error);
     }
     world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
-    faults_ = std::make_unique<Faults>(
-        script_, world_.get(), [this](const std::string& name) { return ValueOf(name); },
-        options_.recording);
+    tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
+    cluster::Network::Observer* const recording = options_.recording;
+    world_->network().set_observer(script_.check ? tracer_.get() : recording);
   }
 
   void TakeStep(Time limit) {
@@ -647,7 +639,7 @@ class Player {
   std::string run_error_;
   std::optional<Mismatch> mismatch_;
   std::vector<Block> blocks_;
-  std::unique_ptr<Faults> faults_;
+  std::unique_ptr<Tracer> tracer_;  // has messages only if the script has a check
   std::optional<Checker> checker_;  // once a step needs it
   bool in_turn_ = script_.check.has_value();
   std::map<std::string, size_t>

@@ -14,6 +14,7 @@
 #include "common/json/json.h"
 #include "harness/check/history.h"
 #include "harness/workload/transport.h"
+#include "harness/workload/workload.h"
 
 namespace tidemark::workload {
 

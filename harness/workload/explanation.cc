@@ -26,10 +26,8 @@ std::string ValueOf(const Call& call) {
 // it.
 bool WasCutOff(const Result& result, const std::string& node, Time from, Time to) {
   const auto& messages = result.trace.messages();
-  const std::vector<const Trace::FaultPeriod*> spells = result.trace.During(from, to);
-  const auto cuts = [&](const Trace::FaultPeriod* spell) {
-    return spell->node == node &&
-           (spell->fault == Fault::kLag || spell->fault == Fault::kPartition);
+  const auto cuts = [&](const cluster::FaultPeriod* period) {
+    return period->node == node && period->isolates;
   };
   const auto reached = [&](const Trace::Message& message) {
     if (message.to != node || message.from == node || message.arrived < from ||
@@ -39,7 +37,7 @@ bool WasCutOff(const Result& result, const std::string& node, Time from, Time to
            std::count(result.names.begin(), result.names.end(), message.from) != 0;
   };
   const bool traced = result.trace.has_all_messages() || messages.front().sent < from;
-  return traced && std::any_of(spells.begin(), spells.end(), cuts) &&
+  return traced && std::ranges::any_of(result.faults.During(from, to), cuts) &&
          std::none_of(messages.begin(), messages.end(), reached);
 }
 
@@ -68,17 +66,31 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                 ", which should include the write.");
 }
 
-std::string Meanwhile(const Trace& trace, Time from, Time to) {
-  constexpr size_t kMax = 6;
+// Returns whether the period lay only between two lines of a transcript that make up one fault.
+bool IsTransient(const cluster::FaultLog& faults, const cluster::FaultPeriod& period) {
+  return period.kind != cluster::FaultKind::kRestart &&
+         period.to - period.from < Duration::Millis(1) &&
+         std::ranges::any_of(faults.periods(), [&](const cluster::FaultPeriod& next) {
+           return next.kind == period.kind && next.from == period.to && next.to > period.to;
+         });
+}
+
+std::string Meanwhile(const cluster::FaultLog& faults, Time from, Time to) {
+  constexpr size_t kMaxEnded = 6;
   constexpr Duration kBefore = Duration::Millis(1000);  // a fault may act after its end
-  const std::vector<const Trace::FaultPeriod*> spells = trace.During(from - kBefore, to);
+  const std::vector<const cluster::FaultPeriod*> periods = faults.During(from - kBefore, to);
   std::string text;
-  for (size_t i = spells.size() - std::min(spells.size(), kMax); i < spells.size(); ++i) {
-    const std::string begin = Seconds(spells[i]->from - Time());
-    const std::string end = spells[i]->to > to ? "" : Seconds(spells[i]->to - Time());
-    const std::string span = end == begin ? Concat("at ", begin)
-                                          : Concat("from ", begin, end.empty() ? "" : " to ", end);
-    ConcatTo(&text, "  ", span, ": ", spells[i]->text, "\n");
+  size_t ended = 0;
+  for (size_t i = periods.size(); i-- > 0;) {
+    const cluster::FaultPeriod& period = *periods[i];
+    const bool lasts = period.to > to;
+    if (!lasts && (ended == kMaxEnded || IsTransient(faults, period))) continue;
+    ended += lasts ? 0 : 1;
+    const std::string begin = Seconds(period.from - Time());
+    const std::string end = lasts ? "" : Seconds(period.to - Time());
+    const std::string span =
+        end == begin ? Concat("at ", begin) : Concat("from ", begin, lasts ? "" : " to ", end);
+    text.insert(0, Concat("  ", span, ": ", period.text, "\n"));
   }
   return text;
 }
@@ -124,7 +136,6 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
                                   violation.check, ").");
   }
   explanation.calls.push_back(*missed);
-  const Trace& trace = result.trace;
   if (refused) {
     explanation.cause = "That error promises that nothing happens. If the outcome is open, use 13.";
   } else if (violation.check == "read-your-writes") {
@@ -133,7 +144,7 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
   explanation.details = Concat(
       Exchange(other->IsRead() ? "the earlier read" : "the write", *other),
       refused || violation.check == "read-your-writes" ? "" : EarlierSight(result, *other, read),
-      Exchange("the read", read), Meanwhile(trace, other->invoked, read.ended),
+      Exchange("the read", read), Meanwhile(result.faults, other->invoked, read.ended),
       Indented(explanation.cause));
   return explanation;
 }
@@ -200,7 +211,7 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
       from = std::min(from, call.invoked);
       to = std::max(to, call.ended);
     }
-    explanation.details += Meanwhile(result.trace, from, to);
+    explanation.details += Meanwhile(result.faults, from, to);
     explanation.cause = "These answers cannot all be right, whatever became of the other requests.";
   }
   explanation.details += Indented(explanation.cause);

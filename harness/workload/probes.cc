@@ -88,7 +88,7 @@ std::string Probes::FindLeader(const std::string& writer, const std::vector<std:
   cluster::World& world = trial_.transport().world();
   std::map<std::string, Traffic> traffic;
   const std::string value = Concat(kFirstProbeValue + count_ + 1);
-  world.network().set_tap([&](const cluster::Network::Link& link, std::string_view line) {
+  world.network().set_tap([&](const cluster::Link& link, std::string_view line) {
     if (!world.Owns(link.first) || !world.Owns(link.second) || link.first == link.second) return;
     Traffic& sent = traffic[link.first];
     ++sent.messages;

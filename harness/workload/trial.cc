@@ -55,8 +55,9 @@ void Trial::Judge() {
 Result Trial::Finish() {
   clients_.GiveUp();
   if (!violated()) Check(check::CheckOptions().steps);
-  return {workload_,          transport_.names(), clients_.calls(), clients_.history(),
-          transport_.trace(), violations_,        unjudged_,        notes_};
+  return {workload_,          transport_.names(), clients_.calls(),
+          clients_.history(), transport_.trace(), transport_.world().faults(),
+          violations_,        unjudged_,          notes_};
 }
 
 void Trial::Check(uint64_t steps) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/fault_log.h"
 #include "harness/check/violation.h"
 #include "harness/workload/clients.h"
 #include "harness/workload/transport.h"
@@ -27,6 +28,7 @@ struct Result {
   std::deque<Call> calls;
   check::History history;
   Trace trace;
+  cluster::FaultLog faults;
   std::vector<check::Violation> violations;
   std::string unjudged;  // why the history could not be judged; empty if it could
   std::vector<std::string> notes;

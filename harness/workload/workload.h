@@ -1,4 +1,4 @@
-// The kinds of workload, of fault and of request.
+// The kinds of workload and of request.
 #ifndef TIDEMARK_HARNESS_WORKLOAD_WORKLOAD_H_
 #define TIDEMARK_HARNESS_WORKLOAD_WORKLOAD_H_
 
@@ -26,14 +26,6 @@ constexpr std::string_view NameOf(Workload workload) {
 constexpr check::Function ReadOf(Workload workload) {
   return workload == Workload::kRyw ? check::Function::kRywRead : check::Function::kRead;
 }
-
-enum class Fault : uint8_t {
-  kPartition,  // messages between nodes are lost
-  kLag,        // they come late
-  kPause,
-  kKill,     // of a minority, for good: that is fair to a node that keeps nothing on disk
-  kRestart,  // any nodes are killed and started again
-};
 
 struct Request {
   check::Function function = check::Function::kRead;  // read, ryw_read, write or cas

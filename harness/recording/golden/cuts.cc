@@ -6,8 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "common/base/concat.h"
-#include "harness/recording/directive_text.h"
+#include "cluster/fault.h"
 
 namespace tidemark::recording {
 namespace {
@@ -205,15 +204,11 @@ int64_t FirstCrossing(const Signs& signs, const Groups& groups, int64_t after_us
 
 std::vector<std::string> LinesFor(const Links& cut, const Groups& parts) {
   if (cut.empty()) return {};
-  std::string groups;
-  for (const Group& group : parts) {
-    ConcatTo(&groups, groups.empty() ? "" : ", ", ListOf(group));
-  }
-  if (!groups.empty()) return {Concat(R"({"partition": [)", groups, "]}")};
+  cluster::Partition partition;
+  for (const Group& group : parts) partition.groups.emplace_back(group.begin(), group.end());
+  if (!parts.empty()) return {FaultLine(partition)};
   std::vector<std::string> drops;
-  for (const auto& [from, to] : cut) {
-    drops.push_back(Concat(R"({"drop": )", ListOf(std::vector{from, to}), "}"));
-  }
+  for (const auto& [from, to] : cut) drops.push_back(FaultLine(cluster::Drop{from, to}));
   return drops;
 }
 
@@ -277,7 +272,7 @@ std::vector<NetworkChange> InferCuts(const Timeline& timeline) {
       return !some.empty() && some[0].starts_with(R"({"partition")");
     };
     if (!before.empty() && !(parts(before) && parts(lines)))
-      change.lines.insert(change.lines.begin(), R"({"heal": true})");
+      change.lines.insert(change.lines.begin(), FaultLine(cluster::Heal{}));
     before = std::move(lines);
   }
   return changes;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/fault.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
@@ -162,11 +163,11 @@ class Scheduler {
                                 IntegerAt(BodyOf(event), "term").value_or(0), event.us);
       case Event::Kind::kKill:
       case Event::Kind::kEnd:
-        return Fault(event.us, {KillLine(event.node)});
+        return Fault(event.us, {FaultLine(cluster::Kill{event.node})});
       case Event::Kind::kRestart:
-        return Fault(event.us,
-                     {started_.insert(event.node).second ? StartLine(schedule_, {event.node}, 1, {})
-                                                         : RestartLine(event.node, event.wipes)});
+        return Fault(event.us, {started_.insert(event.node).second
+                                    ? StartLine(schedule_, {event.node}, 1, {})
+                                    : FaultLine(cluster::Restart{event.node, event.wipes})});
     }
   }
 
@@ -231,7 +232,8 @@ Schedule ScheduleOf(const Timeline& timeline) { return Scheduler(timeline).Run()
 std::vector<std::string> Opening(const Schedule& schedule, int64_t seed) {
   std::vector<std::string> lines = {
       StartLine(schedule, schedule.founders, seed, schedule.services)};
-  if (schedule.delay_ms) lines.push_back(Concat(R"({"delay_ms": )", *schedule.delay_ms, "}"));
+  if (schedule.delay_ms)
+    lines.push_back(FaultLine(cluster::Delay{Duration::Millis(*schedule.delay_ms)}));
   return lines;
 }
 

@@ -47,7 +47,8 @@ void Stage::Start(const transcript::Start& start) {
     const bool keeps_data = std::ranges::any_of(schedule_.actions, [](const Action& action) {
       if (action.lines.empty()) return false;
       const absl::StatusOr<transcript::Step> step = transcript::ParseStep(action.lines[0], {});
-      const auto* const restart = step.ok() ? std::get_if<transcript::Restart>(&*step) : nullptr;
+      const auto* const fault = step.ok() ? std::get_if<cluster::Fault>(&*step) : nullptr;
+      const auto* const restart = std::get_if<cluster::Restart>(fault);
       return restart != nullptr && !restart->wipe;
     });
     world_ = transcript::MakeWorld(options_, start, keeps_data);
@@ -66,21 +67,11 @@ void Stage::Do(const std::string& directive) {
   if (!step.ok()) return status_.Update(step.status());
   if (const auto* const start = std::get_if<transcript::Start>(&*step)) {
     Start(*start);
-  } else if (const auto* const delay = std::get_if<transcript::DelayMs>(&*step)) {
-    world_->network().SetDelay(Duration::Millis(delay->ms));
-  } else if (const auto* const partition = std::get_if<transcript::Partition>(&*step)) {
-    world_->network().Partition(partition->groups);
-  } else if (const auto* const drop = std::get_if<transcript::Drop>(&*step)) {
-    world_->network().Drop(drop->from, drop->to);
-  } else if (std::holds_alternative<transcript::Heal>(*step)) {
-    world_->network().Heal();
-  } else if (const auto* const kill = std::get_if<transcript::Kill>(&*step)) {
-    status_ = world_->Kill(kill->node);
   } else {
-    const auto& restart = std::get<transcript::Restart>(*step);
-    using Data = cluster::World::Data;
-    status_ = world_->Restart(restart.node, restart.wipe ? Data::kWipe : Data::kKeep);
-    if (status_.ok()) status_ = world_->Init(restart.node);
+    const auto& fault = std::get<cluster::Fault>(*step);
+    status_ = world_->Inject(fault);
+    const auto* const restart = std::get_if<cluster::Restart>(&fault);
+    if (status_.ok() && restart != nullptr) status_ = world_->Init(restart->node);
   }
   Listen();
 }

@@ -4,13 +4,14 @@
 #include <string_view>
 #include <variant>
 
+#include "cluster/fields.h"
 #include "common/base/concat.h"
-#include "harness/transcript/script/fields.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
 namespace {
 
+using cluster::Fields;
 using json::Json;
 
 Json TakeMember(Fields& body, std::string_view key) {

@@ -6,14 +6,16 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/fault.h"
+#include "cluster/fields.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
-#include "harness/transcript/script/fields.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
 namespace {
 
+using cluster::Fields;
 using json::Json;
 
 absl::StatusOr<Step> ParseStart(Fields& fields) {
@@ -38,57 +40,11 @@ absl::StatusOr<Step> ParseAdvance(Fields& fields) {
 
 absl::StatusOr<Step> ParseRetry(Fields& fields) { return RetryMs{fields.Natural("retry_ms")}; }
 
-absl::StatusOr<Step> ParseDelay(Fields& fields) {
-  DelayMs delay{fields.Natural("delay_ms"), {}};
-  if (fields.Has("link")) {
-    delay.link = fields.Strings("link");
-    if (delay.link.size() != 2) {
-      return absl::InvalidArgumentError(R"("link" must be two nodes: from, to)");
-    }
-  }
-  return delay;
+absl::StatusOr<Step> ParseFaultStep(Fields& fields) {
+  absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(DirectiveIn(fields.object()), fields);
+  if (!fault.ok()) return fault.status();
+  return Step(*std::move(fault));
 }
-
-absl::StatusOr<Step> ParsePartition(Fields& fields) {
-  return Partition{fields.Groups("partition")};
-}
-
-absl::StatusOr<Step> ParseDrop(Fields& fields) {
-  std::vector<std::string> link = fields.Strings("drop");
-  if (link.size() != 2) {
-    return absl::InvalidArgumentError(R"("drop" must be two nodes: from, to)");
-  }
-  return Drop{link[0], link[1]};
-}
-
-absl::StatusOr<Step> ParseHoldEntries(Fields& fields) {
-  return HoldEntries{fields.String("hold_entries"),
-                     fields.Has("until_read") && fields.Bool("until_read")};
-}
-
-absl::StatusOr<Step> ParseHeal(Fields& fields) {
-  if (!fields.Bool("heal")) return absl::InvalidArgumentError(R"("heal" must be true)");
-  return Heal{};
-}
-
-bool IsTrue(Fields& fields, std::string_view key) {
-  return *fields.object().Find(key) == Json::Bool(true) && fields.Bool(key);
-}
-
-template <typename LinkStep>
-absl::StatusOr<Step> ParseLinks(Fields& fields) {
-  const std::string_view key = DirectiveIn(fields.object());
-  if (IsTrue(fields, key)) return LinkStep{};
-  if (fields.object().Find(key)->is_string()) return LinkStep{{fields.String(key)}};
-  std::vector<std::string> link = fields.Strings(key);
-  if (link.size() == 2 && link[0] != link[1]) return LinkStep{std::move(link)};
-  return absl::InvalidArgumentError(Concat(
-      "\"", key, "\" must be a node, a list of two nodes (from, to), or true for all links"));
-}
-
-absl::StatusOr<Step> ParsePause(Fields& fields) { return Pause{fields.String("pause")}; }
-
-absl::StatusOr<Step> ParseResume(Fields& fields) { return Resume{fields.String("resume")}; }
 
 absl::StatusOr<Step> ParseInTurn(Fields& fields) { return InTurn{fields.Bool("in_turn")}; }
 
@@ -134,16 +90,10 @@ absl::StatusOr<Step> ParseIfServed(Fields& fields) {
 }
 
 absl::StatusOr<Step> ParseReadBack(Fields& fields) {
-  if (IsTrue(fields, "read_back")) return ReadBack{};
+  if (fields.IsTrue("read_back")) return ReadBack{};
   ReadBack read_back = {fields.Strings("read_back")};
   if (!read_back.nodes.empty()) return read_back;
   return absl::InvalidArgumentError(R"("read_back" must be true, or a list of nodes)");
-}
-
-absl::StatusOr<Step> ParseKill(Fields& fields) { return Kill{fields.String("kill")}; }
-
-absl::StatusOr<Step> ParseRestart(Fields& fields) {
-  return Restart{fields.String("restart"), fields.Has("wipe") && fields.Bool("wipe")};
 }
 
 absl::StatusOr<Step> ParseShow(Fields& fields) {
@@ -253,43 +203,38 @@ absl::StatusOr<Step> ParseNote(Fields& fields) {
 }
 
 using DirectiveParser = absl::StatusOr<Step> (*)(Fields& fields);
+using DirectiveParsers = std::map<std::string_view, DirectiveParser>;
 
-const std::map<std::string_view, DirectiveParser>& Parsers() {
-  static const auto& parsers = *new std::map<std::string_view, DirectiveParser>{
+DirectiveParsers AllParsers() {
+  DirectiveParsers parsers = {
       {"advance_ms", ParseAdvance},
       {"any_order", ParseAnyOrder},
       {"await", ParseAwait},
       {"burst", ParseBurst},
       {"check", ParseCheck},
       {"close_stdin", ParseCloseStdin},
-      {"delay_ms", ParseDelay},
-      {"drop", ParseDrop},
       {"exit", ParseExit},
-      {"heal", ParseHeal},
-      {"hold", ParseLinks<Hold>},
-      {"hold_entries", ParseHoldEntries},
       {"if_served", ParseIfServed},
       {"in_turn", ParseInTurn},
-      {"kill", ParseKill},
       {"never", ParseNever},
       {"note", ParseNote},
-      {"overtake", ParseLinks<Overtake>},
-      {"partition", ParsePartition},
-      {"pause", ParsePause},
       {"raw", ParseRaw},
       {"raw_hex", ParseRawHex},
       {"raw_repeat", ParseRawRepeat},
       {"read_back", ParseReadBack},
       {"redact", ParseRedact},
-      {"release", ParseLinks<Release>},
-      {"restart", ParseRestart},
-      {"resume", ParseResume},
       {"retry_ms", ParseRetry},
       {"roles", ParseRoles},
       {"show", ParseShow},
       {"start", ParseStart},
       {"unanswered", ParseUnanswered},
   };
+  for (const std::string_view name : cluster::FaultDirectives()) parsers[name] = ParseFaultStep;
+  return parsers;
+}
+
+const DirectiveParsers& Parsers() {
+  static const auto& parsers = *new DirectiveParsers(AllParsers());
   return parsers;
 }
 

@@ -141,15 +141,18 @@ class Parser {
     const absl::StatusOr<std::string> filled = FillIn(input.bytes, captures_);
     return filled.ok() ? absl::OkStatus() : NoValue(filled.status());
   }
-  absl::Status Check(const Kill& kill) { return CheckNode(kill.node); }
   absl::Status Check(const CloseStdin& close) { return CheckNode(close.node); }
   absl::Status Check(const Unanswered& unanswered) {
     if (unanswered.requests.empty()) return absl::OkStatus();
     return CheckNode(unanswered.requests.front().dest);
   }
-  absl::Status Check(const Restart& restart) {
-    script_.restarts_with_data |= !restart.wipe;
-    return CheckNode(restart.node);
+  absl::Status Check(cluster::Fault fault) {
+    const auto* const restart = std::get_if<cluster::Restart>(&fault);
+    script_.restarts_with_data |= restart != nullptr && !restart->wipe;
+    if (const std::string* const node = cluster::NodeOf(fault)) return CheckNode(*node);
+    absl::Status status;
+    for (const std::string* name : cluster::NamesIn(&fault)) status.Update(Mention({*name}));
+    return status;
   }
   absl::Status Check(const Silent&) { return absl::OkStatus(); }
   absl::Status Check(const Expected& expected) {
@@ -173,21 +176,7 @@ class Parser {
   }
   absl::Status Check(const AdvanceMs&) { return absl::OkStatus(); }
   absl::Status Check(const RetryMs&) { return absl::OkStatus(); }
-  absl::Status Check(const DelayMs& delay) { return Mention(delay.link); }
-  absl::Status Check(const Partition& partition) {
-    absl::Status status;
-    for (const std::vector<std::string>& group : partition.groups) status.Update(Mention(group));
-    return status;
-  }
-  absl::Status Check(const Drop& drop) { return Mention({drop.from, drop.to}); }
-  absl::Status Check(const HoldEntries& hold) { return CheckNode(hold.node); }
-  absl::Status Check(const Heal&) { return absl::OkStatus(); }
   absl::Status Check(const Show&) { return absl::OkStatus(); }
-  absl::Status Check(const Hold& hold) { return Mention(hold.link); }
-  absl::Status Check(const Overtake& overtake) { return Mention(overtake.link); }
-  absl::Status Check(const Release& release) { return Mention(release.link); }
-  absl::Status Check(const Pause& pause) { return CheckNode(pause.node); }
-  absl::Status Check(const Resume& resume) { return CheckNode(resume.node); }
   absl::Status Check(const InTurn&) { return absl::OkStatus(); }
   absl::Status Check(const Await& await) { return Mention({await.from, await.to}); }
   absl::Status Check(const Roles& roles) {

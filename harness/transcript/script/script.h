@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/fault.h"
 #include "common/json/json.h"
 #include "harness/transcript/script/redaction.h"
 #include "harness/workload/workload.h"
@@ -76,51 +77,10 @@ struct AdvanceMs {
 struct RetryMs {
   int64_t ms = 0;
 };
-struct DelayMs {
-  int64_t ms = 0;
-  std::vector<std::string> link;  // {from, to}; empty for all links
-};
-struct Partition {
-  std::vector<std::vector<std::string>> groups;
-};
-struct Drop {
-  std::string from;
-  std::string to;
-};
-// See cluster::EntryHolds.
-struct HoldEntries {
-  std::string node;
-  bool until_read = false;
-};
-struct Heal {};
-struct Kill {
-  std::string node;
-};
-struct Restart {
-  std::string node;
-  bool wipe = false;
-};
 struct Show {
   bool raft = false;
 };
 struct CloseStdin {
-  std::string node;
-};
-// Each of these three is about {from, to}, or about all links of {node}, or about all links if
-// empty.
-struct Hold {
-  std::vector<std::string> link;
-};
-struct Overtake {
-  std::vector<std::string> link;
-};
-struct Release {
-  std::vector<std::string> link;
-};
-struct Pause {
-  std::string node;
-};
-struct Resume {
   std::string node;
 };
 // From here on, a client's request waits for the reply to its previous one.
@@ -163,10 +123,9 @@ struct ReadBack {
   std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
 };
 
-using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal,
-                          Kill, Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact,
-                          RetryMs, Hold, Overtake, Release, Pause, Resume, InTurn, Roles, Await,
-                          CheckReplies, CheckedRequest, Burst, IfServed, ReadBack, HoldEntries>;
+using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show,
+                          CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles,
+                          Await, CheckReplies, CheckedRequest, Burst, IfServed, ReadBack>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1

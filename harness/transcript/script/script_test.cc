@@ -28,6 +28,11 @@ T StepOf(const std::string& line) {
   return step == nullptr ? T() : *step;
 }
 
+template <typename T>
+T FaultOf(const std::string& line) {
+  return std::get<T>(StepOf<cluster::Fault>(line));
+}
+
 std::string ErrorOf(const std::string& line) {
   auto script = ParseScript(std::string(kStart) + line);
   return script.ok() ? "" : std::string(script.status().message());
@@ -82,14 +87,14 @@ TEST(Script, ReadsDirectives) {
   EXPECT_FALSE(start.init);
 
   EXPECT_EQ(StepOf<AdvanceMs>(R"({"advance_ms": 50})").ms, 50);
-  EXPECT_TRUE(StepOf<DelayMs>(R"({"delay_ms": 5})").link.empty());
-  EXPECT_EQ(StepOf<DelayMs>(R"({"delay_ms": 5, "link": ["n1", "n2"]})").link.at(1), "n2");
-  EXPECT_EQ(StepOf<Partition>(R"({"partition": [["n1"], ["n2"]]})").groups.size(), 2u);
-  EXPECT_EQ(StepOf<Drop>(R"({"drop": ["n1", "n2"]})").to, "n2");
-  StepOf<Heal>(R"({"heal": true})");
-  EXPECT_EQ(StepOf<Kill>(R"({"kill": "n2"})").node, "n2");
-  EXPECT_FALSE(StepOf<Restart>(R"({"restart": "n2"})").wipe);
-  EXPECT_TRUE(StepOf<Restart>(R"({"restart": "n2", "wipe": true})").wipe);
+  EXPECT_TRUE(FaultOf<cluster::Delay>(R"({"delay_ms": 5})").link.empty());
+  EXPECT_EQ(FaultOf<cluster::Delay>(R"({"delay_ms": 5, "link": ["n1", "n2"]})").link.at(1), "n2");
+  EXPECT_EQ(FaultOf<cluster::Partition>(R"({"partition": [["n1"], ["n2"]]})").groups.size(), 2u);
+  EXPECT_EQ(FaultOf<cluster::Drop>(R"({"drop": ["n1", "n2"]})").to, "n2");
+  FaultOf<cluster::Heal>(R"({"heal": true})");
+  EXPECT_EQ(FaultOf<cluster::Kill>(R"({"kill": "n2"})").node, "n2");
+  EXPECT_FALSE(FaultOf<cluster::Restart>(R"({"restart": "n2"})").wipe);
+  EXPECT_TRUE(FaultOf<cluster::Restart>(R"({"restart": "n2", "wipe": true})").wipe);
   EXPECT_TRUE(StepOf<Show>(R"({"show": "raft"})").raft);
   EXPECT_FALSE(StepOf<Show>(R"({"show": "clients"})").raft);
   EXPECT_EQ(StepOf<CloseStdin>(R"({"close_stdin": "n1"})").node, "n1");

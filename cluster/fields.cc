@@ -1,10 +1,10 @@
-#include "harness/transcript/script/fields.h"
+#include "cluster/fields.h"
 
 #include <optional>
 
 #include "common/base/concat.h"
 
-namespace tidemark::transcript {
+namespace tidemark::cluster {
 
 using json::Json;
 
@@ -108,4 +108,4 @@ absl::Status Fields::Finish() {
   return absl::OkStatus();
 }
 
-}  // namespace tidemark::transcript
+}  // namespace tidemark::cluster

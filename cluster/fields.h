@@ -1,7 +1,7 @@
 // Reads the members of a JSON object one by one and remembers the first error. Members that were
 // never asked for are errors too.
-#ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_
-#define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_
+#ifndef TIDEMARK_CLUSTER_FIELDS_H_
+#define TIDEMARK_CLUSTER_FIELDS_H_
 
 #include <cstdint>
 #include <set>
@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "common/json/json.h"
 
-namespace tidemark::transcript {
+namespace tidemark::cluster {
 
 class Fields {
  public:
@@ -32,6 +32,13 @@ class Fields {
   const json::Json& Object(std::string_view key);
   void Anything(std::string_view key) { Take(key, "a value"); }
 
+  // Takes the member if it is `true`, and leaves any other.
+  bool IsTrue(std::string_view key) {
+    return Has(key) && *object_.Find(key) == json::Json::Bool(true) && Bool(key);
+  }
+
+  // The first error so far.
+  const absl::Status& status() const { return status_; }
   // Returns the first error, which may be an unknown member.
   absl::Status Finish();
 
@@ -45,6 +52,6 @@ class Fields {
   absl::Status status_;
 };
 
-}  // namespace tidemark::transcript
+}  // namespace tidemark::cluster
 
-#endif  // TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_FIELDS_H_
+#endif  // TIDEMARK_CLUSTER_FIELDS_H_

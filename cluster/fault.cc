@@ -1,0 +1,200 @@
+#include "cluster/fault.h"
+
+#include <map>
+
+#include "common/base/concat.h"
+#include "common/base/overloaded.h"
+#include "common/json/json.h"
+
+namespace tidemark::cluster {
+namespace {
+
+using json::Json;
+using Parsed = absl::StatusOr<Fault>;
+
+Parsed ParseDelay(std::string_view name, Fields& fields) {
+  Delay delay = {Duration::Millis(fields.Natural(name))};
+  if (!fields.Has("link")) return delay;
+  delay.link = fields.Strings("link");
+  if (delay.link.size() == 2) return delay;
+  return absl::InvalidArgumentError(R"("link" must be two nodes: from, to)");
+}
+
+Parsed ParsePartition(std::string_view name, Fields& fields) {
+  return Partition{fields.Groups(name)};
+}
+
+Parsed ParseDrop(std::string_view name, Fields& fields) {
+  const std::vector<std::string> link = fields.Strings(name);
+  if (link.size() == 2) return Drop{link[0], link[1]};
+  return absl::InvalidArgumentError(R"("drop" must be two nodes: from, to)");
+}
+
+Parsed ParseHeal(std::string_view name, Fields& fields) {
+  if (fields.Bool(name)) return Heal{};
+  return absl::InvalidArgumentError(R"("heal" must be true)");
+}
+
+template <typename OfLinks>
+Parsed ParseLinks(std::string_view name, Fields& fields) {
+  if (fields.IsTrue(name)) return OfLinks{};
+  if (fields.object().Find(name)->is_string()) return OfLinks{{fields.String(name)}};
+  std::vector<std::string> link = fields.Strings(name);
+  if (link.size() == 2 && link[0] != link[1]) return OfLinks{std::move(link)};
+  return absl::InvalidArgumentError(Concat(
+      "\"", name, "\" must be a node, a list of two nodes (from, to), or true for all links"));
+}
+
+template <typename OfNode>
+Parsed ParseNode(std::string_view name, Fields& fields) {
+  return OfNode{fields.String(name)};
+}
+
+Parsed ParseHoldEntries(std::string_view name, Fields& fields) {
+  return HoldEntries{fields.String(name), fields.Has("until_read") && fields.Bool("until_read")};
+}
+
+Parsed ParseRestart(std::string_view name, Fields& fields) {
+  return Restart{fields.String(name), fields.Has("wipe") && fields.Bool("wipe")};
+}
+
+const auto& FaultParsers() {
+  static const auto& parsers = *new std::map<std::string_view, decltype(&ParseDelay)>{
+      {"delay_ms", ParseDelay},
+      {"drop", ParseDrop},
+      {"heal", ParseHeal},
+      {"hold", ParseLinks<Hold>},
+      {"hold_entries", ParseHoldEntries},
+      {"kill", ParseNode<Kill>},
+      {"overtake", ParseLinks<Overtake>},
+      {"partition", ParsePartition},
+      {"pause", ParseNode<Pause>},
+      {"release", ParseLinks<Release>},
+      {"restart", ParseRestart},
+      {"resume", ParseNode<Resume>},
+  };
+  return parsers;
+}
+
+Json NamesJson(const std::vector<std::string>& names) {
+  Json list = Json::Array();
+  for (const std::string& name : names) list.mutable_items().push_back(Json::String(name));
+  return list;
+}
+
+Json LinksJson(const std::vector<std::string>& link) {
+  if (link.empty()) return Json::Bool(true);
+  return link.size() == 1 ? Json::String(link[0]) : NamesJson(link);
+}
+
+// `flag` is a further member, which is written only if it is set.
+std::string DirectiveText(const char* name, Json value, const char* flag = "", bool set = false) {
+  Json line = Json::Object({{name, std::move(value)}});
+  if (set) line.mutable_members().emplace_back(flag, Json::Bool(true));
+  return line.Spaced();
+}
+
+}  // namespace
+
+std::optional<FaultKind> KindOf(const Fault& fault) {
+  using Kind = std::optional<FaultKind>;
+  return std::visit(Overloaded{
+                        [](const Delay&) -> Kind { return FaultKind::kLag; },
+                        [](const Partition&) -> Kind { return FaultKind::kPartition; },
+                        [](const Drop&) -> Kind { return FaultKind::kPartition; },
+                        [](const HoldEntries&) -> Kind { return FaultKind::kLag; },
+                        [](const Heal&) { return Kind(); },
+                        [](const Hold&) -> Kind { return FaultKind::kLag; },
+                        [](const Overtake&) -> Kind { return FaultKind::kLag; },
+                        [](const Release&) { return Kind(); },
+                        [](const Pause&) -> Kind { return FaultKind::kPause; },
+                        [](const Resume&) { return Kind(); },
+                        [](const Kill&) -> Kind { return FaultKind::kKill; },
+                        [](const Restart&) -> Kind { return FaultKind::kRestart; },
+                    },
+                    fault);
+}
+
+const std::string* NodeOf(const Fault& fault) {
+  return std::visit(
+      [](const auto& one) -> const std::string* {
+        if constexpr (requires { one.node; }) return &one.node;
+        return nullptr;
+      },
+      fault);
+}
+
+std::vector<std::string*> NamesIn(Fault* fault) {
+  std::vector<std::string*> names;
+  const auto add = [&](std::vector<std::string>& list) {
+    for (std::string& name : list) names.push_back(&name);
+  };
+  std::visit(Overloaded{
+                 [](Heal&) {},
+                 [&](Drop& drop) {
+                   names = {&drop.from, &drop.to};
+                 },
+                 [&](Partition& partition) {
+                   for (std::vector<std::string>& group : partition.groups) add(group);
+                 },
+                 [&](auto& one) {
+                   if constexpr (requires { one.node; }) {
+                     names.push_back(&one.node);
+                   } else {
+                     add(one.link);
+                   }
+                 },
+             },
+             *fault);
+  return names;
+}
+
+std::vector<std::string_view> FaultDirectives() {
+  std::vector<std::string_view> names;
+  for (const auto& [name, parse] : FaultParsers()) names.push_back(name);
+  return names;
+}
+
+absl::StatusOr<Fault> ParseFault(std::string_view name, Fields& fields) {
+  Parsed fault = FaultParsers().at(name)(name, fields);
+  if (fault.ok() && !fields.status().ok()) return fields.status();
+  return fault;
+}
+
+std::string FaultLine(const Fault& fault) {
+  return std::visit(
+      Overloaded{
+          [](const Delay& delay) {
+            Json line = Json::Object({{"delay_ms", Json::Number(delay.span.ToMillis())}});
+            if (!delay.link.empty())
+              line.mutable_members().emplace_back("link", NamesJson(delay.link));
+            return line.Spaced();
+          },
+          [](const Partition& partition) {
+            Json groups = Json::Array();
+            for (const auto& group : partition.groups)
+              groups.mutable_items().push_back(NamesJson(group));
+            return DirectiveText("partition", std::move(groups));
+          },
+          [](const Drop& drop) {
+            return DirectiveText("drop", NamesJson({drop.from, drop.to}));
+          },
+          [](const HoldEntries& hold) {
+            return DirectiveText("hold_entries", Json::String(hold.node), "until_read",
+                                 hold.until_read);
+          },
+          [](const Heal&) { return DirectiveText("heal", Json::Bool(true)); },
+          [](const Hold& hold) { return DirectiveText("hold", LinksJson(hold.link)); },
+          [](const Overtake& pass) { return DirectiveText("overtake", LinksJson(pass.link)); },
+          [](const Release& release) { return DirectiveText("release", LinksJson(release.link)); },
+          [](const Pause& pause) { return DirectiveText("pause", Json::String(pause.node)); },
+          [](const Resume& resume) { return DirectiveText("resume", Json::String(resume.node)); },
+          [](const Kill& kill) { return DirectiveText("kill", Json::String(kill.node)); },
+          [](const Restart& restart) {
+            return DirectiveText("restart", Json::String(restart.node), "wipe", restart.wipe);
+          },
+      },
+      fault);
+}
+
+}  // namespace tidemark::cluster

@@ -1,0 +1,96 @@
+#include "cluster/fault_state.h"
+
+#include <variant>
+
+#include "common/base/overloaded.h"
+
+namespace tidemark::cluster {
+
+void FaultState::Apply(const Fault& fault) {
+  std::visit(Overloaded{
+                 [this](const Delay& delay) {
+                   if (delay.link.empty()) {
+                     delay_ = delay.span;
+                     link_delays_.clear();
+                   } else {
+                     link_delays_[{delay.link[0], delay.link[1]}] = delay.span;
+                   }
+                 },
+                 [this](const Partition& partition) {
+                   groups_ = partition.groups;
+                   group_of_.clear();
+                   for (size_t i = 0; i < groups_.size(); ++i) {
+                     for (const std::string& name : groups_[i]) group_of_[name] = i + 1;
+                   }
+                 },
+                 [this](const Drop& drop) { dropped_.emplace(drop.from, drop.to); },
+                 [this](const HoldEntries& hold) { entry_holds_[hold.node] = hold.until_read; },
+                 [this](const Heal&) {
+                   groups_.clear();
+                   group_of_.clear();
+                   dropped_.clear();
+                   entry_holds_.clear();
+                 },
+                 [this](const Hold& hold) { holds_.emplace_back(hold.link, Holding::kHeld); },
+                 [this](const Overtake& overtake) {
+                   holds_.emplace_back(overtake.link, Holding::kOvertaken);
+                 },
+                 [this](const Release& release) {
+                   if (release.link.empty()) return holds_.clear();
+                   holds_.emplace_back(release.link, Holding::kNone);
+                 },
+                 [this](const Pause& pause) {
+                   if (Is(pause.node, Condition::kRunning)) Set(pause.node, Condition::kPaused);
+                 },
+                 [this](const Resume& resume) {
+                   if (Is(resume.node, Condition::kPaused)) Set(resume.node, Condition::kRunning);
+                 },
+                 [this](const Kill& kill) { Set(kill.node, Condition::kKilled); },
+                 [this](const Restart& restart) { Set(restart.node, Condition::kRunning); },
+             },
+             fault);
+}
+
+void FaultState::Set(const std::string& node, Condition condition) {
+  if (const auto known = nodes_.find(node); known != nodes_.end()) known->second = condition;
+}
+
+bool FaultState::Is(const std::string& node, Condition condition) const {
+  const auto known = nodes_.find(node);
+  return known != nodes_.end() && known->second == condition;
+}
+
+bool FaultState::IsCut(const Link& link) const {
+  return dropped_.contains(link) ||
+         (GroupOf(link.first) != GroupOf(link.second) && IsBetweenNodes(link));
+}
+
+FaultState::Holding FaultState::HoldingOf(const Link& link) const {
+  Holding holding = Holding::kNone;
+  for (const auto& [names, then] : holds_) {
+    const bool meant = names.size() == 2
+                           ? names[0] == link.first && names[1] == link.second
+                           : IsBetweenNodes(link) && (names.empty() || names[0] == link.first ||
+                                                      names[0] == link.second);
+    // Without a hold there is nothing to overtake.
+    if (meant && (then != Holding::kOvertaken || holding == Holding::kHeld)) holding = then;
+  }
+  return holding;
+}
+
+Duration FaultState::DelayOf(const Link& link) const {
+  const auto own = link_delays_.find(link);
+  return own == link_delays_.end() ? delay_ : own->second;
+}
+
+bool FaultState::IsBetweenNodes(const Link& link) const {
+  return link.first != link.second && !services_.contains(link.first) &&
+         !services_.contains(link.second);
+}
+
+size_t FaultState::GroupOf(const std::string& name) const {
+  const auto group = group_of_.find(name);
+  return group == group_of_.end() ? 0 : group->second;
+}
+
+}  // namespace tidemark::cluster

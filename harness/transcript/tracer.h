@@ -1,0 +1,37 @@
+// Keeps a trace of what becomes of the messages between the nodes of a transcript.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
+
+#include <cstdint>
+#include <map>
+
+#include "cluster/world.h"
+#include "harness/workload/trace.h"
+
+namespace tidemark::transcript {
+
+class Tracer final : public cluster::Network::Observer {
+ public:
+  // Passes everything on to `recording`, which may be null.
+  Tracer(const cluster::World& world, cluster::Network::Observer* recording)
+      : world_(world), recording_(recording) {}
+
+  workload::Trace& trace() { return trace_; }
+
+ private:
+  using Delivery = cluster::Network::Delivery;
+
+  void Sent(uint64_t number, Time now) override;
+  void Arrived(uint64_t number, const Delivery& delivery, Time now) override;
+  void Lost(uint64_t number, const Delivery& delivery, Time now) override;
+  void AddToTrace(uint64_t number, const Delivery& delivery, Time arrived);
+
+  const cluster::World& world_;
+  cluster::Network::Observer* const recording_;
+  workload::Trace trace_;
+  std::map<uint64_t, Time> sent_;  // of the messages in the network
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
