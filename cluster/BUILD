@@ -72,8 +72,14 @@ cc_library(
 
 cc_library(
     name = "node_program",
-    srcs = ["node_program.cc"],
-    hdrs = ["node_program.h"],
+    srcs = [
+        "node_command.cc",
+        "node_program.cc",
+    ],
+    hdrs = [
+        "node_command.h",
+        "node_program.h",
+    ],
     deps = [
         "//common/base",
         "//common/process",

@@ -30,6 +30,10 @@ void Network::LoseHeld(Time now) {
   }
 }
 
+void Network::EndStart(const std::string& node) {
+  if (auto starting = starting_.extract(node)) in_flight_.merge(starting.mapped().waiting);
+}
+
 bool Network::Intercepted(const Link& link) const {
   return Holds(link) && !IsCut(link) ? held_.contains(link) : intercepts_ != link;
 }
@@ -54,8 +58,9 @@ void Network::Send(std::string_view from, std::string_view to, std::string_view 
 }
 
 Time Network::NextDelivery() const {
-  return std::min(entry_holds_.NextDue(),
-                  in_flight_.empty() ? Time::Never() : in_flight_.begin()->first.first);
+  Time next = in_flight_.empty() ? Time::Never() : in_flight_.begin()->first.first;
+  for (const auto& [node, starting] : starting_) next = std::min(next, starting.until);
+  return std::min(next, entry_holds_.NextDue());
 }
 
 std::optional<Network::Delivery> Network::TakeDue(Time now) {
@@ -64,6 +69,10 @@ std::optional<Network::Delivery> Network::TakeDue(Time now) {
     if (!entry_holds_.Has(node)) faults_.EndEntryHold(node, now);  // a read has ended it
   }
   if (released) return released;
+  for (auto next = starting_.begin(); next != starting_.end();) {
+    const auto starting = next++;
+    if (starting->second.until <= now) EndStart(std::string(starting->first));
+  }
   constexpr size_t kMaxHeld = 100'000;  // on one link
   while (!in_flight_.empty() && in_flight_.begin()->first.first <= now) {
     auto due = in_flight_.extract(in_flight_.begin());
@@ -76,6 +85,11 @@ std::optional<Network::Delivery> Network::TakeDue(Time now) {
     } else if (holds) {
       due.mapped().was_held = true;
       held_[link].insert(std::move(due));
+    } else if (starting_.contains(link.second) &&
+               !faults_.state().services().contains(link.first)) {
+      Starting& starting = starting_[link.second];
+      starting.until = std::min(starting.until, now + kMaxStartWait);
+      starting.waiting.insert(std::move(due));
     } else if (std::optional<Delivery> arrived = Arrive(number, std::move(delivery), now)) {
       return arrived;
     }

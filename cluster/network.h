@@ -56,6 +56,12 @@ class Network {
   EntryHolds& entry_holds() { return entry_holds_; }
   void LoseHeld(Time now);
 
+  // Messages of other nodes wait for this one until EndStart. They wait no longer than this from
+  // the first one on, because a node may need them in order to get ready.
+  static constexpr Duration kMaxStartWait = Duration::Millis(2000);
+  void BeginStart(const std::string& node) { starting_.try_emplace(node); }
+  void EndStart(const std::string& node);
+
   // The next message of this link gets under way even if the link is cut, so that the caller can
   // still decide its fate.
   void Intercept(std::optional<Link> link) { intercepts_ = std::move(link); }
@@ -77,6 +83,10 @@ class Network {
     bool was_held = false;  // once released, a later hold does not keep it again
   };
   using Messages = std::map<std::pair<Time, uint64_t>, Message>;  // by time of arrival and number
+  struct Starting {
+    Time until = Time::Never();
+    Messages waiting;
+  };
 
   bool IsCut(const Link& link) const { return faults_.state().IsCut(link); }
   bool Holds(const Link& link) const {
@@ -93,6 +103,7 @@ class Network {
   uint64_t sent_ = 0;
   Messages in_flight_;
   std::map<Link, Messages> held_;
+  std::map<std::string, Starting> starting_;
   std::optional<Link> intercepts_;
   std::function<void(const Link&, std::string_view)> tap_;
 };

@@ -149,6 +149,25 @@ TEST_F(NetworkTest, OnlyAFaultThatNamesItsLinkConcernsAService) {
   EXPECT_EQ(Arrived(1), Strings{"passes"});
 }
 
+TEST_F(NetworkTest, MessagesOfPeersWaitForANodeThatStarts) {
+  network_.faults().AddService("lin-kv");
+  network_.BeginStart("n2");
+  Send("n1", "n2", "first", 0);
+  Send("lin-kv", "n2", "of a service", 0);
+  EXPECT_EQ(Arrived(5), Strings{"of a service"});
+  Send("n1", "n2", "second", 5);
+  network_.EndStart("n2");
+  EXPECT_EQ(Arrived(6), (Strings{"first", "second"}));
+}
+
+TEST_F(NetworkTest, ANodeThatNeedsItsPeersToStartGetsTheirMessagesInTheEnd) {
+  network_.BeginStart("n2");
+  Send("n1", "n2", "a", 9999);
+  EXPECT_EQ(Arrived(10'000), Strings{});
+  EXPECT_EQ(network_.NextDelivery(), At(10'000) + Network::kMaxStartWait);
+  EXPECT_EQ(Arrived(10'000 + Network::kMaxStartWait.ToMillis()), Strings{"a"});
+}
+
 TEST_F(NetworkTest, AHoldThatAReadEndsIsLoggedAsEnded) {
   Apply(HoldEntries{"n2", /*until_read=*/true});
   network_.entry_holds().Asked("n2", R"({"src": "c1", "dest": "n2", "body": {"type": "read"}})",

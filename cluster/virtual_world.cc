@@ -1,6 +1,7 @@
 #include "cluster/virtual_world.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -126,6 +127,8 @@ absl::Status VirtualWorld::Deliver(Node& node, const std::string_view* line) {
 }
 
 absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
+  const auto limit =
+      std::chrono::steady_clock::now() + std::chrono::microseconds(options_.timeout.us);
   while (true) {
     while (std::optional<std::string_view> line = node.process->NextLine()) {
       absl::StatusOr<bool> barrier = TakeLine(node, *line);
@@ -140,6 +143,12 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
       return GiveUp(node, absl::UnavailableError(Concat(
                               node.name, " has said nothing for ", options_.timeout.ToMillis(),
                               " ms of real time; it was asked to advance")));
+    }
+    // A node with timers of its own is never silent for that long.
+    if (!follows_clock_ && std::chrono::steady_clock::now() > limit) {
+      return GiveUp(
+          node, absl::UnavailableError(Concat(node.name, " has not answered `advance` within ",
+                                              options_.timeout.ToMillis(), " ms of real time")));
     }
   }
 }

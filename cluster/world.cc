@@ -92,8 +92,13 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   node.args = args;
   ++node.starts;
 
-  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(HowToSpawn(node));
+  const SpawnOptions spawn = HowToSpawn(node);
+  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(spawn);
   if (!process.ok()) return process.status();
+  network_.EndStart(name);  // of an earlier start that never got ready
+  // With this flag, Tidemark's node waits for its peers before it answers init.
+  if (options_.holds_until_init && std::ranges::count(spawn.command, "--maelstrom") == 0)
+    network_.BeginStart(name);
   node.process = *std::move(process);
   node.started_at = Now();
   node.now_ms = 0;
@@ -295,6 +300,7 @@ bool World::Serve(const Network::Delivery& delivery) {
 void World::Route(const Node& node, std::string_view to, std::string_view line) {
   if (options_.ignores_blank_lines && line.find_first_not_of(" \t\r") == line.npos) return;
   const bool to_peer = Owns(to) || services_.contains(std::string(to));
+  if (!services_.contains(std::string(to))) network_.EndStart(node.name);
   const auto& names = options_.names;
   const bool early = !to_peer && std::find(names.begin(), names.end(), to) != names.end();
   if (early && options_.mutes_early_words) muted_.insert(node.name);

@@ -56,6 +56,9 @@ struct WorldOptions {
   // As Maelstrom does: each message to a node gets an `id` (real time only).
   bool numbers_messages = false;
   bool ignores_blank_lines = false;
+  // A node gets no message of a peer until it has answered init, or has spoken to a peer itself
+  // (Network::BeginStart). Many nodes handle each message in a new thread, even during init.
+  bool holds_until_init = false;
   // If not empty: the nodes run in WorkFolder(scratch), and have a TMPDIR beside it. Both begin
   // empty.
   std::string scratch;

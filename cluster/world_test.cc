@@ -313,6 +313,38 @@ TEST(RealWorld, InitIsTheFirstThingThatANodeGets) {
   EXPECT_EQ(RealWorld(options).StartAndInit({"n1", "n2"}), absl::OkStatus());
 }
 
+// n1 speaks to n2 at once. n2 repeats to the client what it reads.
+TEST(RealWorld, ANodeHearsItsPeersOnlyAfterItsFirstAnswer) {
+  WorldOptions options;
+  options.names = {"n1", "n2"};
+  options.delay = Duration();
+  options.holds_until_init = true;
+  options.command = {"/bin/sh", "-c", R"(
+    [ "$0" = n2 ] || printf '{"src": "n1", "dest": "%s", "body": {}}\n' n2 c1
+    while read -r line; do echo "read $line"; done)"};
+  RealWorld world(options);
+  ASSERT_EQ(world.Start("n2", {"n2"}), absl::OkStatus());
+  ASSERT_EQ(world.Start("n1", {"n1"}), absl::OkStatus());
+  const auto next = [&] {
+    EXPECT_EQ(world.Poll(kLong), absl::OkStatus());
+    const std::vector<Seen> seen = world.TakeSeen();
+    return seen.empty() ? "" : std::get<Line>(seen[0]).text;
+  };
+  next();
+  ASSERT_EQ(world.Pass(Duration()), absl::OkStatus());
+  ASSERT_EQ(world.Send("n2", "init"), absl::OkStatus());
+  EXPECT_EQ(next(), "read init");
+  EXPECT_EQ(next(), R"(read {"src": "n1", "dest": "n2", "body": {}})");
+}
+
+TEST(VirtualWorld, GivesUpOnANodeThatKeepsTalkingButIgnoresTheClock) {
+  WorldOptions options;
+  options.names = {"n1"};
+  options.timeout = Duration::Millis(100);
+  options.command = {"/bin/sh", "-c", "while :; do echo heartbeat; done"};
+  EXPECT_TRUE(absl::IsUnavailable(VirtualWorld(options).StartAndInit({"n1"})));
+}
+
 TEST(RealWorld, APartitionSilencesAndHealingHelps) {
   Cluster cluster = Cluster::Real();
   ASSERT_EQ(cluster->Inject(Partition{{{"n1"}}}), absl::OkStatus());

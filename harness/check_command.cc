@@ -24,6 +24,7 @@
 #include "harness/report/run.h"
 #include "harness/report/text.h"
 #include "harness/report_command.h"
+#include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 
 namespace tidemark {
@@ -141,6 +142,13 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
 
 int Check(const CheckArguments& arguments) {
   ReserveStdoutFor(arguments.report);
+  for (const std::string& path : arguments.paths) {
+    const absl::Status spared =
+        transcript::CheckSparesInputs(arguments.report, {WorkspacePath(path)});
+    if (spared.ok()) continue;
+    transcript::ReportError("check", MessageOf(spared));
+    return static_cast<int>(CheckVerdict::kUnreadable);
+  }
   CheckVerdict worst = CheckVerdict::kKept;
   bool drawn = false;
   for (const std::string& path : arguments.paths) {

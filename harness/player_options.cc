@@ -4,11 +4,11 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cluster/node_command.h"
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
 #include "common/process/counts.h"
 #include "common/text/shell_word.h"
-#include "harness/run/program.h"
 
 namespace tidemark {
 
@@ -43,8 +43,9 @@ absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options) {
     absl::StatusOr<std::string> own = FindNodeProgram("");
     if (!own.ok()) return own.status();
     play.command = {*std::move(own)};
+    play.node_is_default = true;
   } else {
-    play.command = run::NodeCommand({options.node});
+    play.command = NodeCommand({options.node});
   }
   play.match =
       options.match == "bytes" ? transcript::MatchMode::kBytes : transcript::MatchMode::kJson;

@@ -90,6 +90,10 @@ int Replay(const ReplayArguments& arguments) {
   ReserveStdoutFor(arguments.report);
   const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments);
   if (!files.ok()) return FailReplay(Verdict::kUnreadable, MessageOf(files.status()));
+  for (const std::string& output : {arguments.junit, arguments.report}) {
+    if (const absl::Status spared = transcript::CheckSparesInputs(output, *files); !spared.ok())
+      return FailReplay(Verdict::kUnreadable, MessageOf(spared));
+  }
   const absl::StatusOr<transcript::ReplayOptions> options = ToReplay(arguments);
   if (!options.ok()) return FailReplay(Verdict::kCannotRun, MessageOf(options.status()));
 

@@ -40,10 +40,13 @@ int Fail(int status, const absl::Status& why) {
   return status;
 }
 
+std::string PicturePath(const Arguments& arguments) {
+  if (!arguments.out.empty() || arguments.text) return arguments.out;
+  return arguments.svg ? "run.svg" : "run.html";
+}
+
 absl::Status Draw(const Arguments& arguments, const report::Run& run) {
-  if (!arguments.svg && !arguments.text) {
-    return WritePage(run, arguments.out.empty() ? "run.html" : arguments.out);
-  }
+  if (!arguments.svg && !arguments.text) return WritePage(run, PicturePath(arguments));
   const report::Run part = report::Excerpt(run, arguments.events);
   const std::string picture = arguments.svg ? report::Svg(part) : report::Text(part);
   if (arguments.text && arguments.out.empty()) {
@@ -51,8 +54,7 @@ absl::Status Draw(const Arguments& arguments, const report::Run& run) {
     std::fwrite(picture.data(), 1, picture.size(), stdout);
     return absl::OkStatus();
   }
-  return transcript::WriteFileAtomically(arguments.out.empty() ? "run.svg" : arguments.out,
-                                         picture);
+  return transcript::WriteFileAtomically(PicturePath(arguments), picture);
 }
 
 report::TimeUnit TimeUnitNamed(const std::string& name) {
@@ -66,8 +68,10 @@ int Report(const Arguments& arguments) {
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
     return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
-  absl::StatusOr<report::Run> run =
-      report::ReadRun(WorkspacePath(arguments.path), TimeUnitNamed(arguments.time_unit));
+  const std::string path = WorkspacePath(arguments.path);
+  const absl::Status spared = transcript::CheckSparesInputs(PicturePath(arguments), {path});
+  if (!spared.ok()) return Fail(kNoRunToDraw, spared);
+  absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));
   if (!run.ok()) return Fail(kNoRunToDraw, run.status());
   if (arguments.from_ms > 0 || arguments.to_ms > 0) {
     const int64_t to = arguments.to_ms > 0 ? arguments.to_ms * kUsPerMs : run->end_us();

@@ -9,14 +9,13 @@
 #include <random>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "cluster/node_command.h"
 #include "cluster/node_program.h"
 #include "common/base/concat.h"
 #include "common/process/units.h"
-#include "harness/run/program.h"
 #include "harness/run/run.h"
 #include "harness/transcript/terminal.h"
 
@@ -30,6 +29,8 @@ struct RunArguments {
   std::vector<std::string> faults;
   std::string latency_dist;
   bool durable = false;
+  bool lists = false;
+  std::optional<std::string> printed;  // the name of a scenario
 };
 
 // CLI11's own ranges let "nan" pass.
@@ -57,20 +58,16 @@ void AddSpanOption(CLI::App* command, const std::string& name, Duration* span, i
 }
 
 std::set<run::FaultKind> FaultsNamed(const std::vector<std::string>& names) {
-  constexpr std::pair<std::string_view, run::FaultKind> kFaults[] = {
-      {"partition", run::FaultKind::kPartition},
-      {"lag", run::FaultKind::kLag},
-      {"pause", run::FaultKind::kPause},
-      {"kill", run::FaultKind::kKill},
-      {"restart", run::FaultKind::kRestart}};
   std::set<run::FaultKind> faults;
-  for (const auto& [name, fault] : kFaults) {
+  for (const auto& [name, fault] : run::kFaultNames) {
     if (std::find(names.begin(), names.end(), name) != names.end()) faults.insert(fault);
   }
   return faults;
 }
 
 int RunNodes(const RunArguments& arguments) {
+  if (arguments.lists) return run::ListScenarios();
+  if (arguments.printed) return run::PrintScenario(*arguments.printed);
   run::Options options = arguments.options;
   if (!arguments.bin.empty()) options.command.insert(options.command.begin(), arguments.bin);
   if (options.command.empty() || options.command[0].starts_with('-')) {
@@ -85,7 +82,7 @@ int RunNodes(const RunArguments& arguments) {
     }
     options.command.insert(options.command.begin(), *program);
   }
-  if (!options.like_maelstrom) options.command = run::NodeCommand(options.command);
+  if (!options.like_maelstrom) options.command = NodeCommand(options.command);
   for (const std::string& name : arguments.workloads) {
     options.workloads.push_back(name == "ryw" ? run::Workload::kRyw : run::Workload::kLinKv);
   }
@@ -155,9 +152,29 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
           "--jobs", options.jobs,
           "How many clusters run at a time [12 of three nodes, or 1 if the nodes share files]")
       ->check(CLI::Range(1, 64));
-  command->add_flag("--like-maelstrom", options.like_maelstrom,
-                    "Only send lin-kv's requests as Maelstrom does, and say what it would not "
-                    "accept");
+  command
+      ->add_option("--only", options.only,
+                   "Play only this scenario, and no random faults; may be repeated")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+  command->add_flag("--list-scenarios", arguments->lists, "Print the names of the scenarios");
+  command
+      ->add_option_function<std::string>(
+          "--print-scenario", [arguments](const std::string& name) { arguments->printed = name; },
+          "Print the transcript of a scenario")
+      ->type_name("NAME")
+      ->excludes("--list-scenarios");
+  command->add_flag("--keep-going", options.keep_going,
+                    "Play all scenarios and workloads, even after a failure");
+  command->add_flag("--strict", options.strict,
+                    "Do not pass if a scenario cannot be carried out, as without elections");
+  command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
+      ->type_name("FILE");
+  command
+      ->add_flag("--like-maelstrom", options.like_maelstrom,
+                 "Only send lin-kv's requests as Maelstrom does, and say what it would not "
+                 "accept")
+      ->excludes("--only", "--keep-going", "--strict", "--junit");
   command->callback([arguments, exit_status] { *exit_status = RunNodes(*arguments); });
 }
 

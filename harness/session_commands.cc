@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/envelope.h"
+#include "cluster/node_command.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/json.h"
@@ -46,7 +47,7 @@ absl::Status DrawSession(const SessionDrawing& drawing) {
     ConcatTo(&text, QuoteSessionLine(line), "\n");
   }
   transcript::PlayOptions options;
-  options.command = {drawing.node};
+  options.command = NodeCommand({drawing.node});
   options.tolerant = true;  // a node may have ended in another way
   absl::StatusOr<report::Run> run = report::ReadReplay(text, options);
   if (!run.ok()) return run.status();

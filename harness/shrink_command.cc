@@ -68,7 +68,10 @@ void AddShrinkCommand(CLI::App* app, int* exit_status) {
   auto arguments = std::make_shared<ShrinkArguments>();
   CLI::App* shrink = app->add_subcommand(
       "shrink", "Reduce a transcript that fails to a small one that fails in the same way");
-  shrink->add_option("file", arguments->file, "The transcript; it is not changed")->required();
+  shrink
+      ->add_option("file", arguments->file,
+                   "The transcript; it is not changed, unless --output names it")
+      ->required();
   shrink
       ->add_option("--output", arguments->output,
                    "Write the small transcript to this file [print it]")

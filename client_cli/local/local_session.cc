@@ -23,6 +23,7 @@
 #include "client_cli/local/session_transcript.h"
 #include "client_cli/local/timing.h"
 #include "client_cli/terminal/signals.h"
+#include "cluster/node_command.h"
 #include "cluster/node_program.h"
 #include "cluster/real_world.h"
 #include "cluster/temp_dir.h"
@@ -78,9 +79,10 @@ bool MayHaveRefusedArguments(const cluster::Seen& seen) {
 }
 
 // `kept` may be null.
-int RunInRealTime(const Flags& flags, cluster::WorldOptions options, const Timing& timing,
-                  KeptCluster* kept) {
+int RunInRealTime(const Flags& flags, const std::vector<std::string>& program,
+                  cluster::WorldOptions options, const Timing& timing, KeptCluster* kept) {
   Signals signals;
+  options.holds_until_init = true;
   std::optional<cluster::RealWorld> started(std::in_place, options);
   if (absl::Status status = started->StartAndInit(options.names); !status.ok()) {
     const std::string failure = DescribeFailure(status, options);
@@ -88,7 +90,7 @@ int RunInRealTime(const Flags& flags, cluster::WorldOptions options, const Timin
         std::ranges::none_of(started->seen(), MayHaveRefusedArguments)) {
       return CannotStart(failure);
     }
-    options.command.resize(1);
+    options.command = program;
     options.data_dir.clear();
     if (!started.emplace(options).StartAndInit(options.names).ok()) return CannotStart(failure);
     std::fputs("note: the nodes did not start with --data-dir, so they run without arguments\n",
@@ -102,7 +104,7 @@ int RunInRealTime(const Flags& flags, cluster::WorldOptions options, const Timin
                                       "--replayable");
   RealPace pace(&world);
   LocalNodes nodes(&world, &pace, options.names, options.delay, &transcript);
-  LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
+  LocalCluster cluster(&world, &nodes, &transcript, options.names, AsOneWord(program),
                        options.stderr_dir, kept);
   for (const std::string& node : kept == nullptr ? std::vector<std::string>() : kept->joined()) {
     if (const absl::Status status = cluster.StartNew(node); !status.ok()) {
@@ -112,7 +114,8 @@ int RunInRealTime(const Flags& flags, cluster::WorldOptions options, const Timin
   return Converse(flags, timing, kept != nullptr && !kept->is_new(), &nodes, &cluster, &signals);
 }
 
-int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timing& timing) {
+int RunReplayable(const Flags& flags, const std::vector<std::string>& program,
+                  cluster::WorldOptions options, const Timing& timing) {
   Signals signals;
   options.seed = std::random_device()();
   // A transcript can set a delay only when the nodes have been started.
@@ -132,7 +135,7 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
   transcript.Begin(options.names, options.seed, delay);
   VirtualPace pace(&world, &transcript);
   LocalNodes nodes(&world, &pace, options.names, delay, &transcript);
-  LocalCluster cluster(&world, &nodes, &transcript, options.names, options.command.front(),
+  LocalCluster cluster(&world, &nodes, &transcript, options.names, AsOneWord(program),
                        options.stderr_dir, /*kept=*/nullptr);
   const int status = Converse(flags, timing, /*resumed=*/false, &nodes, &cluster, &signals);
   nodes.Hear();
@@ -144,8 +147,10 @@ int RunReplayable(const Flags& flags, cluster::WorldOptions options, const Timin
 }  // namespace
 
 int RunLocalSession(const Flags& flags) {
-  absl::StatusOr<std::string> program = FindNodeProgram(flags.node);
-  if (!program.ok()) return CannotStart(MessageOf(program.status()));
+  const absl::StatusOr<std::string> file = FindNodeProgram(flags.node);
+  if (!file.ok()) return CannotStart(MessageOf(file.status()));
+  const std::vector<std::string> program =
+      IsCommandLine(flags.node) ? NodeCommand({flags.node}) : std::vector{*file};
   absl::StatusOr<cluster::TempDir> dir = cluster::TempDir::Create();
   if (!dir.ok()) return CannotStart(MessageOf(dir.status()));
   std::optional<KeptCluster> kept;
@@ -157,7 +162,7 @@ int RunLocalSession(const Flags& flags) {
   cluster::WorldOptions options;
   options.names = NodeNames(kept ? kept->founders() : flags.nodes.value_or(kDefaultNodes));
   const Timing timing = TimingFor(Duration::Millis(flags.delay_ms));
-  options.command = {*program};
+  options.command = program;
   options.command.insert(options.command.end(), timing.flags.begin(), timing.flags.end());
   options.delay = Duration::Millis(flags.delay_ms);
   options.data_dir = kept ? flags.data_dir : Concat(dir->path(), "/data");
@@ -168,8 +173,8 @@ int RunLocalSession(const Flags& flags) {
     if (error) return CannotStart(Concat("cannot make ", folder, ": ", error.message()));
   }
   if (!kept) WarnOfTemporaryCluster();
-  return flags.replayable ? RunReplayable(flags, options, timing)
-                          : RunInRealTime(flags, options, timing, kept ? &*kept : nullptr);
+  return flags.replayable ? RunReplayable(flags, program, options, timing)
+                          : RunInRealTime(flags, program, options, timing, kept ? &*kept : nullptr);
 }
 
 }  // namespace tidemark::cli

@@ -24,8 +24,11 @@ genrule(
     cmd = """
         {
           echo '#include "harness/run/built_in_scenarios.h"'
-          echo 'std::vector<std::string_view> tidemark::run::BuiltInScenarios() { return {'
-          for file in $(SRCS); do printf 'R"~~~('; cat $$file; echo ')~~~",'; done
+          echo 'auto tidemark::run::BuiltInScenarios() -> std::vector<BuiltInScenario> { return {'
+          for file in $(SRCS); do
+            name=$$(basename $$file .jsonl)
+            printf '{"%s", R"~~~(' $${name#*_}; cat $$file; echo ')~~~"},'
+          done
           echo '}; }'
         } >$@
     """,
@@ -41,18 +44,17 @@ bundled_library(
         exclude = [
             "built_in_scenarios.h",
             "options.h",
-            "program.h",
             "run.h",
         ],
     ),
     hdrs = [
         "options.h",
-        "program.h",
         "run.h",
     ],
     deps = [
         ":built_in_scenarios",
         "//cluster",
+        "//cluster:node_program",
         "//cluster:temp_dir",
         "//common/base",
         "//common/base:status_text",

@@ -7,7 +7,12 @@
 
 namespace tidemark::run {
 
-std::vector<std::string_view> BuiltInScenarios();
+struct BuiltInScenario {
+  std::string_view name;  // of the file, without its number and its ending
+  std::string_view text;
+};
+
+std::vector<BuiltInScenario> BuiltInScenarios();
 
 }  // namespace tidemark::run
 

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/fault.h"
@@ -19,6 +21,16 @@ enum class Status : uint8_t { kKept = 0, kBroken = 1, kWrongUsage = 2, kNoVerdic
 
 using cluster::FaultKind;
 using workload::Workload;
+
+// As --nemesis spells them.
+inline constexpr std::pair<std::string_view, FaultKind> kFaultNames[] = {
+    {"partition", FaultKind::kPartition},
+    {"lag", FaultKind::kLag},
+    {"pause", FaultKind::kPause},
+    {"kill", FaultKind::kKill},
+    {"restart", FaultKind::kRestart}};
+
+inline constexpr std::string_view kDefaultStore = "harness-run";
 
 struct Options {
   std::vector<std::string> command;
@@ -38,7 +50,12 @@ struct Options {
   uint64_t seed = 1;
   std::string store;                        // a folder
   std::vector<std::string> scenario_files;  // the user's own
-  int jobs = 0;  // the most clusters at a time; 0: as many as the node allows
+  // Only these scenarios are played, whatever `faults` says, and no random faults. Empty: all.
+  std::vector<std::string> only;
+  bool strict = false;      // a scenario that cannot be carried out prevents a pass
+  bool keep_going = false;  // after a failure
+  std::string junit;        // a file; empty: none
+  int jobs = 0;             // the most clusters at a time; 0: as many as the node allows
 
   Duration ElectionLimit() const { return Duration{hold.us * 5 / 2 + latency.us * 20}; }
   // For nodes that must serve again.

@@ -13,7 +13,9 @@ struct Outcome {
   workload::Result result;
   std::string trouble;  // why the nodes could not be tested, safe to print; empty if they could
   std::string scratch;  // has the nodes' stderr and their folder
-  std::string not_carried_out = {};  // the scenario and the reason, if a step was left out
+  std::string scenario = {};         // its name; empty for random requests
+  std::string not_carried_out = {};  // why a step of the scenario was skipped; empty if none was
+  Duration took = {};                // by the scenario
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
   bool HadElection() const {

@@ -15,6 +15,10 @@ namespace {
 
 constexpr size_t kMaxTestLines = 30;
 
+bool IsLong(const Scenario& scenario, const ScenarioRunner& runner) {
+  return transcript::SplitLines(runner.TextOf(scenario)).size() >= kMaxTestLines;
+}
+
 class TestSearch {
  public:
   explicit TestSearch(ScenarioRunner* runner) : runner_(*runner) {
@@ -25,9 +29,9 @@ class TestSearch {
   const std::optional<RegressionTest>& best() const { return best_; }
 
   // Replays the scenario a few times, and keeps it unless another one fails more reliably.
-  void Try(const Scenario& scenario) {
+  void Try(const Scenario& scenario, bool even_if_long = false) {
+    if (!even_if_long && IsLong(scenario, runner_)) return;
     const std::string text = runner_.TextOf(scenario);
-    if (transcript::SplitLines(text).size() >= kMaxTestLines) return;
     const std::vector<Scenario> copies(std::clamp<size_t>(runner_.jobs(), 2, 6), scenario);
     RegressionTest test;
     for (const PlayedScenario& played :
@@ -79,6 +83,9 @@ std::optional<RegressionTest> FindRegressionTest(const workload::Result& failed,
   TestSearch search(runner);
   if (origin != nullptr) search.Try(*origin);
   search.TryThoseThatFail(std::move(others));
+  // A few scenarios need more lines, and a long test is better than none.
+  if (origin != nullptr && !search.best() && IsLong(*origin, *runner))
+    search.Try(*origin, /*even_if_long=*/true);
   if (origin != nullptr && !search.best()) search.TryShrunk(*origin);
   for (const bool other_writes : {false, true}) {
     const std::string text =

@@ -10,16 +10,20 @@
 #include <sstream>
 #include <string>
 #include <system_error>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "cluster/temp_dir.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/text/atomic_file.h"
+#include "common/text/streams.h"
 #include "harness/run/like_maelstrom.h"
 #include "harness/run/regression_test.h"
 #include "harness/run/scenario_runner.h"
 #include "harness/run/schedule.h"
+#include "harness/run/scoreboard.h"
 #include "harness/run/signals.h"
 #include "harness/run/store.h"
 #include "harness/run/verdict.h"
@@ -41,6 +45,12 @@ const char* LabelOf(Status status) {
       return "NOT TESTED";
   }
   return "";
+}
+
+transcript::Verdict ResultOf(Status status) {
+  if (status == Status::kKept) return transcript::Verdict::kPassed;
+  return status == Status::kBroken ? transcript::Verdict::kMismatch
+                                   : transcript::Verdict::kCannotRun;
 }
 
 // Looks where execvp does. Returns an empty text if the program is there.
@@ -77,7 +87,10 @@ bool WritesToNamedFolder(std::vector<std::string> words, fs::file_time_type sinc
 class Runner {
  public:
   Runner(const Options& options, std::vector<Scenario> scenarios, std::string scratch)
-      : options_(options), scenarios_(std::move(scenarios)), scratch_(std::move(scratch)) {}
+      : typed_(options),
+        options_(options),
+        scenarios_(std::move(scenarios)),
+        scratch_(std::move(scratch)) {}
 
   Status Run() {
     if (options_.like_maelstrom) {
@@ -85,69 +98,110 @@ class Runner {
       const Place place = {NewFolder(), fs::absolute(options_.store, error) / ""};
       return RunLikeMaelstrom(options_, place) ? Status::kKept : Status::kBroken;
     }
-    RemoveOldResults(options_);
-    if (options_.workloads.empty()) return RunBoth();
-    for (const Workload workload : options_.workloads) {
-      dialect_.strings = workload == Workload::kRyw;
-      if (const Status status = Test(workload); status != Status::kKept) return status;
+    const bool both = options_.workloads.empty();
+    Status worst = Status::kKept;
+    for (const Workload workload :
+         both ? std::vector{Workload::kRyw, Workload::kLinKv} : options_.workloads) {
+      if (!both) dialect_.strings = workload == Workload::kRyw;
+      const Status status = Test(workload);
+      if (status != Status::kKept && worst != Status::kBroken) worst = status;
+      const bool goes_on = status == Status::kKept || options_.keep_going || (both && only_lacks_);
+      if (!goes_on || CaughtSignal() != 0) break;
     }
-    return Status::kKept;
+    if (options_.junit.empty()) return worst;
+    const absl::Status written =
+        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, "harness run"));
+    if (!written.ok()) transcript::ReportError("run", MessageOf(written));
+    return written.ok() || worst == Status::kBroken ? worst : Status::kNoVerdict;
   }
 
  private:
   struct WorkloadRun {
     Workload workload = Workload::kRyw;
     StatusLine status;
+    std::vector<Scenario> scenarios;
     std::vector<Scenario> unplayed;
     std::vector<Outcome> outcomes;
-    std::optional<Scenario> failed_scenario;
 
-    bool GoesOn() const { return !outcomes.back().failed() && CaughtSignal() == 0; }
+    bool Failed() const { return std::ranges::any_of(outcomes, &Outcome::failed); }
+    // Returns null for random requests.
+    const Scenario* ScenarioOf(const Outcome& outcome) const {
+      const auto found = std::ranges::find(scenarios, outcome.scenario, &Scenario::name);
+      return found == scenarios.end() ? nullptr : &*found;
+    }
   };
 
-  Status RunBoth() {
-    const Status ryw = Test(Workload::kRyw);
-    if ((ryw != Status::kKept && !only_lacks_) || CaughtSignal() != 0) return ryw;
-    const Status lin_kv = Test(Workload::kLinKv);
-    return lin_kv == Status::kKept ? ryw : lin_kv;
+  bool GoesOn(const WorkloadRun& test) const {
+    return (options_.keep_going || !test.Failed()) && CaughtSignal() == 0;
   }
 
   Status Test(Workload workload) {
     WorkloadRun test = {workload, StatusLine(NameOf(workload)), scenarios_};
-    if (workload == Workload::kRyw) {
-      std::erase_if(test.unplayed,
-                    [](const Scenario& one) { return one.workload != Workload::kRyw; });
+    for (Scenario& scenario : test.scenarios) {
+      if (workload == Workload::kRyw && scenario.workload != workload)
+        scenario.left_out = kNeedsLinKv;
+      if (scenario.left_out.empty()) test.unplayed.push_back(scenario);
     }
+    if (!options_.only.empty() && test.unplayed.empty()) return Status::kKept;
     ScenarioRunner runner(
         options_, workload, dialect_, conditions_, [this] { return NewFolder(); }, &test.status);
     const Reached reached = Survey(&test);
-    if (only_lacks_ && workload == Workload::kLinKv && options_.workloads.empty() &&
-        CaughtSignal() == 0) {
+    if (only_lacks_ && workload == Workload::kLinKv && MaySkipLinKv() && CaughtSignal() == 0) {
+      constexpr char kWhy[] = "The node did not serve write, read and cas. It need not.";
       test.status.Erase();
-      std::printf("SKIPPED  lin-kv: The node did not serve write, read and cas. It need not.\n");
+      std::printf("SKIPPED  lin-kv: %s\n", kWhy);
+      results_.push_back({.path = "lin-kv/verdict", .text = kWhy, .skipped = true});
       return Status::kKept;
     }
-    if (test.GoesOn() && !test.unplayed.empty()) {
+    const bool serves = reached == Reached::kTested || !test.outcomes[0].result.violations.empty();
+    if (serves && GoesOn(test) && !test.unplayed.empty()) {
       // The node can start, so from now on a slow start means only that the machine is busy.
       options_.init_limit = options_.RecoveryLimit();
       PlayScenarios(&test, &runner);
-      if (test.GoesOn()) {
+      if (GoesOn(test) && !test.Failed() && options_.only.empty()) {
         Schedule schedule = NewSchedule(&test);
         if (schedule.Survey() == Reached::kTested) RandomFaults(test, &schedule);
         test.outcomes.push_back(schedule.Finish());
       }
     }
-    const Status status = Report(test, reached);
-    if (status != Status::kBroken || CaughtSignal() != 0) return status;
-
-    test.status.Begin("looking for a short transcript that fails too");
-    FindSharedFiles(&test);
-    const std::optional<RegressionTest> found = FindRegressionTest(
-        test.outcomes.back().result, test.failed_scenario ? &*test.failed_scenario : nullptr,
-        test.unplayed, &runner);
-    test.status.Erase();
-    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found);
+    PutWorstLast(&test);
+    const Status status = Report(test, reached, serves);
+    if (status == Status::kBroken && !has_test_ && CaughtSignal() == 0) LeaveTest(&test, &runner);
     return status;
+  }
+
+  // Not if the user has asked for it, or for one of its scenarios.
+  bool MaySkipLinKv() const {
+    return options_.workloads.empty() &&
+           (options_.only.empty() ||
+            std::ranges::count(scenarios_, Workload::kLinKv, &Scenario::workload) == 0);
+  }
+
+  // A wrong answer says more than a crash, and an early scenario is simpler than a later one.
+  static void PutWorstLast(WorkloadRun* test) {
+    const auto worst = std::ranges::max_element(test->outcomes, {}, [&](const Outcome& outcome) {
+      const Scenario* const scenario = test->ScenarioOf(outcome);
+      return std::tuple(!outcome.result.violations.empty(), outcome.failed(), scenario != nullptr,
+                        scenario == nullptr ? 0 : test->scenarios.data() - scenario);
+    });
+    if (worst->failed()) std::rotate(worst, worst + 1, test->outcomes.end());
+  }
+
+  void LeaveTest(WorkloadRun* test, ScenarioRunner* runner) {
+    test->status.Begin("looking for a short transcript that fails too");
+    FindSharedFiles(test);
+    const Outcome& worst = test->outcomes.back();
+    std::vector<Scenario> others = test->unplayed;
+    for (const Outcome& outcome : test->outcomes) {
+      const Scenario* const scenario = test->ScenarioOf(outcome);
+      if (&outcome != &worst && scenario != nullptr && !outcome.result.violations.empty())
+        others.push_back(*scenario);
+    }
+    const std::optional<RegressionTest> found =
+        FindRegressionTest(worst.result, test->ScenarioOf(worst), std::move(others), runner);
+    test->status.Erase();
+    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found);
+    has_test_ = found.has_value();
   }
 
   // Without scenarios, the same cluster gets the random faults.
@@ -156,6 +210,8 @@ class Runner {
       Schedule schedule = NewSchedule(test);
       const Reached reached = schedule.Survey();
       if (reached == Reached::kTested && test->unplayed.empty()) RandomFaults(*test, &schedule);
+      // A single scenario has too few requests for a verdict.
+      if (reached == Reached::kTested && !options_.only.empty()) schedule.GoOnUntilServed(50);
       test->outcomes = {schedule.Finish()};
       conditions_.init_time = schedule.init_time();
       const bool violated = !test->outcomes[0].result.violations.empty();
@@ -174,19 +230,37 @@ class Runner {
   }
 
   // Clusters that share their files would damage each other's data, and so cause false alarms.
-  void FindSharedFiles(WorkloadRun* test) {
-    if (std::exchange(knows_files_, true)) return;
-    conditions_.shares_files = WritesToNamedFolder(options_.command, began_) ||
-                               NewSchedule(test).MayHave(test->outcomes[0].result.calls[0].key());
-    if (conditions_.shares_files)
-      test->status.Begin("the nodes seem to share files, so only one cluster runs at a time");
+  // Returns the outcome of a cluster that was to show this, if it did not start.
+  std::optional<Outcome> FindSharedFiles(WorkloadRun* test) {
+    using Found = Schedule::Found;
+    if (std::exchange(knows_files_, true)) return std::nullopt;
+    Found found = Found::kYes;
+    if (!WritesToNamedFolder(options_.command, began_)) {
+      Schedule schedule = NewSchedule(test);
+      found = schedule.LookFor(test->outcomes[0].result.calls[0].key());
+      if (found == Found::kNotStarted) {
+        conditions_.shares_files = true;  // nobody knows
+        return schedule.Finish();
+      }
+    }
+    conditions_.shares_files = found != Found::kNo;
+    if (conditions_.shares_files) {
+      test->status.Begin(Concat(
+          found == Found::kYes ? "the nodes seem to share files"
+                               : "a second cluster did not show if it has the first one's data",
+          ", so only one cluster runs at a time"));
+    }
+    return std::nullopt;
   }
 
   void PlayScenarios(WorkloadRun* test, ScenarioRunner* runner) {
-    FindSharedFiles(test);
-    while (test->GoesOn() && !test->unplayed.empty()) {
-      std::vector<PlayedScenario> played =
-          runner->Play(test->unplayed, ScenarioRunner::Until::kViolation);
+    using Until = ScenarioRunner::Until;
+    if (std::optional<Outcome> not_started = FindSharedFiles(test)) {
+      return test->outcomes.push_back(*std::move(not_started));
+    }
+    while (GoesOn(*test) && !test->unplayed.empty()) {
+      std::vector<PlayedScenario> played = runner->Play(
+          test->unplayed, options_.keep_going ? Until::kAllHaveEnded : Until::kViolation);
       // The other clusters may have taken the CPU time or the ports, so that is no verdict yet.
       const auto stalled = [](const PlayedScenario& one) { return one.stalled; };
       if (runner->jobs() > 1 && std::erase_if(played, stalled) > 0) {
@@ -197,20 +271,11 @@ class Runner {
             "A cluster did not serve while others ran, but did when its scenario was repeated. If "
             "the machine was not busy, the nodes may hang at times.");
       }
-      AddOutcomes(std::move(played), test);
-    }
-  }
-
-  static void AddOutcomes(std::vector<PlayedScenario> played, WorkloadRun* test) {
-    // A wrong answer says more than a crash.
-    std::ranges::stable_sort(played, {}, [](const PlayedScenario& one) {
-      return std::pair(!one.outcome.result.violations.empty(), one.outcome.failed());
-    });
-    for (PlayedScenario& one : played) {
-      if (one.outcome.failed()) test->failed_scenario = one.scenario;
-      std::erase_if(test->unplayed,
-                    [&](const Scenario& other) { return other.text == one.scenario.text; });
-      test->outcomes.push_back(std::move(one.outcome));
+      for (PlayedScenario& one : played) {
+        std::erase_if(test->unplayed,
+                      [&](const Scenario& other) { return other.name == one.scenario.name; });
+        test->outcomes.push_back(std::move(one.outcome));
+      }
     }
   }
 
@@ -230,10 +295,13 @@ class Runner {
            std::ranges::any_of(test.outcomes, &Outcome::HadElection);
   }
 
-  Status Report(const WorkloadRun& test, Reached reached) const {
+  // `serves`: the scenarios could have been played.
+  Status Report(const WorkloadRun& test, Reached reached, bool serves) {
     const Verdict verdict = VerdictOn(test.outcomes, options_);
-    std::string text = Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
-                              verdict.headline, "\n", verdict.details);
+    const Scoreboard board(test.scenarios, test.outcomes);
+    std::string text =
+        Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
+               serves ? board.Counts() + " " : "", verdict.headline, "\n", verdict.details);
     const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
     if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
         CaughtSignal() == 0) {
@@ -243,10 +311,15 @@ class Runner {
                   : "  A node should refuse a request that it does not know with error 10. To "
                     "leave out lin-kv, add -w ryw.\n";
     }
-    if (test.failed_scenario)
-      ConcatTo(&text, "  the scenario:   ", test.failed_scenario->title, "\n");
+    board.AddResults(test.workload, options_.strict, &results_);
+    results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
+    if (serves) text += board.Lines();
+    if (serves && !options_.keep_going && !test.unplayed.empty() && CaughtSignal() == 0)
+      text += "  With --keep-going, the scenarios are played to the end despite a failure.\n";
     test.status.Erase();
     std::fputs(text.c_str(), stdout);
+    if (const Outcome& last = test.outcomes.back(); last.failed() && !last.scenario.empty())
+      PrintFailedScenario(typed_, test.workload, *test.ScenarioOf(last));
     std::fflush(stdout);
     SaveOutcome(options_, test.outcomes.back(), verdict);
     return verdict.status;
@@ -267,6 +340,7 @@ class Runner {
     return folder;
   }
 
+  const Options typed_;
   Options options_;
   const std::vector<Scenario> scenarios_;
   const std::string scratch_;
@@ -274,11 +348,28 @@ class Runner {
   int folders_ = 0;
   Dialect dialect_;
   Conditions conditions_;
+  std::vector<transcript::Result> results_;  // for JUnit
+  bool has_test_ = false;
   bool knows_files_ = false;
   bool only_lacks_ = false;  // the last workload has a request that the node does not serve
 };
 
 }  // namespace
+
+int ListScenarios() {
+  std::fputs(ScenarioList().c_str(), stdout);
+  return 0;
+}
+
+int PrintScenario(const std::string& name) {
+  const absl::StatusOr<std::string_view> text = ScenarioText(name);
+  if (!text.ok()) {
+    transcript::ReportError("run", MessageOf(text.status()));
+    return static_cast<int>(Status::kWrongUsage);
+  }
+  transcript::PrintJsonLines(*text);
+  return 0;
+}
 
 int RunWorkloads(Options options) {
   if (const std::string why = options.like_maelstrom ? "" : WhyNoProgram(options.command[0]);
@@ -298,7 +389,7 @@ int RunWorkloads(Options options) {
     return static_cast<int>(Status::kNoVerdict);
   }
   if (options.store.empty())
-    options.store = options.like_maelstrom ? scratch->path() : "harness-run";
+    options.store = options.like_maelstrom ? scratch->path() : kDefaultStore;
   std::error_code error;
   fs::create_directories(options.store, error);
   if (error || access(options.store.c_str(), W_OK) != 0) {
@@ -306,6 +397,13 @@ int RunWorkloads(Options options) {
         "run", Concat("cannot write to the folder ", options.store, ": name another with --store"));
     return static_cast<int>(Status::kWrongUsage);
   }
+  if (const absl::Status removed =
+          options.like_maelstrom ? absl::OkStatus() : RemoveOldResults(options);
+      !removed.ok()) {
+    transcript::ReportError("run", MessageOf(removed));
+    return static_cast<int>(Status::kWrongUsage);
+  }
+  ReserveStdoutFor(options.junit);
   const Status status = Runner(options, *std::move(scenarios), scratch->path()).Run();
   return CaughtSignal() != 0 ? 128 + CaughtSignal() : static_cast<int>(status);
 }

@@ -2,12 +2,18 @@
 #ifndef TIDEMARK_HARNESS_RUN_RUN_H_
 #define TIDEMARK_HARNESS_RUN_RUN_H_
 
+#include <string>
+
 #include "harness/run/options.h"
 
 namespace tidemark::run {
 
 // Shows progress on stderr, prints the verdicts on stdout, and returns the exit status.
 int RunWorkloads(Options options);
+
+// These print the built-in scenarios, and return the exit status too.
+int ListScenarios();
+int PrintScenario(const std::string& name);
 
 }  // namespace tidemark::run
 

@@ -3,18 +3,22 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
+#include <variant>
 
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
+#include "common/text/shell_word.h"
 #include "common/text/text_file.h"
 #include "harness/run/built_in_scenarios.h"
 #include "harness/transcript/lines.h"
 #include "harness/transcript/script/checked_request.h"
 #include "harness/transcript/script/script.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark::run {
 namespace {
@@ -22,6 +26,7 @@ namespace {
 using json::Json;
 
 constexpr int kScenarioNodes = 3;
+constexpr std::string_view kRulePrefix = "Rule: ";
 
 // The text must be a valid transcript.
 std::vector<Json> JsonLines(std::string_view text) {
@@ -34,27 +39,71 @@ std::vector<Json> JsonLines(std::string_view text) {
 
 Json* MemberOf(Json* object, std::string_view key) { return const_cast<Json*>(object->Find(key)); }
 
-bool IsAllowed(const std::vector<Json>& lines, const Options& options) {
-  std::map<std::string_view, FaultKind> faults = {{"partition", FaultKind::kPartition},
-                                                  {"drop", FaultKind::kPartition},
-                                                  {"hold", FaultKind::kLag},
-                                                  {"delay_ms", FaultKind::kLag},
-                                                  {"pause", FaultKind::kPause},
-                                                  {"kill", FaultKind::kKill},
-                                                  {"restart", FaultKind::kRestart}};
-  const auto has = [&](std::string_view name) {
-    return std::ranges::any_of(lines,
-                               [name](const Json& line) { return line.Find(name) != nullptr; });
-  };
-  // A node need not keep anything on disk, unless it acknowledges a write that only it has.
-  if (has("if_served")) faults["restart"] = FaultKind::kKill;
-  if (has("restart")) faults.erase("kill");
-  for (const auto& [name, fault] : faults) {
-    if (has(name) && !options.faults.contains(fault)) return false;
+// Returns what follows the prefix in a note that states a rule; empty for any other line.
+std::string RuleIn(const Json& line) {
+  const Json* const note = line.Find("note");
+  if (note == nullptr || !note->is_string() || !note->string_value().starts_with(kRulePrefix))
+    return "";
+  return OneLine(note->string_value().substr(kRulePrefix.size()));
+}
+
+std::string RuleOf(const std::vector<Json>& lines) {
+  for (const Json& line : lines) {
+    if (std::string rule = RuleIn(line); !rule.empty()) return rule;
   }
-  return std::ranges::none_of(lines, [&](const Json& line) {
-    return line.Find("roles") != nullptr && std::ssize(line.Find("roles")->items()) > options.nodes;
-  });
+  return "";
+}
+
+std::string TitleOf(const std::vector<Json>& lines) {
+  return lines[0].Find("note")->string_value();
+}
+
+// If the only fault of the network is that one node is held until the end, a partition shows nearly
+// as much. Returns whether that has taken the place of the hold.
+bool PartitionInsteadOfHold(transcript::Script* script) {
+  transcript::ScriptLine* only = nullptr;
+  for (transcript::ScriptLine& line : script->lines) {
+    const auto* const fault = std::get_if<cluster::Fault>(&line.step);
+    if (fault == nullptr || NodeOf(*fault) != nullptr) continue;
+    if (std::exchange(only, &line) != nullptr) return false;
+  }
+  const auto* const hold =
+      only == nullptr ? nullptr : std::get_if<cluster::Hold>(&std::get<cluster::Fault>(only->step));
+  if (hold == nullptr || hold->link.size() != 1) return false;
+  const cluster::Fault partition = cluster::Partition{{hold->link}};
+  only->text = FaultLine(partition);
+  only->step = partition;
+  return true;
+}
+
+std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
+  std::set<FaultKind> kinds;
+  bool conditional = false;
+  for (const transcript::ScriptLine& line : script.lines) {
+    conditional |= std::holds_alternative<transcript::IfServed>(line.step);
+    const auto* const fault = std::get_if<cluster::Fault>(&line.step);
+    const std::optional<FaultKind> kind = fault == nullptr ? std::nullopt : KindOf(*fault);
+    // A node need not keep anything on disk, unless it acknowledges a write that only it has.
+    if (kind) kinds.insert(conditional && kind == FaultKind::kRestart ? FaultKind::kKill : *kind);
+  }
+  if (kinds.contains(FaultKind::kRestart)) kinds.erase(FaultKind::kKill);
+  return kinds;
+}
+
+std::string WhyLeftOut(const transcript::Script& script, const Options& options) {
+  for (const transcript::ScriptLine& line : script.lines) {
+    const auto* const roles = std::get_if<transcript::Roles>(&line.step);
+    if (roles != nullptr && std::ssize(roles->captures) > options.nodes)
+      return Concat("it needs ", roles->captures.size(), " nodes");
+  }
+  const std::set<FaultKind> needed = FaultsNeeded(script);
+  std::string missing;
+  for (const auto& [name, kind] : kFaultNames) {
+    if (!needed.contains(kind) || options.faults.contains(kind) || !options.only.empty()) continue;
+    ConcatTo(&missing, missing.empty() ? "" : " and ", name);
+  }
+  if (missing == "restart") return "it needs --durable";
+  return missing.empty() ? "" : Concat("--nemesis lacks ", missing);
 }
 
 // Further nodes are on the side of the majority. A wait as long as the default of --hold follows
@@ -67,6 +116,7 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
   }
   std::string text;
   for (Json& line : lines) {
+    if (!RuleIn(line).empty()) continue;  // the test of a failure is to be short
     for (auto& [key, value] : line.mutable_members()) {
       if (key == "start") value = Json::Array(names);
       if (value == Json::Number(Options().hold.ToMillis()))
@@ -85,6 +135,31 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
   return text;
 }
 
+Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
+  transcript::Script script = *transcript::ParseScript(built_in.text);
+  Scenario scenario = {std::string(built_in.name), "", script.check.value_or(Workload::kRyw)};
+  scenario.arguments = Concat("--only ", built_in.name);
+  if (!options.faults.contains(FaultKind::kLag) && options.faults.contains(FaultKind::kPartition) &&
+      PartitionInsteadOfHold(&script)) {
+    scenario.arguments += " --nemesis partition";
+  }
+  for (const transcript::ScriptLine& line : script.lines) ConcatTo(&scenario.text, line.text, "\n");
+  const std::vector<Json> lines = JsonLines(scenario.text);
+  scenario.text = Resized(lines, options);
+  // The first note is a sentence that begins with a capital.
+  scenario.title = TitleOf(lines);
+  scenario.title[0] = static_cast<char>(scenario.title[0] - 'A' + 'a');
+  scenario.title.pop_back();
+  scenario.rule = RuleOf(lines);
+  scenario.left_out = WhyLeftOut(script, options);
+  return scenario;
+}
+
+absl::Status NoSuchScenario(const std::string& name) {
+  return absl::NotFoundError(
+      Concat("there is no scenario \"", name, "\"; --list-scenarios shows their names"));
+}
+
 absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& options) {
   const absl::StatusOr<std::string> text = ReadTextFile(WorkspacePath(path));
   if (!text.ok()) return text.status();
@@ -100,7 +175,15 @@ absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& o
     return absl::InvalidArgumentError(
         Concat(path, ": it checks lin-kv, which --workload leaves out"));
   }
-  return Scenario{OneLine(path), *text, *check};
+  for (const std::string& warning : script->warnings)
+    transcript::ReportError("run", Concat(path, ":", warning));
+  return Scenario{OneLine(path),
+                  *text,
+                  *check,
+                  OneLine(path),
+                  RuleOf(JsonLines(*text)),
+                  "",
+                  Concat("--scenario ", ShellPath(path), " --only ", ShellPath(path))};
 }
 
 class RequestAdapter {
@@ -148,22 +231,44 @@ class RequestAdapter {
 
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options) {
   std::vector<Scenario> scenarios;
-  for (const std::string_view text : BuiltInScenarios()) {
-    const std::vector<Json> lines = JsonLines(text);
-    if (!IsAllowed(lines, options)) continue;
-    // The first note is a sentence that begins with a capital.
-    std::string title = lines[0].Find("note")->string_value();
-    title[0] = static_cast<char>(title[0] - 'A' + 'a');
-    title.pop_back();
-    scenarios.push_back({title, Resized(lines, options),
-                         transcript::ParseScript(text)->check.value_or(Workload::kRyw)});
-  }
-  for (const std::string& path : options.scenario_files) {
+  for (const BuiltInScenario& built_in : BuiltInScenarios())
+    scenarios.push_back(Prepared(built_in, options));
+  for (std::string path : options.scenario_files) {
+    if (ScenarioText(path).ok()) path.insert(0, "./");  // names must differ
+    if (std::ranges::count(scenarios, OneLine(path), &Scenario::name) > 0) continue;
     absl::StatusOr<Scenario> scenario = UsersScenario(path, options);
     if (!scenario.ok()) return scenario.status();
     scenarios.push_back(*std::move(scenario));
   }
-  return scenarios;
+  if (options.only.empty()) return scenarios;
+  std::vector<Scenario> chosen;
+  for (const std::string& name : std::set(options.only.begin(), options.only.end())) {
+    const auto found = std::ranges::find(scenarios, OneLine(name), &Scenario::name);
+    if (found == scenarios.end()) return NoSuchScenario(name);
+    if (found->workload == Workload::kLinKv && options.workloads == std::vector{Workload::kRyw})
+      found->left_out = kNeedsLinKv;
+    if (!found->left_out.empty())
+      return absl::InvalidArgumentError(Concat(name, " cannot be played: ", found->left_out));
+    chosen.push_back(*found);
+  }
+  return chosen;
+}
+
+std::string ScenarioList() {
+  size_t width = 0;
+  for (const auto& [name, text] : BuiltInScenarios()) width = std::max(width, name.size());
+  std::string list;
+  for (const auto& [name, text] : BuiltInScenarios())
+    ConcatTo(&list, name, std::string(width + 2 - name.size(), ' '), TitleOf(JsonLines(text)),
+             "\n");
+  return list;
+}
+
+absl::StatusOr<std::string_view> ScenarioText(const std::string& name) {
+  for (const BuiltInScenario& built_in : BuiltInScenarios()) {
+    if (built_in.name == name) return built_in.text;
+  }
+  return NoSuchScenario(name);
 }
 
 std::string Adapted(const std::string& text, Workload workload, const Dialect& dialect,

@@ -13,14 +13,26 @@
 
 namespace tidemark::run {
 
+inline constexpr std::string_view kNeedsLinKv = "it is only for lin-kv";
+
+// All but `text` are safe to print.
 struct Scenario {
-  std::string title;  // safe to print
+  std::string name;  // that of a user's scenario is its path
   std::string text;
   Workload workload = Workload::kRyw;  // one for ryw serves lin-kv too
+  std::string title = {};
+  std::string rule = {};       // the sentence that says which rule it tests; may be empty
+  std::string left_out = {};   // why the options do not allow it; empty if they do
+  std::string arguments = {};  // of `harness run`, to play it alone
 };
 
-// Returns the built-in scenarios that the options allow, and the user's own.
+// Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.
 absl::StatusOr<std::vector<Scenario>> LoadScenarios(const Options& options);
+
+// Returns a line for each built-in scenario, with its name and its title.
+std::string ScenarioList();
+// Returns a built-in scenario as it is written. Errors: NotFound.
+absl::StatusOr<std::string_view> ScenarioText(const std::string& name);
 
 // Returns the transcript with the requests of this workload and dialect, and with the latency of
 // the options. With `new_keys`, no earlier cluster has used its keys.

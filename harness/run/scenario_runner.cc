@@ -48,7 +48,9 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
                                       const transcript::PlayOptions& play) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
   if (!script.ok())
-    return PlayedScenario{scenario, {{}, OneLine(script.status().ToString()), play.dir}};
+    return PlayedScenario{scenario,
+                          {{}, OneLine(script.status().ToString()), play.dir, scenario.name}};
+  const auto began = std::chrono::steady_clock::now();
   transcript::Played played = transcript::Play(*script, play);
   if (!played.mismatch && played.run.ok()) {
     std::error_code error;
@@ -56,11 +58,11 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   }
   if (absl::IsCancelled(played.run)) return std::nullopt;
   Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
-                     TroubleOf(played, *script, play), play.dir};
+                     TroubleOf(played, *script, play), play.dir, scenario.name};
+  outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
-    outcome.not_carried_out =
-        Concat(scenario.title, " (", OneLine(first.substr(first.find(' ') + 1)), ")");
+    outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
   }
   const bool stalled =
       !outcome.trouble.empty() &&

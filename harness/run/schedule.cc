@@ -146,17 +146,17 @@ bool Schedule::HasTokens(Duration limit) {
   return false;
 }
 
-bool Schedule::MayHave(const Json& key) {
-  if (!Launch()) return true;
+Schedule::Found Schedule::LookFor(const Json& key) {
+  if (!Launch()) return Found::kNotStarted;
   Client& client = pool_[kPlainClient];
   if (IsRyw() && dialect_.has_tokens) client.token = Json::Object();
   for (int attempt = 0;
        attempt < 3 && pool_.WriteSomewhere(kPlainClient, options_.RecoveryLimit()).ok; ++attempt) {
     const Call& read = trial_.clients().Ask(&client, pool_.writer(),
                                             {ReadOf(trial_.workload()), key}, pool_.timeout() * 4);
-    if (trial_.Await(read)) return read.found;
+    if (trial_.Await(read)) return read.found ? Found::kYes : Found::kNo;
   }
-  return true;
+  return Found::kNoAnswer;
 }
 
 // --- Random faults ---

@@ -37,8 +37,9 @@ class Schedule {
   void RandomFaults(bool must_recover);
   // A slow node needs longer to show enough.
   void GoOnUntilServed(size_t count);
-  // In place of Survey. Returns false if the nodes surely lack this key of an earlier cluster.
-  bool MayHave(const json::Json& key);
+  // In place of Survey: looks for a key of an earlier cluster.
+  enum class Found : uint8_t { kNo, kYes, kNoAnswer, kNotStarted };
+  Found LookFor(const json::Json& key);
   // Kills the nodes.
   Outcome Finish();
 

@@ -5,7 +5,10 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
+#include <vector>
 
+#include "cluster/node_command.h"
 #include "cluster/world.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
@@ -16,7 +19,7 @@
 #include "harness/check/formats/jsonl.h"
 #include "harness/report/page.h"
 #include "harness/run/picture.h"
-#include "harness/run/program.h"
+#include "harness/transcript/files.h"
 #include "harness/transcript/terminal.h"
 
 namespace tidemark::run {
@@ -28,7 +31,19 @@ std::string PathOf(const Options& options, Workload workload, std::string_view e
   return fs::path(options.store) / Concat(NameOf(workload), ending);
 }
 
-std::string TestPath(const Options& options) { return fs::path(options.store) / "failure.jsonl"; }
+std::vector<std::string> InputsOf(const Options& options) {
+  std::vector<std::string> inputs = options.command;
+  for (const std::string& path : options.scenario_files) inputs.push_back(WorkspacePath(path));
+  return inputs;
+}
+
+// The test of an earlier run may be a scenario of this one.
+std::string TestPath(const Options& options) {
+  std::string path = fs::path(options.store) / "failure.jsonl";
+  for (int number = 2; !transcript::CheckSparesInputs(path, InputsOf(options)).ok(); ++number)
+    path = fs::path(options.store) / Concat("failure-", number, ".jsonl");
+  return path;
+}
 
 void PrintRow(const char* label, const std::string& text) {
   std::printf("  %-15s %s\n", label, OneLine(text).c_str());
@@ -54,16 +69,45 @@ bool CopyResult(const fs::path& from, const std::string& to) {
 
 }  // namespace
 
-void RemoveOldResults(const Options& options) {
+absl::Status RemoveOldResults(const Options& options) {
   std::error_code error;
-  fs::remove(TestPath(options), error);
+  std::vector<std::string> files, folders;
+  // Whoever plays the failed scenario alone after a fix still wants its test.
+  if (options.only.empty()) files.push_back(TestPath(options));
   for (const Workload workload : {Workload::kRyw, Workload::kLinKv}) {
-    fs::remove(PathOf(options, workload, ".history"), error);
-    fs::remove(PathOf(options, workload, ".html"), error);
-    fs::remove_all(PathOf(options, workload, "-files"), error);
-    int node = 1;
-    while (fs::remove(PathOf(options, workload, Concat("-n", node, ".log")), error)) ++node;
+    files.push_back(PathOf(options, workload, ".history"));
+    files.push_back(PathOf(options, workload, ".html"));
+    folders.push_back(PathOf(options, workload, "-files"));
+    const auto log_of = [&](int node) {
+      return PathOf(options, workload, Concat("-n", node, ".log"));
+    };
+    for (int node = 1; fs::exists(log_of(node), error); ++node) files.push_back(log_of(node));
   }
+  const std::vector<std::string> inputs = InputsOf(options);
+  absl::Status spared = transcript::CheckSparesInputs(options.junit, inputs);
+  for (const std::string& file : files) spared.Update(transcript::CheckSparesInputs(file, inputs));
+  for (const std::string& folder : folders)
+    spared.Update(transcript::CheckSparesInputs(folder, inputs));
+  if (!spared.ok()) return spared;
+  for (const std::string& file : files) fs::remove(file, error);
+  for (const std::string& folder : folders) fs::remove_all(folder, error);
+  return absl::OkStatus();
+}
+
+void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario) {
+  PrintRow("the scenario:", Concat(scenario.title, ". To play it alone:"));
+  const Options usual;
+  std::string command = Concat(HarnessCommand(), " run ", scenario.arguments);
+  // Without -w, lin-kv has keys of another type.
+  if (!options.workloads.empty()) ConcatTo(&command, " -w ", NameOf(workload));
+  if (options.nodes != usual.nodes) ConcatTo(&command, " --nodes ", options.nodes);
+  for (const auto& [flag, span] :
+       {std::pair(" --hold ", &Options::hold), std::pair(" --latency ", &Options::latency),
+        std::pair(" --init-seconds ", &Options::init_limit)}) {
+    if (options.*span != usual.*span) ConcatTo(&command, flag, (options.*span).ToMillis(), "ms");
+  }
+  if (options.store != kDefaultStore) ConcatTo(&command, " --store ", ShellPath(options.store));
+  std::printf("    %s --bin %s\n", command.c_str(), ShellWord(AsOneWord(options.command)).c_str());
 }
 
 void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict) {

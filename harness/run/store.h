@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "absl/status/status.h"
 #include "harness/run/options.h"
 #include "harness/run/outcome.h"
 #include "harness/run/regression_test.h"
@@ -11,9 +12,12 @@
 
 namespace tidemark::run {
 
-// They would be taken for this run's.
-void RemoveOldResults(const Options& options);
+// They would be taken for this run's. Errors: InvalidArgument if the run reads a file that it would
+// remove or write. Then nothing is removed.
+absl::Status RemoveOldResults(const Options& options);
 
+// Prints the scenario's title, and the command that plays it alone.
+void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario);
 void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict);
 void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test);
 

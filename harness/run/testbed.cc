@@ -40,7 +40,7 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
   world.stderr_dir = place.scratch;
   world.timeout = Duration::Millis(1000);  // for a node that has closed its stdout to end
   world.numbers_messages = true;
-  world.ignores_blank_lines = !options.like_maelstrom;
+  world.ignores_blank_lines = world.holds_until_init = !options.like_maelstrom;
   if (place.own_folder) world.scratch = place.scratch;
   return world;
 }

@@ -100,6 +100,11 @@ std::string FaultsText(const std::vector<Outcome>& outcomes, const Options& opti
                     : "Nodes did not have to keep anything on disk: --durable demands that.\n");
 }
 
+bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
+  return std::ranges::any_of(outcomes,
+                             [](const Outcome& one) { return !one.not_carried_out.empty(); });
+}
+
 std::string Remarks(const std::vector<Outcome>& outcomes) {
   std::set<std::string> silent(outcomes.back().result.names.begin(),
                                outcomes.back().result.names.end());
@@ -118,16 +123,10 @@ std::string Remarks(const std::vector<Outcome>& outcomes) {
   }
   if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
   const size_t nodes = outcomes.back().result.names.size();
-  if (nodes != 3 && outcomes.size() > 1) {
-    add(nodes < 3 ? "Most scenarios need three nodes, and were left out."
-                  : "The scenarios find more bugs with three nodes, so run those too.");
-  }
-  const size_t before = notes.size();
-  for (const Outcome& outcome : outcomes) {
-    if (!outcome.not_carried_out.empty())
-      add(Concat("Not carried out: ", outcome.not_carried_out, "."));
-  }
-  if (notes.size() > before && nodes > 2 && std::ranges::none_of(outcomes, &Outcome::HadElection)) {
+  if (nodes > 3 && outcomes.size() > 1)
+    add("The scenarios find more bugs with three nodes, so run those too.");
+  if (SomeWasNotCarriedOut(outcomes) && nodes > 2 &&
+      std::ranges::none_of(outcomes, &Outcome::HadElection)) {
     add("The leader never changed. A design need not have elections. If yours has, give them more "
         "time with --hold.");
   }
@@ -161,6 +160,10 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
     if (failure != nullptr) verdict.details += Exchange("one that was not", *failure);
     return verdict;
+  }
+  if (options.strict && SomeWasNotCarriedOut(outcomes)) {
+    return NotTested("No answer was wrong, but --strict demands that all are carried out.",
+                     Concat(served, Remarks(outcomes)));
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {

@@ -155,6 +155,15 @@ HARNESS_NODE=/no/such/variable expect 2 /no/such/variable run
 HARNESS_NODE=/no/such/variable expect 2 /no/such/argument run -- /no/such/argument
 HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
 
+# No command writes over what it reads, under any name.
+cp "$conversation" input.jsonl
+ln -s input.jsonl alias
+for command in 'replay --junit' 'replay --report' 'report --out' 'check --report'; do
+  read -ra words <<<"$command"
+  HARNESS_NODE=$node expect 2 'would destroy input\.jsonl' "${words[@]}" alias input.jsonl
+done
+cmp input.jsonl "$conversation" || failures=$((failures + 1))
+
 # First transcripts pass.
 for template in one-node partition peers; do
   expect 0 "^wrote new/$template\.jsonl$" new new/$template --template $template

@@ -53,6 +53,20 @@ absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::
   return files;
 }
 
+absl::Status CheckSparesInputs(const std::string& output, const std::vector<std::string>& inputs) {
+  for (const std::string& input : inputs) {
+    std::error_code error;
+    if (output == "-" || !fs::is_regular_file(input, error)) continue;
+    for (fs::path path = fs::canonical(input, error); path.has_relative_path();
+         path = path.parent_path()) {
+      if (!fs::equivalent(path, output, error)) continue;
+      return absl::InvalidArgumentError(
+          Concat("writing ", output, " would destroy ", input, ", which this command reads"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 std::string TailOf(const std::string& path, int lines) {
   absl::StatusOr<std::string> text = ReadWholeFile(path);
   if (!text.ok()) return "";

@@ -16,6 +16,10 @@ namespace tidemark::transcript {
 // Errors: NotFound.
 absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths);
 
+// To be called before `output`, a file or a folder, is written or removed. It may be empty. Errors:
+// InvalidArgument if it is one of the files `inputs` under any name, or contains one.
+absl::Status CheckSparesInputs(const std::string& output, const std::vector<std::string>& inputs);
+
 // Returns at most the last `lines` lines of a file; empty if there is no such file.
 std::string TailOf(const std::string& path, int lines);
 

@@ -31,6 +31,9 @@ std::string Case(const Result& result) {
   const std::string begin =
       Concat("  <testcase classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
              Escaped(path.stem().string()), "\" time=\"", Seconds(result.ms), "\"");
+  if (result.skipped)
+    return Concat(begin, ">\n    <skipped message=\"", Escaped(result.text),
+                  "\"/>\n  </testcase>\n");
   if (result.verdict == Verdict::kPassed) return begin + "/>\n";
   const std::string_view kind = result.verdict == Verdict::kMismatch ? "failure" : "error";
   const std::string headline = result.text.substr(0, result.text.find('\n'));
@@ -40,14 +43,15 @@ std::string Case(const Result& result) {
 
 }  // namespace
 
-std::string JunitXml(const std::vector<Result>& results) {
+std::string JunitXml(const std::vector<Result>& results, std::string_view suite) {
+  const auto skipped = std::ranges::count_if(results, &Result::skipped);
   double ms = 0;
   for (const Result& result : results) ms += result.ms;
-  std::string xml = Concat(
-      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n<testsuite name=\"harness "
-      "replay\" tests=\"",
-      results.size(), "\" failures=\"", Count(results, false), "\" errors=\"", Count(results, true),
-      "\" time=\"", Seconds(ms), "\">\n");
+  std::string xml =
+      Concat("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n<testsuite name=\"", suite,
+             "\" tests=\"", results.size(), "\" failures=\"", Count(results, false), "\" errors=\"",
+             Count(results, true), skipped == 0 ? "" : Concat("\" skipped=\"", skipped),
+             "\" time=\"", Seconds(ms), "\">\n");
   for (const Result& result : results) xml += Case(result);
   return xml + "</testsuite>\n</testsuites>\n";
 }

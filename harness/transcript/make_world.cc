@@ -32,6 +32,7 @@ std::unique_ptr<cluster::World> MakeWorld(const PlayOptions& play, const Start& 
   }
   if (!play.real_clock) return std::make_unique<cluster::VirtualWorld>(std::move(options));
   options.timeout = std::max(options.timeout, checked ? play.start_wait : play.wait);
+  options.holds_until_init = start.init;
   options.numbers_messages = options.ignores_blank_lines = checked;
   if (checked && play.own_folder.value_or(true))
     options.scratch = std::filesystem::absolute(play.dir);

@@ -23,6 +23,7 @@ namespace tidemark::transcript {
 
 struct PlayOptions {
   std::vector<std::string> command;  // the node's program
+  bool node_is_default = false;      // the user has named none
   std::string dir;                   // for the nodes' data and stderr; must exist
   MatchMode match = MatchMode::kJson;
   bool real_clock = false;

@@ -154,6 +154,13 @@ class Replay {
   }
 
   Replayed Judge(const Script& script, const Played& played) const {
+    Replayed replayed = VerdictOn(script, played);
+    for (const std::string& warning : script.warnings)
+      ConcatTo(&replayed.text, OneLine(Concat(path_, ":", warning)), "\n");
+    return replayed;
+  }
+
+  Replayed VerdictOn(const Script& script, const Played& played) const {
     if (!played.run.ok()) {
       return {Verdict::kCannotRun,
               Concat(About(":", played.run), Stderrs(script), OtherClock(played))};
@@ -179,6 +186,11 @@ class Replay {
     for (const std::string& step : played.not_carried_out) {
       ConcatTo(&replayed.text, OneLine(Concat(path_, ":", step)),
                ", so this step was not carried out\n");
+    }
+    // Such a transcript is mostly meant for another node, and this one passes it anyway.
+    if (options_.play.node_is_default) {
+      replayed.text +=
+          "This tested Tidemark's own node. To test yours, add: --clock real --node PROGRAM\n";
     }
     return replayed;
   }

@@ -191,6 +191,19 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
   return needed;
 }
 
+std::string AnswerInWords(const Call& call) {
+  const std::string key = OneLine(call.key().Spaced(), 60);
+  if (call.IsRead()) {
+    return Concat("It fits nowhere that ", call.client, " read ", ValueOf(call), " for the key ",
+                  key, " at ", call.node);
+  }
+  const json::Json* const from = call.request.Find("from");
+  return Concat("It fits nowhere that ", call.node, call.ok ? " acknowledged " : " refused ",
+                call.client, "'s ", check::FunctionName(call.function), " of the key ", key,
+                from != nullptr ? Concat(" from ", OneLine(from->Spaced(), 60)) : "", " to ",
+                ValueOf(call));
+}
+
 Explanation NoOrder(const Result& result, const check::Violation& violation) {
   Explanation explanation = {.guarantee = violation.check};
   explanation.headline =
@@ -212,7 +225,9 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
       to = std::max(to, call.ended);
     }
     explanation.details += Meanwhile(result.faults, from, to);
-    explanation.cause = "These answers cannot all be right, whatever became of the other requests.";
+    explanation.cause =
+        Concat(AnswerInWords(result.calls[explanation.calls[0]]),
+               ". These answers cannot all be right, whatever became of the other requests.");
   }
   explanation.details += Indented(explanation.cause);
   return explanation;

@@ -61,6 +61,7 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
   if (absl::Status status = ParseOperation(body, workload, &request); !status.ok()) return status;
   request.key = TakeMember(body, "key");
   if (body.Has("msg_id")) request.msg_id = body.Natural("msg_id");
+  step.has_index = body.Has("last_write_index");
   step.has_session = body.Has("session");
   const Json session = step.has_session ? body.Object("session") : Json::Object();
   absl::Status status = fields.Finish();

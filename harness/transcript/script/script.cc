@@ -197,6 +197,11 @@ class Parser {
     if (!script_.starts_itself)
       return absl::InvalidArgumentError(R"("check" needs a "start" above the first request)");
     checked_clients_.insert(step.client);
+    if (step.has_index) {
+      script_.warnings.push_back(
+          Concat(line_->number, R"(: warning: with "check", this last_write_index is not sent. )",
+                 "The harness sends the index of the client's last write instead"));
+    }
     absl::Status status = CheckNode(step.node);
     if (step.request.msg_id) status.Update(CheckId(step.client, *step.request.msg_id));
     return status;

@@ -108,6 +108,7 @@ struct CheckedRequest {
   bool has_session = false;
   std::optional<int64_t> wait_ms;  // how long later lines wait for the reply
   bool has_expected_line = false;
+  bool has_index = false;  // the line has a last_write_index, which is replaced
 };
 // Writes so many new keys at once, and does not wait for the replies.
 struct Burst {
@@ -143,6 +144,7 @@ struct Script {
   bool expects = false;  // has a line that can fail to match
   std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
+  std::vector<std::string> warnings;  // "LINE: what is not done as it is written"
 };
 
 // Returns what an expected line is compared as: its own text, or that with the file's redactions.

@@ -104,7 +104,9 @@ class Shrinker {
     const Played played = Play(script_, options_);
     failure_ = FailureOf(script_, played);
     if (failure_.empty()) {
-      return absl::FailedPreconditionError("the transcript passes, so there is nothing to shrink");
+      return absl::FailedPreconditionError(Concat(
+          "the transcript passes", options_.node_is_default ? " with Tidemark's own node" : "",
+          ", so there is nothing to shrink"));
     }
     std::vector<Unit> units = UnitsOf(script_);
     Weaken(units, played);

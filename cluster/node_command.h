@@ -1,11 +1,14 @@
 // Turns what the user has typed into a command that starts the node.
-#ifndef TIDEMARK_HARNESS_RUN_PROGRAM_H_
-#define TIDEMARK_HARNESS_RUN_PROGRAM_H_
+#ifndef TIDEMARK_CLUSTER_NODE_COMMAND_H_
+#define TIDEMARK_CLUSTER_NODE_COMMAND_H_
 
 #include <string>
 #include <vector>
 
-namespace tidemark::run {
+namespace tidemark {
+
+// Returns whether the text is several words, and not the name of a file.
+bool IsCommandLine(const std::string& text);
 
 // The first word may be a file, a program in PATH, or several words. A script gets its interpreter
 // if the system would not start it. Words that name files become absolute, because nodes run in a
@@ -15,6 +18,6 @@ std::vector<std::string> NodeCommand(std::vector<std::string> words);
 // Returns a text of which NodeCommand makes this command.
 std::string AsOneWord(const std::vector<std::string>& command);
 
-}  // namespace tidemark::run
+}  // namespace tidemark
 
-#endif  // TIDEMARK_HARNESS_RUN_PROGRAM_H_
+#endif  // TIDEMARK_CLUSTER_NODE_COMMAND_H_

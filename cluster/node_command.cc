@@ -1,4 +1,4 @@
-#include "harness/run/program.h"
+#include "cluster/node_command.h"
 
 #include <unistd.h>
 
@@ -14,7 +14,7 @@
 #include "common/base/concat.h"
 #include "common/process/workspace_path.h"
 
-namespace tidemark::run {
+namespace tidemark {
 namespace {
 
 bool IsFile(const std::string& path) {
@@ -73,9 +73,13 @@ std::vector<std::string> Interpreter(const std::string& file) {
 
 }  // namespace
 
+bool IsCommandLine(const std::string& text) {
+  return Words(text).size() > 1 && !IsFile(WorkspacePath(text));
+}
+
 std::vector<std::string> NodeCommand(std::vector<std::string> words) {
-  if (const std::vector<std::string> split = Words(words[0]);
-      split.size() > 1 && !IsFile(WorkspacePath(words[0]))) {
+  if (IsCommandLine(words[0])) {
+    const std::vector<std::string> split = Words(words[0]);
     words.erase(words.begin());
     words.insert(words.begin(), split.begin(), split.end());
   }
@@ -101,4 +105,4 @@ std::string AsOneWord(const std::vector<std::string>& command) {
   return text;
 }
 
-}  // namespace tidemark::run
+}  // namespace tidemark
