@@ -20,6 +20,11 @@ CONFLICTS = 'if index == len(self.log) or self.log[index]["term"] != entry["term
 MAY_SERVE = 'self.applied >= read.get("last_write_index", 0)'
 APPENDS = "        self.pending[len(self.log)] = request\n"
 FORWARDS = 'if self.leader in self.peers and request["asked"] == self.name:'
+# These two edits are harmless. One keeps the leader from crashing on an index beyond its log.
+BOUNDED = ('max(self.match_index[src], body["index"])', 'max(self.match_index[src], min(body["index"], len(self.log) - 1))')
+WINS = "                self.match_index = dict.fromkeys(self.peers, 0)\n"
+NO_OP = (WINS, WINS + '                self.log.append({"term": self.term, "request": {"type": "read", "key": None}})\n')
+FORGETS_VOTE = ('self.role, self.leader = "follower", src', 'self.role, self.leader, self.voted_for = "follower", src, None')
 
 # Each is a text of the example, and what replaces it.
 MISTAKES = {
@@ -27,8 +32,8 @@ MISTAKES = {
     "compares_only_log_lengths": (UP_TO_DATE, 'body["last"][1] >= self.last_entry()[1]'),
     "compares_only_last_terms": (UP_TO_DATE, 'body["last"][0] >= self.last_entry()[0]'),
     "votes_twice": ("self.voted_for in (None, src)", "True"),
-    "forgets_its_vote_at_a_heartbeat": ('self.role, self.leader = "follower", src',
-                                        'self.role, self.leader, self.voted_for = "follower", src, None'),
+    "forgets_its_vote_at_a_heartbeat": FORGETS_VOTE,
+    "forgets_its_vote_and_has_a_no_op": (*NO_OP, *FORGETS_VOTE),
     "counts_votes_of_old_terms": ('body["term"] == self.term and body["granted"]', 'body["granted"]'),
     "leader_adopts_a_newer_term": ('        if self.role == "leader":\n            self.reset_timer()\n',
                                    '        if self.role == "leader":\n            self.term = term\n            return\n'),
@@ -38,8 +43,12 @@ MISTAKES = {
     "never_truncates": (CONFLICTS, "if index == len(self.log):"),
     "applies_before_the_commit": ('min(body["commit"], prev + len(entries))', "prev + len(entries)"),
     "matches_its_own_log_length": ('max(self.match_index[src], body["index"])', "len(self.log) - 1"),
+    "acknowledges_its_log_length": (*BOUNDED, "success=True, index=prev + len(entries)", "success=True, index=len(self.log) - 1"),
+    "counts_acknowledgements_of_old_terms": (*BOUNDED, 'self.role != "leader" or body["term"] != self.term', 'self.role != "leader"'),
     "commits_without_a_majority": ("self.is_majority(copies)", "copies >= (len(self.peers) + 1) // 2"),
     "commits_entries_of_old_terms": (' and self.log[index]["term"] == self.term', ""),
+    "checks_the_term_of_its_last_entry": ('self.log[index]["term"] == self.term', 'self.log[-1]["term"] == self.term'),
+    "answers_old_clients_when_it_leads_again": ('if request == entry["request"]:', 'if request and self.role == "leader":'),
     "answers_by_index_alone": ('if request == entry["request"]:', "if request:"),
     "refuses_writes_that_may_commit": ("    def step_down(self, term: int) -> None:\n", """    def step_down(self, term):
         while self.pending:
@@ -56,6 +65,7 @@ MISTAKES = {
 # These are unhelpful, but correct.
 VARIANTS = {
     "correct": (),
+    "has_a_no_op": NO_OP,
     "does_not_forward": (FORWARDS, "if False:"),
     "followers_refuse": (FORWARDS, "if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
     "followers_stay_silent": (FORWARDS, "return\n        if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
@@ -85,7 +95,7 @@ def measure(name: str, options: argparse.Namespace) -> str:
         replays = subprocess.run([harness, "replay", "--clock=real", "--jobs=5", "--node", node, *[test] * options.replays],
                                  capture_output=True, text=True, check=False).stdout
         row += f"  its test fails {replays.count('found a wrong reply')} of {options.replays} times"
-    return row + "".join(f"  ({title})" for title in re.findall(r"the scenario: +(.*)", run.stdout))
+    return row + "".join(f"  ({scenario})" for scenario in re.findall(r"run --only (\S+)", run.stdout))
 
 
 def main() -> None:
