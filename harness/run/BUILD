@@ -87,6 +87,7 @@ bundled_library(
     tags = [tag],
 ) for name, case, tag in [
     ("run_test", "Run", "extended"),
+    ("scenarios_test", "Scenarios", "long"),
     ("regression_test", "Regression", "long"),
 ]]
 

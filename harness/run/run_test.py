@@ -143,11 +143,6 @@ class Case(unittest.TestCase):
     def verdict(self, status: int, node: str, *flags: str, init_seconds: float = 60) -> str:
         return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={init_seconds}", *flags)
 
-    def junit(self) -> dict[str, list[str]]:
-        """Returns the elements of each test case in results.xml."""
-        cases = xml.etree.ElementTree.parse(self.folder / "results.xml").iter("testcase")
-        return {f"{case.get('classname')}/{case.get('name')}": [part.tag for part in case] for case in cases}
-
     def convicted(self, node: str, *flags: str) -> str:
         """The verdict must name a write, and a later read of its client that carried its index."""
         said = self.verdict(1, node, *flags)
@@ -231,41 +226,6 @@ class Run(Case):
         self.assertRegex(said, "follower_cut_off +not carried out: .*--hold")
         self.assertRegex(said, "all_restarted +left out: it needs --durable")
         self.assertRegex(said, "rival_updates +left out: it is only for lin-kv")
-
-    def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
-        node, flags = str(EXAMPLES / "right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
-        self.assertIn("0 of 1 scenario passed (1 not carried out)", self.verdict(0, node, *flags))
-        self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
-        self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
-        self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
-
-    def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
-                            "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
-        self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
-        self.assertRegex(said, r"missed_writes +failed.*\n.*this rule: .*section 5\.3")
-        self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
-        command = shlex.split(re.search(r" (run --only .*)", said)[1])
-        self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
-
-    def test_without_lag_a_partition_cuts_the_node_off(self) -> None:
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
-                            "--nemesis=partition", "--jobs=1", "--keep-going")
-        self.assertRegex(said, "(?s)n2 is cut off from n1, n3.*run --only follower_cut_off --nemesis partition")
-
-    def test_a_scenario_that_is_the_test_of_an_earlier_run_is_kept(self) -> None:
-        self.harness(0, "new", "harness-run/failure", "--template=checked")
-        test = self.folder / "harness-run/failure.jsonl"
-        before = test.read_text()
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), f"--scenario={test}", "--nemesis=none", "--jobs=2")
-        self.assertEqual(test.read_text(), before)
-        self.assertIn("harness-run/failure-2.jsonl failed", said)
-        self.verdict(2, NODE, f"--scenario={test}", f"--junit={test}")
-
-    def test_a_second_launch_that_fails_is_not_blamed_on_shared_files(self) -> None:
-        node = self.variant(f"    def __init__(self):\n        super().__init__()\n        os.mkdir('{self.folder}/once')")
-        self.assertIn("FileExistsError", self.verdict(3, node, "--nodes=1", "--workload=ryw", "--only=all_restarted"))
-        self.assertNotIn("share files", self.progress)
 
     def test_the_leader_is_found_although_others_are_busier(self) -> None:
         for refuses in True, False:
@@ -396,6 +356,48 @@ class Run(Case):
         super().handle(src, body)""")
         said = self.verdict(0, node, "--hold=3", "--time-limit=0.3", "--workload=ryw", "--nemesis=lag", "--nodes=2", "--jobs=2")
         self.assertIn("did not serve while others ran", said)
+
+
+class Scenarios(Case):
+    def junit(self) -> dict[str, list[str]]:
+        """Returns the elements of each test case in results.xml."""
+        cases = xml.etree.ElementTree.parse(self.folder / "results.xml").iter("testcase")
+        return {f"{case.get('classname')}/{case.get('name')}": [part.tag for part in case] for case in cases}
+
+    def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
+        node, flags = str(EXAMPLES / "right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
+        self.assertIn("0 of 1 scenario passed (1 not carried out)", self.verdict(0, node, *flags))
+        self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
+        self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
+        self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
+
+    def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
+        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
+                            "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
+        self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
+        self.assertRegex(said, r"missed_writes +failed.*\n.*this rule: .*section 5\.3")
+        self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
+        command = shlex.split(re.search(r" (run --only .*)", said)[1])
+        self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
+
+    def test_without_lag_a_partition_cuts_the_node_off(self) -> None:
+        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
+                            "--nemesis=partition", "--jobs=1", "--keep-going")
+        self.assertRegex(said, "(?s)n2 is cut off from n1, n3.*run --only follower_cut_off --nemesis partition")
+
+    def test_a_scenario_that_is_the_test_of_an_earlier_run_is_kept(self) -> None:
+        self.harness(0, "new", "harness-run/failure", "--template=checked")
+        test = self.folder / "harness-run/failure.jsonl"
+        before = test.read_text()
+        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), f"--scenario={test}", "--nemesis=none", "--jobs=2")
+        self.assertEqual(test.read_text(), before)
+        self.assertIn("harness-run/failure-2.jsonl failed", said)
+        self.verdict(2, NODE, f"--scenario={test}", f"--junit={test}")
+
+    def test_a_second_launch_that_fails_is_not_blamed_on_shared_files(self) -> None:
+        node = self.variant(f"    def __init__(self):\n        super().__init__()\n        os.mkdir('{self.folder}/once')")
+        self.assertIn("FileExistsError", self.verdict(3, node, "--nodes=1", "--workload=ryw", "--only=all_restarted"))
+        self.assertNotIn("share files", self.progress)
 
 
 class Regression(Case):
