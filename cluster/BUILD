@@ -18,6 +18,10 @@ bundled_library(
     srcs = [
         "entry_holds.cc",
         "envelope.cc",
+        "fault.cc",
+        "fault_log.cc",
+        "fault_state.cc",
+        "fields.cc",
         "network.cc",
         "process.cc",
         "real_world.cc",
@@ -29,6 +33,10 @@ bundled_library(
     hdrs = [
         "entry_holds.h",
         "envelope.h",
+        "fault.h",
+        "fault_log.h",
+        "fault_state.h",
+        "fields.h",
         "network.h",
         "process.h",
         "real_world.h",
@@ -64,8 +72,14 @@ cc_library(
 
 cc_library(
     name = "node_program",
-    srcs = ["node_program.cc"],
-    hdrs = ["node_program.h"],
+    srcs = [
+        "node_command.cc",
+        "node_program.cc",
+    ],
+    hdrs = [
+        "node_command.h",
+        "node_program.h",
+    ],
     deps = [
         "//common/base",
         "//common/process",

@@ -1,6 +1,7 @@
 #include "cluster/virtual_world.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -72,7 +73,7 @@ absl::Status VirtualWorld::ApplyPause(Node& node) {
 }
 
 Time VirtualWorld::DeadlineOf(const Node& node) const {
-  if (node.process == nullptr || node.paused || node.next_ms < 0) return Time::Never();
+  if (node.process == nullptr || Paused(node.name) || node.next_ms < 0) return Time::Never();
   return node.started_at + Duration::Millis(node.next_ms);
 }
 
@@ -110,7 +111,7 @@ absl::Status VirtualWorld::AdvanceDueNode() {
 }
 
 absl::Status VirtualWorld::Deliver(Node& node, const std::string_view* line) {
-  if (node.paused) {
+  if (Paused(node.name)) {
     if (line != nullptr) node.unread.emplace_back(*line);
     return absl::OkStatus();
   }
@@ -126,6 +127,8 @@ absl::Status VirtualWorld::Deliver(Node& node, const std::string_view* line) {
 }
 
 absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
+  const auto limit =
+      std::chrono::steady_clock::now() + std::chrono::microseconds(options_.timeout.us);
   while (true) {
     while (std::optional<std::string_view> line = node.process->NextLine()) {
       absl::StatusOr<bool> barrier = TakeLine(node, *line);
@@ -141,13 +144,18 @@ absl::Status VirtualWorld::CollectUntilBarrier(Node& node) {
                               node.name, " has said nothing for ", options_.timeout.ToMillis(),
                               " ms of real time; it was asked to advance")));
     }
+    // A node with timers of its own is never silent for that long.
+    if (!follows_clock_ && std::chrono::steady_clock::now() > limit) {
+      return GiveUp(
+          node, absl::UnavailableError(Concat(node.name, " has not answered `advance` within ",
+                                              options_.timeout.ToMillis(), " ms of real time")));
+    }
   }
 }
 
 absl::Status VirtualWorld::GiveUp(Node& node, absl::Status why) {
   if (!kills_strays_) return why;
-  seen_.push_back(Exit{now_, node.name, node.process->Kill()});
-  node.process.reset();
+  NoteExit(node, node.process->Kill());
   return absl::OkStatus();
 }
 

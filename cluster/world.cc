@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <system_error>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_join.h"
 #include "cluster/envelope.h"
@@ -91,14 +92,23 @@ absl::Status World::Start(const std::string& name, const std::vector<std::string
   node.args = args;
   ++node.starts;
 
-  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(HowToSpawn(node));
+  const SpawnOptions spawn = HowToSpawn(node);
+  absl::StatusOr<std::unique_ptr<Process>> process = Process::Spawn(spawn);
   if (!process.ok()) return process.status();
+  network_.EndStart(name);  // of an earlier start that never got ready
+  // With this flag, Tidemark's node waits for its peers before it answers init.
+  if (options_.holds_until_init && std::ranges::count(spawn.command, "--maelstrom") == 0)
+    network_.BeginStart(name);
   node.process = *std::move(process);
   node.started_at = Now();
   node.now_ms = 0;
   node.next_ms = -1;
-  node.paused = false;
   node.unread.clear();
+  if (faults().state().nodes().contains(name)) {
+    network_.Apply(cluster::Restart{name}, Now());
+  } else {
+    network_.faults().AddNode(name, Now());
+  }
   return absl::OkStatus();
 }
 
@@ -175,11 +185,33 @@ absl::Status World::StartAndInit(const std::vector<std::string>& names) {
   return Init(names);
 }
 
+absl::Status World::Inject(const Fault& fault) {
+  if (const auto* const kill = std::get_if<cluster::Kill>(&fault)) return Kill(kill->node);
+  if (const auto* const pause = std::get_if<cluster::Pause>(&fault)) return Pause(pause->node);
+  if (const auto* const resume = std::get_if<cluster::Resume>(&fault)) return Resume(resume->node);
+  if (const auto* const restart = std::get_if<cluster::Restart>(&fault)) {
+    return Restart(restart->node, restart->wipe ? Data::kWipe : Data::kKeep);
+  }
+  network_.Apply(fault, Now());
+  return absl::OkStatus();
+}
+
+void World::CutOnly(const std::set<Link>& links) {
+  network_.Apply(Heal{}, Now());
+  network_.faults().CutOnly(links, Now());
+}
+
+void World::End() {
+  for (auto& [name, node] : nodes_) node.process.reset();
+  network_.LoseHeld(Now());
+}
+
 absl::Status World::Kill(const std::string& name) {
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
   (*node)->process->Kill();
   (*node)->process.reset();
+  network_.Apply(cluster::Kill{name}, Now());
   return absl::OkStatus();
 }
 
@@ -187,8 +219,7 @@ absl::Status World::Restart(const std::string& name, Data data) {
   if (!Owns(name)) {
     return absl::FailedPreconditionError(Concat(name, " was never started"));
   }
-  Node& node = nodes_.at(name);
-  node.process.reset();
+  Kill(name).IgnoreError();  // it need not run
   if (data == Data::kWipe && !options_.data_dir.empty()) {
     std::error_code error;
     const std::string directory = Concat(options_.data_dir, "/", FileNameFor(name));
@@ -196,13 +227,13 @@ absl::Status World::Restart(const std::string& name, Data data) {
     if (error)
       return absl::InternalError(Concat("cannot remove ", directory, ": ", error.message()));
   }
-  return Start(name, std::vector<std::string>(node.args));
+  return Start(name, std::vector<std::string>(nodes_.at(name).args));
 }
 
 absl::Status World::SetPaused(const std::string& name, bool paused) {
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
-  (*node)->paused = paused;
+  network_.Apply(paused ? Fault(cluster::Pause{name}) : Fault(cluster::Resume{name}), Now());
   return ApplyPause(**node);
 }
 
@@ -251,7 +282,7 @@ absl::StatusOr<World::Node*> World::FindRunning(const std::string& name) {
 
 void World::AddService(const std::string& name) {
   services_.try_emplace(name);
-  network_.KeepReachable(name);
+  network_.faults().AddService(name);
 }
 
 void World::AddAllServices() {
@@ -269,6 +300,7 @@ bool World::Serve(const Network::Delivery& delivery) {
 void World::Route(const Node& node, std::string_view to, std::string_view line) {
   if (options_.ignores_blank_lines && line.find_first_not_of(" \t\r") == line.npos) return;
   const bool to_peer = Owns(to) || services_.contains(std::string(to));
+  if (!services_.contains(std::string(to))) network_.EndStart(node.name);
   const auto& names = options_.names;
   const bool early = !to_peer && std::find(names.begin(), names.end(), to) != names.end();
   if (early && options_.mutes_early_words) muted_.insert(node.name);
@@ -280,9 +312,10 @@ void World::Route(const Node& node, std::string_view to, std::string_view line) 
   }
 }
 
-void World::NoteExit(Node& node) {
-  seen_.push_back(Exit{Now(), node.name, node.process->Reap(options_.timeout)});
+void World::NoteExit(Node& node, ExitStatus status) {
+  seen_.push_back(Exit{Now(), node.name, status});
   node.process.reset();
+  network_.faults().NoteExit(node.name, Now());
 }
 
 }  // namespace tidemark::cluster

@@ -33,8 +33,8 @@ struct Tally {
   // A node without a leader may refuse a lot in a short time.
   bool Enough() const { return served >= 40 || (served >= 10 && calm_served * 10 >= calm_asked); }
 
-  void Add(const Call& call, const Trace& trace) {
-    const bool calm = trace.During(call.invoked, call.ended).empty();
+  void Add(const Call& call, const cluster::FaultLog& faults) {
+    const bool calm = faults.During(call.invoked, call.ended).empty();
     ++asked;
     served += call.served ? 1 : 0;
     calm_asked += calm ? 1 : 0;
@@ -82,24 +82,27 @@ std::string FollowerReads(const std::vector<Outcome>& outcomes) {
 }
 
 std::string FaultsText(const std::vector<Outcome>& outcomes, const Options& options) {
-  std::set<Fault> happened;
-  for (const Outcome& outcome : outcomes) {
-    for (const Trace::FaultPeriod& spell : outcome.result.trace.spells())
-      happened.insert(spell.fault);
-  }
-  constexpr std::pair<Fault, std::string_view> kNames[] = {{Fault::kPartition, "partitions"},
-                                                           {Fault::kLag, "lag"},
-                                                           {Fault::kPause, "pauses"},
-                                                           {Fault::kKill, "a kill"},
-                                                           {Fault::kRestart, "restarts"}};
+  constexpr std::pair<FaultKind, std::string_view> kNames[] = {
+      {FaultKind::kPartition, "partitions"},
+      {FaultKind::kLag, "lag"},
+      {FaultKind::kPause, "pauses"},
+      {FaultKind::kKill, "a kill"},
+      {FaultKind::kRestart, "restarts"}};
   std::string names;
-  for (const auto& [fault, name] : kNames) {
-    if (happened.contains(fault)) ConcatTo(&names, names.empty() ? "" : ", ", name);
+  for (const auto& kind : kNames) {
+    const auto had = [&](const Outcome& one) { return one.result.faults.Had(kind.first); };
+    if (std::ranges::any_of(outcomes, had))
+      ConcatTo(&names, names.empty() ? "" : ", ", kind.second);
   }
   return Concat("Faults: ", names.empty() ? "none" : names, ".\n",
-                options.faults.contains(Fault::kRestart)
+                options.faults.contains(FaultKind::kRestart)
                     ? ""
                     : "Nodes did not have to keep anything on disk: --durable demands that.\n");
+}
+
+bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
+  return std::ranges::any_of(outcomes,
+                             [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
 std::string Remarks(const std::vector<Outcome>& outcomes) {
@@ -120,16 +123,10 @@ std::string Remarks(const std::vector<Outcome>& outcomes) {
   }
   if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
   const size_t nodes = outcomes.back().result.names.size();
-  if (nodes != 3 && outcomes.size() > 1) {
-    add(nodes < 3 ? "Most scenarios need three nodes, and were left out."
-                  : "The scenarios find more bugs with three nodes, so run those too.");
-  }
-  const size_t before = notes.size();
-  for (const Outcome& outcome : outcomes) {
-    if (!outcome.not_carried_out.empty())
-      add(Concat("Not carried out: ", outcome.not_carried_out, "."));
-  }
-  if (notes.size() > before && nodes > 2 && std::ranges::none_of(outcomes, &Outcome::HadElection)) {
+  if (nodes > 3 && outcomes.size() > 1)
+    add("The scenarios find more bugs with three nodes, so run those too.");
+  if (SomeWasNotCarriedOut(outcomes) && nodes > 2 &&
+      std::ranges::none_of(outcomes, &Outcome::HadElection)) {
     add("The leader never changed. A design need not have elections. If yours has, give them more "
         "time with --hold.");
   }
@@ -147,7 +144,7 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     if (!outcome.result.unjudged.empty())
       return NotTested("The answers could not be judged.", outcome.result.unjudged);
     for (const Call& call : outcome.result.calls)
-      (call.IsRead() ? reads : writes).Add(call, outcome.result.trace);
+      (call.IsRead() ? reads : writes).Add(call, outcome.result.faults);
   }
   const std::string served = Concat(writes.served, " of ", writes.asked, " writes and ",
                                     reads.served, " of ", reads.asked, " reads were served.\n");
@@ -163,6 +160,10 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
     if (failure != nullptr) verdict.details += Exchange("one that was not", *failure);
     return verdict;
+  }
+  if (options.strict && SomeWasNotCarriedOut(outcomes)) {
+    return NotTested("No answer was wrong, but --strict demands that all are carried out.",
+                     Concat(served, Remarks(outcomes)));
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {

@@ -4,13 +4,14 @@
 #include <string_view>
 #include <variant>
 
+#include "cluster/fields.h"
 #include "common/base/concat.h"
-#include "harness/transcript/script/fields.h"
 #include "harness/transcript/script/fill_in.h"
 
 namespace tidemark::transcript {
 namespace {
 
+using cluster::Fields;
 using json::Json;
 
 Json TakeMember(Fields& body, std::string_view key) {
@@ -60,6 +61,7 @@ absl::StatusOr<Step> ParseCheckedRequest(const Json& message, workload::Workload
   if (absl::Status status = ParseOperation(body, workload, &request); !status.ok()) return status;
   request.key = TakeMember(body, "key");
   if (body.Has("msg_id")) request.msg_id = body.Natural("msg_id");
+  step.has_index = body.Has("last_write_index");
   step.has_session = body.Has("session");
   const Json session = step.has_session ? body.Object("session") : Json::Object();
   absl::Status status = fields.Finish();

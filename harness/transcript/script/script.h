@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/fault.h"
 #include "common/json/json.h"
 #include "harness/transcript/script/redaction.h"
 #include "harness/workload/workload.h"
@@ -76,51 +77,10 @@ struct AdvanceMs {
 struct RetryMs {
   int64_t ms = 0;
 };
-struct DelayMs {
-  int64_t ms = 0;
-  std::vector<std::string> link;  // {from, to}; empty for all links
-};
-struct Partition {
-  std::vector<std::vector<std::string>> groups;
-};
-struct Drop {
-  std::string from;
-  std::string to;
-};
-// See cluster::EntryHolds.
-struct HoldEntries {
-  std::string node;
-  bool until_read = false;
-};
-struct Heal {};
-struct Kill {
-  std::string node;
-};
-struct Restart {
-  std::string node;
-  bool wipe = false;
-};
 struct Show {
   bool raft = false;
 };
 struct CloseStdin {
-  std::string node;
-};
-// Each of these three is about {from, to}, or about all links of {node}, or about all links if
-// empty.
-struct Hold {
-  std::vector<std::string> link;
-};
-struct Overtake {
-  std::vector<std::string> link;
-};
-struct Release {
-  std::vector<std::string> link;
-};
-struct Pause {
-  std::string node;
-};
-struct Resume {
   std::string node;
 };
 // From here on, a client's request waits for the reply to its previous one.
@@ -148,6 +108,7 @@ struct CheckedRequest {
   bool has_session = false;
   std::optional<int64_t> wait_ms;  // how long later lines wait for the reply
   bool has_expected_line = false;
+  bool has_index = false;  // the line has a last_write_index, which is replaced
 };
 // Writes so many new keys at once, and does not wait for the replies.
 struct Burst {
@@ -163,10 +124,9 @@ struct ReadBack {
   std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
 };
 
-using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, DelayMs, Partition, Drop, Heal,
-                          Kill, Restart, Show, CloseStdin, Unanswered, AnyOrder, Never, Redact,
-                          RetryMs, Hold, Overtake, Release, Pause, Resume, InTurn, Roles, Await,
-                          CheckReplies, CheckedRequest, Burst, IfServed, ReadBack, HoldEntries>;
+using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show,
+                          CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles,
+                          Await, CheckReplies, CheckedRequest, Burst, IfServed, ReadBack>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1
@@ -184,6 +144,7 @@ struct Script {
   bool expects = false;  // has a line that can fail to match
   std::optional<workload::Workload> check;
   std::vector<Redaction> redactions;
+  std::vector<std::string> warnings;  // "LINE: what is not done as it is written"
 };
 
 // Returns what an expected line is compared as: its own text, or that with the file's redactions.
