@@ -219,11 +219,11 @@ class FullDisks {
     const absl::StatusOr<int64_t> before = TermOf(others[1]);
     if (!before.ok()) return before.status();
     if (absl::Status space = disks_.at(others[0]).Empty(); !space.ok()) return space;
-    world_.network().Partition({{leader}});
+    if (absl::Status cut = world_.Inject(cluster::Partition{{{leader}}}); !cut.ok()) return cut;
     const Time limit = world_.Now() + kTimeout;
     absl::StatusOr<int64_t> now = before;
     while (now.ok() && *now <= *before && world_.Now() < limit) now = TermOf(others[1]);
-    world_.network().Heal();
+    if (absl::Status healed = world_.Inject(cluster::Heal{}); !healed.ok()) return healed;
     if (!now.ok() || *now > *before) return now.status();
     return absl::InternalError(absl::StrCat(others[1], " does not vote with a full disk"));
   }
