@@ -110,9 +110,9 @@ void DescribeLocalCluster(CLI::App* app, Flags* flags) {
       ->capture_default_str()
       ->group(group);
   app->add_option("--node", flags->node,
-                  "The node's program, which also verifies backups [the one that was built with "
-                  "this client]")
-      ->type_name("PATH")
+                  "The node's program, which also verifies backups. A local cluster may have a "
+                  "command, such as \"python3 kv.py\" [the one that was built with this client]")
+      ->type_name("PROGRAM")
       ->group(group);
   app->add_option("--log", flags->log,
                   "Keep the nodes' logs in DIR/<node>.stderr [deleted at the end]")

@@ -29,14 +29,14 @@ CRASHES_ON_OTHERS = 'assert kind in (None, "write", "ryw_read")'
 
 
 class PlainNodes(unittest.TestCase):
-    def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000):
+    def session(self, commands, quirk=CRASHES_ON_OTHERS, status=0, timeout_ms=60_000, interpreter=""):
         """Returns the output. `self.writes` names the nodes that were sent a write."""
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "writes").touch()
         (folder / "node").write_text(NODE.format(python=sys.executable, folder=folder, quirk=quirk))
         (folder / "node").chmod(0o755)
-        done = subprocess.run(["client_cli/client_cli", f"--node={folder}/node", f"--timeout-ms={timeout_ms}", "-c", commands],
-                              capture_output=True, text=True, check=False)
+        done = subprocess.run(["client_cli/client_cli", f"--node={interpreter}{folder}/node", f"--timeout-ms={timeout_ms}",
+                               "-c", commands], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, status, done)
         self.writes = (folder / "writes").read_text().split()
         return done.stdout
@@ -48,6 +48,10 @@ class PlainNodes(unittest.TestCase):
     def test_a_node_may_refuse_arguments_but_not_its_data_directory(self):
         self.assertIn("ok at index 1", self.session("write x 1", "if sys.argv[1:]: sys.exit(2)"))
         self.session("write x 1", "if sys.argv[1:]: sys.exit(3)", status=3)
+
+    def test_the_node_may_be_a_command(self):
+        command = f"'{sys.executable}' -B"
+        self.assertIn("ok at index 1", self.session("write x 1", "if sys.argv[1:]: sys.exit(2)", interpreter=f"{command} "))
 
     def test_the_leader_may_answer_a_forwarded_request_directly(self):
         self.assertIn("ok at index 1", self.session("use n2; write x 1", 'body["asked"] = self.name'))
