@@ -343,6 +343,13 @@ class Caller {
           const at = again ?? (latest ? tries.choose(asked) : router.home);
           // A long poll takes no slot, because idle watchers would hold them all.
           const slots = waitsMs || urgentMs ? undefined : this.#endpoints[at].slots;
+          // A further try would replace the slow one, which helps only if its connection is silent.
+          const slow = slots?.isFull && tries.open.find((one) => one.at === at);
+          if (slow && now < slow.began + this.#timeoutMs / 2) {
+            [again, latest, nextAt] = [undefined, slow, Math.min(now + patienceMs, slow.began + this.#timeoutMs / 2)];
+            asked.push(at);
+            continue;
+          }
           // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
           const hasSlot = slots?.take(request, deadline - now - this.#timeoutMs / 10, Boolean(latest)) ?? true;
           if (hasSlot !== true) {

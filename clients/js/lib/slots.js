@@ -11,6 +11,10 @@ class Slots {
     this.#free = count;
   }
 
+  get isFull() {
+    return !this.#free;
+  }
+
   /**
    * Returns false if no slot was free in time, or the request was aborted.
    * @param {{signal?: AbortSignal, inBackground?: boolean}} request @param {number} timeoutMs

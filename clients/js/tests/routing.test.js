@@ -9,6 +9,7 @@ const { MayHaveHappened, Session } = require("../index.js");
 const { Caller } = require("../lib/caller.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const { Router } = require("../lib/router.js");
+const { Tries } = require("../lib/tries.js");
 const { HOUR, Queue, bare, fixture, listen, monotonicClock, never, nodes, problem } = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
@@ -73,6 +74,18 @@ test("a refusal by the next endpoint does not fail a slow try", async (t) => {
   second.meddle = () => DENIED;
   await db.put(key, 1);
   assert.deepEqual([await db.get(key), second.seen.length], [1, 2]);
+});
+
+test("a slow try is not closed only to be sent again when all connections are busy", async (t) => {
+  const [{ client, proxy, key }, overdue] = [await fixture(t), new Queue()];
+  const { choose } = Tries.prototype;
+  t.mock.method(Tries.prototype, "choose", function (asked) {
+    overdue.put();
+    return choose.call(this, asked);
+  });
+  proxy.script("GET", (request) => overdue.get().then(request.forward));
+  await client(proxy.endpoint, { timeoutMs: 10_000, maxConnections: 1 }).get(key);
+  assert.equal(proxy.seen.length, 1);
 });
 
 test("a write stays in doubt while one try is unanswered", async (t) => {

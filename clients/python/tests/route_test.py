@@ -12,6 +12,7 @@ import tidemark
 from loopback import wait_for
 from support import STACK, Case, bare, fake_clock, lazy_replica, problem
 from tidemark._router import Router
+from tidemark._tries import Tries
 
 DENIED = problem(401, 10, "access_denied")
 
@@ -113,6 +114,13 @@ class Routes(Case):
                 has_refused.clear()
                 self.assertEqual(call(), 1)
         self.assertEqual((len(self.second.seen), db.route.reason), (2, "first"))
+
+    def test_a_slow_try_is_not_closed_only_to_be_sent_again_when_all_connections_are_busy(self):
+        is_overdue, choose = self.gate(), Tries.choose
+        self.first.script("GET", lambda one: is_overdue.wait() and one.forward())
+        with mock.patch.object(Tries, "choose", lambda *given: is_overdue.set() or choose(*given)):
+            self.client(self.first.endpoint, timeout=10, max_connections=1).get(self.key)
+        self.assertEqual(len(self.first.seen), 1)
 
     def test_a_write_stays_in_doubt_while_one_try_is_unanswered(self):
         opened, never = (200, {}, b'{"client": 1, "key": "00"}'), self.gate()

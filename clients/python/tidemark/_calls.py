@@ -434,6 +434,12 @@ class Caller:
                     if not request.waits and not request.is_urgent:
                         permits = self._endpoints[at].permits.get()
                         if not permits.try_acquire():
+                            # A further try would replace the slow one, which helps only if its connection is silent.
+                            slow = next((one for one in tries.open if one.at == at), None)
+                            if slow and now < slow.began + self._timeout / 2:
+                                latest, next_at = slow, min(now + patience, slow.began + self._timeout / 2)
+                                asked.append(at)
+                                continue
                             found.is_open |= tries.give_up() and request.writes  # they hold permits themselves
                             tries.stop_watching()
                             at, permits = yield from self._admit(at, deadline)
