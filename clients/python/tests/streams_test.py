@@ -92,6 +92,27 @@ class Streams(Case):
             asyncio.run(play({"type": "http", "method": "POST"}, {
                 "type": "http.response.start", "status": 200, "headers": [(b"content-type", SSE.encode()), *more]}))
 
+    def test_a_compressed_body_sets_the_second_cookie_only_if_its_end_does_not_follow_at_once(self):
+        async def play(is_open):
+            sent, seen = asyncio.Queue(), []
+
+            async def app(_, __, send):  # as Starlette's GZipMiddleware around an @app.middleware("http")
+                await send({"type": "http.response.start", "status": 200, "headers": [(b"content-encoding", b"gzip")]})
+                await send({"type": "http.response.body", "body": b"a", "more_body": True})
+                if is_open:
+                    seen.extend([await sent.get(), await sent.get()])
+                for _turn in range(5):
+                    await asyncio.sleep(0)
+                await send({"type": "http.response.body", "body": b"b"})
+
+            await tidemark.asgi.Middleware(app, "secret")({"type": "http", "method": "POST"}, None, sent.put)
+            start, *parts = seen + [sent.get_nowait() for _ in range(sent.qsize())]
+            return b"set-cookie" in dict(start["headers"]), [part["body"] for part in parts]
+
+        self.assertEqual(asyncio.run(play(is_open=True)), (True, [b"a", b"b"]))
+        with mock.patch("tidemark.asgi._COMPRESSED_WAIT_SECONDS", HOUR):
+            self.assertEqual(asyncio.run(play(is_open=False)), (False, [b"a", b"b"]))
+
     def test_a_mirror_serves_a_stream_from_memory(self):
         session, mirror = visit(self.user(self.db), SSE).session, self.db.mirror(self.prefix, max_staleness=HOUR)
         self.assertTrue(mirror.wait(100, session=session))

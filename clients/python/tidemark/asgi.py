@@ -14,6 +14,8 @@ from ._session import session as entered
 _WITH_HEADERS = ("http.response.start", "websocket.accept", "websocket.http.response.start")
 # How long headers with a length wait for their body. A middleware such as Starlette's passes it on some turns later.
 _BODY_WAIT_SECONDS = 0.1
+# Compression of such a body drops its length, and sends it as a first part and an end.
+_COMPRESSED_WAIT_SECONDS = 0.025
 
 
 def _decoded(message: Any) -> list[tuple[str, str]]:
@@ -80,12 +82,17 @@ class _Response:
                  send: Callable[[Any], Awaitable[None]]) -> None:
         self._cookie, self._exchange, self._is_https, self._send = cookie, exchange, is_https, send
         self._held: Any = None
+        self._first_part: Any = None  # of the body, if that is held too
+        self._is_compressed = False
         self._timer: asyncio.Task[None] | None = None
 
     async def send(self, message: Any) -> None:
         exchange = self._exchange
         if message["type"] not in _WITH_HEADERS:
             is_last = not message.get("more_body")
+            if self._held and self._is_compressed and not (is_last or self._first_part):
+                self._first_part = {**message, "body": bytes(message.get("body", b""))}  # a buffer may be used again
+                return
             await self.flush(is_last or len(message.get("body", b"")) >= exchange.length)
             if is_last and message["type"] == "http.response.body":
                 exchange.end()
@@ -93,7 +100,10 @@ class _Response:
             return
         await self.flush(is_finished=False)
         message = {**message, "headers": list(message["headers"])} if "headers" in message else message
-        exchange.describe(message.get("status", 101), _decoded(message))
+        headers = _decoded(message)
+        exchange.describe(message.get("status", 101), headers)
+        may_end_soon = exchange.length == math.inf and not exchange.is_stream
+        self._is_compressed = may_end_soon and any(name.lower() == "content-encoding" for name, _ in headers)
         await exchange.await_writes()
         self._held = message
         if exchange.is_safe or not asyncio._get_running_loop():
@@ -118,6 +128,8 @@ class _Response:
     async def _send_soon(self) -> None:
         if self._exchange.length < math.inf:
             await asyncio.sleep(_BODY_WAIT_SECONDS)
+        elif self._is_compressed:
+            await asyncio.sleep(_COMPRESSED_WAIT_SECONDS)
         await self._send_held(is_finished=False)
 
     async def _send_held(self, is_finished: bool) -> None:
@@ -128,3 +140,6 @@ class _Response:
             message = {**message, "headers": [
                 (name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in headers]}
         await self._send(message)
+        if part := self._first_part:
+            self._first_part = None
+            await self._send(part)
