@@ -33,8 +33,8 @@ async function readAhead(stream, headers) {
   } while (!next && chunks.length < MAX_CHUNKS);
   clearTimeout(timer);
   const isFinished = Boolean(result?.done);
-  // For bytes, a server sends Content-Length.
-  if (isFinished && chunks.every((chunk) => chunk instanceof Uint8Array)) {
+  // For bytes, a server sends Content-Length, which clients and proxies refuse beside Transfer-Encoding.
+  if (isFinished && !headers.has("transfer-encoding") && chunks.every((chunk) => chunk instanceof Uint8Array)) {
     return { body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks), isFinished };
   }
   const body = new ReadableStream({

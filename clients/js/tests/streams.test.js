@@ -150,6 +150,18 @@ test("a look at a body keeps its chunks, its error and its cancellation, and rea
   assert.deepEqual([await whole.text(), whole.headers.getSetCookie()], ["ab", []]);
 });
 
+test("a short stream that names its Transfer-Encoding gets no Content-Length beside it", async (t) => {
+  // As @hono/node-server does, the test tells bytes from a stream by what the constructor has got.
+  const bodies = [];
+  const { Response: Own } = globalThis;
+  t.after(() => (globalThis.Response = Own));
+  globalThis.Response = new Proxy(Own, { construct: (_, all) => (bodies.push(all[0]), new Own(...all)) });
+  const headers = { "Transfer-Encoding": "chunked" };
+  const response = await visit(() => new Own("ab", { headers }), "", { method: "POST" });
+  assert.deepEqual(bodies.map((body) => body instanceof ReadableStream), [true]);
+  assert.deepEqual([await response.text(), response.headers.getSetCookie()], ["ab", []]);
+});
+
 test("a response waits for deletePrefix, but not for the body of a lock", async (t) => {
   const { db, key, prefix, cookie } = await lazy(t);
   const [line] = (await visit(() => (db.deletePrefix(prefix), new Response()), cookie)).headers.getSetCookie();
