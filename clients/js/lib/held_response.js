@@ -20,7 +20,7 @@ class HeldResponse {
   /** @type {(() => unknown)[]} */
   #undos = [];
   /** @type {(() => unknown)[]} */
-  #destroys = [];
+  #closes = [];
   #statusCode = 0;
   #owesDrain = false;
   /**
@@ -68,15 +68,16 @@ class HeldResponse {
     return !this.#owesDrain;
   }
 
-  /** After an error in a handler that has responded, Express closes the connection. The response must come first. */
+  /** After the response, a handler may close the connection, as Express does after an error. That has to wait. */
   keepConnection() {
     const res = this.#res;
-    for (const target of res.socket && !res.stream ? [res, res.socket] : [res]) {
-      const destroy = target.destroy.bind(target);
-      this.#pretend(target, "destroy", (/** @type {unknown[]} */ ...all) => {
-        const isBroken = target !== res && (all[0] || !target.writable);
-        if (isBroken || !this.isHeld) return destroy(...all);
-        this.#destroys.push(() => destroy(...all));
+    const ofSocket = res.socket && !res.stream ? [[res.socket, "destroy"], [res.socket, "end"]] : [];
+    for (const [target, name] of [[res, "destroy"], ...ofSocket]) {
+      const close = target[name].bind(target);
+      this.#pretend(target, name, (/** @type {unknown[]} */ ...all) => {
+        const isBroken = target !== res && ((name === "destroy" && all[0]) || !target.writable);
+        if (isBroken || !this.isHeld) return close(...all);
+        this.#closes.push(() => close(...all));
         return target;
       });
     }
@@ -90,7 +91,7 @@ class HeldResponse {
     const res = this.#res;
     this.isHeld = false;
     for (const undo of this.#undos.splice(0).reverse()) undo();
-    for (const destroy of this.#destroys) setImmediate(destroy); // Node.js writes at the end of this turn
+    for (const close of this.#closes) setImmediate(close); // Node.js writes at the end of this turn
     res.statusCode = this.#statusCode;
     prepare?.();
     let hasRoom = false;

@@ -162,6 +162,20 @@ test("a short stream that names its Transfer-Encoding gets no Content-Length bes
   assert.deepEqual([await response.text(), response.headers.getSetCookie()], ["ab", []]);
 });
 
+test("a held response leaves before the application closes the connection", async (t) => {
+  const { db, key } = await fixture(t);
+  const tidemark = middleware({ secret });
+  for (const close of ["end", "destroySoon"]) {
+    const endpoint = await listen(t, (req, res) => tidemark(req, res, () => {
+      db.put(key, 1);
+      res.end("done");
+      req.socket[close]();
+    }));
+    const { body, headers } = await send(endpoint, { method: "POST", url: "/" });
+    assert.deepEqual([body, namesIn(headers["set-cookie"])], ["done", ["tidemark"]]);
+  }
+});
+
 test("a response waits for deletePrefix, but not for the body of a lock", async (t) => {
   const { db, key, prefix, cookie } = await lazy(t);
   const [line] = (await visit(() => (db.deletePrefix(prefix), new Response()), cookie)).headers.getSetCookie();
