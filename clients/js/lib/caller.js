@@ -340,11 +340,14 @@ class Caller {
       for (let now; (now = performance.now()) < deadline;) {
         signal?.throwIfAborted();
         if (now >= nextAt) {
+          /** @type {number} */
           const at = again ?? (latest ? tries.choose(asked) : router.home);
           // A long poll takes no slot, because idle watchers would hold them all.
+          /** @type {import("./slots.js").Slots | undefined} */
           const slots = waitsMs || urgentMs ? undefined : this.#endpoints[at].slots;
           // A further try would replace the slow one, which helps only if its connection is silent.
-          const slow = slots?.isFull && tries.open.find((one) => one.at === at);
+          /** @type {import("./tries.js").Try | undefined} */
+          const slow = slots?.isFull ? tries.open.find((one) => one.at === at) : undefined;
           if (slow && now < slow.began + this.#timeoutMs / 2) {
             [again, latest, nextAt] = [undefined, slow, Math.min(now + patienceMs, slow.began + this.#timeoutMs / 2)];
             asked.push(at);
