@@ -26,7 +26,8 @@ constexpr int64_t kFirstGuessForPage = 64 << 10;
 
 }  // namespace
 
-Throttle::Throttle(const server::StoreView* store) : store_(*store) {
+Throttle::Throttle(const server::StoreView* store)
+    : store_(*store), bytes_per_change_(kFirstGuess) {
   for (const server::RequestClass kind : server::kRequestClasses)
     guessed_bytes_[kind] = kind == server::RequestClass::kRead ? kFirstGuess : kFirstGuessForPage;
 }

@@ -53,7 +53,7 @@ class Throttle {
   Time updated_at_;
   int64_t tokens_ = 0;                       // in bytes
   server::PerClass<int64_t> guessed_bytes_;  // maxima that decay
-  int64_t bytes_per_change_ = 1;             // in the last page
+  int64_t bytes_per_change_;                 // in the last page
 
   std::map<int64_t, Cost> in_flight_;  // by request
   int64_t bytes_in_flight_ = 0;

@@ -90,8 +90,11 @@ TEST_F(PollAtReplica, WithABoundLeavesACopyThatStaysBehind) {
     const int64_t poll = Send(Poll(At(10), 9'000, {Ms(bound)}));
     ++upstream_index_;
     EXPECT_EQ(Outcome(poll), Concat("forwarded after ", leaves));
-    EXPECT_EQ(Last(kForward).poll().max_wait, Ms(std::min(9'000 - leaves, 5'000)));
+    EXPECT_EQ(Last(kForward).poll().max_wait, Ms(0));
     EXPECT_EQ(Last(kForward).poll().watch.since, At(10));
+    Answer(Last(kForward), ChangesUpTo(11), At(11));
+    ASSERT_TRUE(AdvanceUntil([this] { return Last(kForward).poll().watch.since == At(11); }));
+    EXPECT_EQ(Last(kForward).poll().max_wait, Ms(std::min<int64_t>(9'000 - Elapsed(), 5'000)));
   }
 }
 

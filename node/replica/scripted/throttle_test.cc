@@ -125,6 +125,19 @@ TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {
   EXPECT_EQ(All(kForward).size(), 25);
 }
 
+TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
+  SendMany(10, Poll(At(5), 9'000), {});
+  const std::vector<Sent> first = All(kForward);
+  ASSERT_EQ(first.size(), 4);
+  EXPECT_EQ(first[0].poll().watch.limit, 64);
+  Mark();
+  protocol::ChangesOk page = ChangesUpTo(7, {6, 7});
+  for (protocol::Change& change : page.page.changes) change.value = long_;
+  Answer(first[0], page, At(12));
+  ASSERT_EQ(All(kForward).size(), 1);
+  EXPECT_EQ(Last(kForward).poll().watch.limit, 25);
+}
+
 TEST_F(ThrottledReads, WaitARoundTripLongerUnlessTheOperatorHasSetTheWait) {
   for (const bool from_reply : {true, false}) {
     options_.wait_from_reply = from_reply;

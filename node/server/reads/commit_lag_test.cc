@@ -88,6 +88,20 @@ TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
   EXPECT_EQ(forwarded_, 128);
 }
 
+TEST_F(WaitFromReply, ForwardedReadsGetASmallShareOnlyWhileRepliesWaitInAQueue) {
+  const uint64_t written = IndexOf(cluster_.Write("n1", "x", std::string(10'000, '1')));
+  cluster_.Ask("n2", GetWith(Within(0), written));  // measures the idle link
+  StarveN2();
+  const protocol::RequestBody read = GetOwn(IndexOf(cluster_.Write("n1", "y", "1")));
+  Delay<CatchUpReply>(300);
+  for (int i = 0; i < 50; ++i) cluster_.Send("n2", read);
+  cluster_.Advance(600);
+  EXPECT_EQ(forwarded_, 1);
+  cluster_.Ask("n2", GetWith(Within(0)));  // its question is answered promptly
+  cluster_.Advance(3'000);
+  EXPECT_EQ(forwarded_, 51);
+}
+
 class WaitFromFarReply : public WaitFromReply {
  protected:
   WaitFromFarReply() : WaitFromReply(125) {}

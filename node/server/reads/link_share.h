@@ -9,12 +9,19 @@
 #include <utility>
 
 #include "common/base/time.h"
+#include "protocol/ids.h"
 
 namespace tidemark::server {
 
 // A token bucket, in bytes, that applies while the leader's replies wait in a queue.
 class LinkShare {
  public:
+  // After a stall, the same leader is heard again behind a queue, which is no idle link to measure.
+  void LeaderChanged(const NodeId& leader) {
+    if (leader.empty() || leader == leader_) return;
+    *this = {};
+    leader_ = leader;
+  }
   // A reply of the leader has taken `took`; nullopt if it had been given up for lost.
   void Replied(Time now, std::optional<Duration> took) {
     if (took) {
@@ -51,6 +58,7 @@ class LinkShare {
 
   void Add(int64_t tokens) { tokens_ = std::min(tokens_ + tokens, kMaxTokens); }
 
+  NodeId leader_;
   std::optional<Duration> idle_;
   Time measured_at_;
   bool is_full_ = false;

@@ -290,7 +290,7 @@ void PendingRywReads::LeaderChanged() {
   catch_up_requests_.LeaderChanged();
   forecast_.LeaderChanged();
   lag_.LeaderChanged();
-  link_share_ = {};
+  link_share_.LeaderChanged(node_.leader());
   for (const RequestClass kind : kRequestClasses) windows_[kind].ForgetAbandoned();
   for (OpenRead* const read : waiting_.All()) {
     windows_[PortFor(*read).kind()].Remove(read->number);

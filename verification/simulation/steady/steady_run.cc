@@ -199,9 +199,12 @@ class Runner {
   Duration TimeForBacklog() const {
     const int64_t held_back = usual_.outward_bytes - scenario_.slow_bytes_per_second;
     const bool restarts = scenario_.disturbance == Disturbance::kReplicaRestarts;
-    const bool may_reload = restarts || scenario_.change_history_bytes != 0;
-    const int64_t backlog =
-        (restarts ? 0 : held_back * scenario_.span.us / kSecondUs) + (may_reload ? DataBytes() : 0);
+    const bool may_reload = scenario_.shape.layout != Layout::kFollower &&
+                            (restarts || scenario_.change_history_bytes != 0);
+    const int64_t missed = held_back * scenario_.span.us / kSecondUs;
+    int64_t backlog = restarts ? 0 : missed;
+    // A new copy has no earlier changes, so each watcher must get these across the link.
+    if (may_reload) backlog += DataBytes() + scenario_.watchers * (missed + DataBytes());
     const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
     return Duration{backlog * kSecondUs / spare};
   }
