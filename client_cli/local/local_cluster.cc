@@ -24,14 +24,15 @@ LocalCluster::LocalCluster(cluster::World* world, LocalNodes* nodes, SessionTran
       voters_(this->nodes().begin(), this->nodes().end()) {}
 
 absl::StatusOr<std::string> LocalCluster::Kill(const std::string& node) {
-  if (!local_nodes_->Inject(cluster::Kill{node}).ok()) {
+  if (!local_nodes_->Kill(node).ok()) {
     return absl::FailedPreconditionError(Concat(node, " is not running"));
   }
   return WithoutMajority();
 }
 
 absl::StatusOr<std::string> LocalCluster::Restart(const std::string& node, bool wipe) {
-  const absl::Status status = local_nodes_->Inject(cluster::Restart{node, wipe});
+  const auto data = wipe ? cluster::World::Data::kWipe : cluster::World::Data::kKeep;
+  const absl::Status status = local_nodes_->Restart(node, data);
   if (!status.ok()) return WhyItFailed(node, status);
   if (!wipe) return "";
   wiped_.insert(node);

@@ -35,6 +35,10 @@ class LocalNodes final : public NodeLinks {
 
   // Carries out the fault, and notes it in the transcript. A restarted node gets its init.
   absl::Status Inject(const cluster::Fault& fault);
+  absl::Status Kill(const std::string& name) { return Inject(cluster::Kill{name}); }
+  absl::Status Restart(const std::string& name, cluster::World::Data data) {
+    return Inject(cluster::Restart{name, data == cluster::World::Data::kWipe});
+  }
   // Starts a node that is to join the cluster. It is the next endpoint, even if it does not start.
   absl::Status StartNew(const std::string& name);
   // Messages between this node and the others take so much longer.
