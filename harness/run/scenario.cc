@@ -258,9 +258,10 @@ std::string ScenarioList() {
   size_t width = 0;
   for (const auto& [name, text] : BuiltInScenarios()) width = std::max(width, name.size());
   std::string list;
-  for (const auto& [name, text] : BuiltInScenarios())
+  for (const auto& [name, text] : BuiltInScenarios()) {
     ConcatTo(&list, name, std::string(width + 2 - name.size(), ' '), TitleOf(JsonLines(text)),
              "\n");
+  }
   return list;
 }
 

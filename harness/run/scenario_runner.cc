@@ -47,9 +47,10 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
   const absl::StatusOr<transcript::Script> script = transcript::ParseScript(text);
-  if (!script.ok())
+  if (!script.ok()) {
     return PlayedScenario{scenario,
                           {{}, OneLine(script.status().ToString()), play.dir, scenario.name}};
+  }
   const auto began = std::chrono::steady_clock::now();
   transcript::Played played = transcript::Play(*script, play);
   if (!played.mismatch && played.run.ok()) {

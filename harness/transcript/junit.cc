@@ -31,9 +31,10 @@ std::string Case(const Result& result) {
   const std::string begin =
       Concat("  <testcase classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
              Escaped(path.stem().string()), "\" time=\"", Seconds(result.ms), "\"");
-  if (result.skipped)
+  if (result.skipped) {
     return Concat(begin, ">\n    <skipped message=\"", Escaped(result.text),
                   "\"/>\n  </testcase>\n");
+  }
   if (result.verdict == Verdict::kPassed) return begin + "/>\n";
   const std::string_view kind = result.verdict == Verdict::kMismatch ? "failure" : "error";
   const std::string headline = result.text.substr(0, result.text.find('\n'));
