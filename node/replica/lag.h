@@ -39,7 +39,7 @@ class Lag {
     fresh_seconds_ = 0;
     behind_.push_back(now);
     if (behind_.size() <= seconds_) return;
-    const bool gains = !is_test() && Gains(behind_.front(), now);
+    const bool gains = !is_test() && Gains(behind_.front(), now, std::ssize(behind_) - 1);
     lasting_seconds_ = gains ? 0 : lasting_seconds_ + 1;
     if (gains) seconds_ = kSeconds;
     if (behind_.size() > kSeconds) behind_.pop_front();
@@ -61,10 +61,14 @@ class Lag {
   static constexpr size_t kSecondsAfterSlowLink = 3;
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time.
-  static bool Gains(const Sample& before, const Sample& now) {
-    if (now.age && before.age && *now.age < *before.age) return true;
-    return !now.upstream_lags && (now.entries <= 1 || now.entries < before.entries);
+  // large entry may take any time. A link must gain a hundredth in each second, because feeds that
+  // only just fit into it would stay behind for many minutes.
+  static bool Gains(const Sample& before, const Sample& now, int64_t seconds) {
+    const int64_t percent = now.upstream_lags ? 100 : 100 - seconds;
+    if (now.age && before.age && *now.age * 100 < *before.age * percent) return true;
+    return !now.upstream_lags &&
+           (now.entries <= 1 ||
+            now.entries * 100 < before.entries * static_cast<uint64_t>(percent));
   }
 
   size_t seconds_;

@@ -22,12 +22,13 @@ constexpr int64_t kMaxTokens = 256 << 10;
 // What a line has beside the value, such as the session token.
 constexpr int64_t kBytesAroundAnswer = 256;
 constexpr int64_t kFirstGuess = 4 << 10;
+constexpr int64_t kFirstGuessForChange = 16 << 10;
 constexpr int64_t kFirstGuessForPage = 64 << 10;
 
 }  // namespace
 
 Throttle::Throttle(const server::StoreView* store)
-    : store_(*store), bytes_per_change_(kFirstGuess) {
+    : store_(*store), bytes_per_change_(kFirstGuessForChange) {
   for (const server::RequestClass kind : server::kRequestClasses)
     guessed_bytes_[kind] = kind == server::RequestClass::kRead ? kFirstGuess : kFirstGuessForPage;
 }

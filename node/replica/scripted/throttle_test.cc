@@ -129,7 +129,7 @@ TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
   SendMany(10, Poll(At(5), 9'000), {});
   const std::vector<Sent> first = All(kForward);
   ASSERT_EQ(first.size(), 4);
-  EXPECT_EQ(first[0].poll().watch.limit, 64);
+  EXPECT_EQ(first[0].poll().watch.limit, 16);
   Mark();
   protocol::ChangesOk page = ChangesUpTo(7, {6, 7});
   for (protocol::Change& change : page.page.changes) change.value = long_;

@@ -22,6 +22,8 @@ constexpr int64_t kWindow = 5;
 // A run that is late goes on for so long, to tell a slow recovery from none.
 constexpr int64_t kOvertime = 60;
 
+constexpr int64_t kCreditBytes = 150;
+
 struct Demands {
   // How long the recovery may take, from when the link could have carried the backlog.
   int64_t within_seconds = 0;
@@ -214,8 +216,12 @@ class Runner {
     const auto limit = [this](int64_t usual) {
       return usual * 5 / 4 + scenario_.bytes_per_second / 50;
     };
+    // A replica sends a credit for each page, but in batches, which may all have come before.
+    const int64_t credits = scenario_.shape.layout == Layout::kFollower
+                                ? 0
+                                : scenario_.writes_per_second * kCreditBytes;
     return period.IsLocal(excused_seconds) && period.outward_bytes <= limit(usual_.outward_bytes) &&
-           period.homeward_bytes <= limit(usual_.homeward_bytes);
+           period.homeward_bytes <= limit(usual_.homeward_bytes + credits);
   }
 
   std::string Figures(const Period& period) const {
