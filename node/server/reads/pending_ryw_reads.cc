@@ -269,7 +269,8 @@ PendingRywReads::OpenRead* PendingRywReads::Enter(OpenRead&& incoming) {
 
 std::unique_ptr<PendingRywReads::OpenRead> PendingRywReads::Remove(OpenRead* read) {
   ReadWindow& window = windows_[PortFor(*read).kind()];
-  if (node_.Follows(raft::Behavior::kRelease07))
+  // The answer to a read that has expired is given up with it.
+  if (node_.Follows(raft::Behavior::kRelease07) && node_.now() < ExpiryOf(*read))
     window.Abandon(read->number, by_retry_.Has(read) ? by_retry_.KeyOf(read) : node_.now());
   window.Remove(read->number);
   if (by_read_id_.Has(read)) read_index_.Abandon(by_read_id_.KeyOf(read));
