@@ -17,6 +17,7 @@ constexpr Duration kFlapsWithin = Duration::Millis(30'000);
 constexpr Duration kBetweenQuestions = Duration::Millis(1'000);
 constexpr Duration kAnswerHoldsFor = Duration::Millis(3'000);
 constexpr Duration kTrialTimeout = Duration::Millis(10'000);
+constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
 }  // namespace
@@ -42,6 +43,9 @@ void Failback::Advance() {
       is_better = false;
       continue;
     }
+    // The age of a hub that catches up falls in steps, between which it seems to lose ground.
+    if (candidate.slow && lag.is_catching_up())
+      candidate.backoff_ends = std::max(candidate.backoff_ends, port_.now() + kBetweenGains);
     // One that was slow has its turn after all others, and after the return to a preferred one.
     const size_t turn = candidate.slow ? upstreams_.size() + 3 : ++others;
     // Only a copy that is fresh can show at once whether a link is still slow.

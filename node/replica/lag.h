@@ -22,14 +22,15 @@ class Lag {
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
   explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
 
-  // The verdict on the next feed comes sooner if it may be as slow as an earlier one.
-  Lag ForNextFeed(bool was_slow) const {
+  // The verdict comes sooner on a feed that has been slow, or that may fill a hub's link.
+  Lag ForNextFeed(bool was_slow, bool is_fallback) const {
     if (was_slow && is_fresh()) return Lag(0);
-    return Lag(was_slow || IsDueToLink() ? kSecondsAfterSlowLink : kSeconds);
+    return Lag(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
   }
   // The copy is fresh.
   void AddFresh() {
     behind_.clear();
+    gains_ = false;
     lasting_seconds_ = 0;
     ++fresh_seconds_;
     if (!is_test() || KeepsUp()) seconds_ = kSeconds;
@@ -39,9 +40,9 @@ class Lag {
     fresh_seconds_ = 0;
     behind_.push_back(now);
     if (behind_.size() <= seconds_) return;
-    const bool gains = !is_test() && Gains(behind_.front(), now, std::ssize(behind_) - 1);
-    lasting_seconds_ = gains ? 0 : lasting_seconds_ + 1;
-    if (gains) seconds_ = kSeconds;
+    gains_ = !is_test() && Gains(behind_.front(), now, std::ssize(behind_) - 1);
+    lasting_seconds_ = gains_ ? 0 : lasting_seconds_ + 1;
+    if (gains_) seconds_ = kSeconds;
     if (behind_.size() > kSeconds) behind_.pop_front();
   }
 
@@ -53,12 +54,13 @@ class Lag {
   }
   // Whether one sample that is behind is enough for a verdict.
   bool is_test() const { return seconds_ == 0; }
+  bool is_catching_up() const { return gains_; }
   bool is_fresh() const { return fresh_seconds_ > 0; }
   bool KeepsUp() const { return fresh_seconds_ >= kSeconds; }
 
  private:
   static constexpr size_t kSeconds = 10;
-  static constexpr size_t kSecondsAfterSlowLink = 3;
+  static constexpr size_t kSecondsForFallback = 3;
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
   // large entry may take any time. A link must gain a hundredth in each second, because feeds that
@@ -73,6 +75,7 @@ class Lag {
 
   size_t seconds_;
   std::deque<Sample> behind_;
+  bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
 };

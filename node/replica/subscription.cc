@@ -50,7 +50,7 @@ void Subscription::UpstreamChanged() {
   reached_leader_at_ = advanced_at_ = Time();
   if (loading_ != nullptr && !loading_->position()) loading_.reset();
   const Candidate* const feeder = upstreams_.feeder();
-  lag_ = feeder != nullptr ? lag_.ForNextFeed(feeder->slow) : Lag();
+  lag_ = feeder != nullptr ? lag_.ForNextFeed(feeder->slow, feeder->entry() > 0) : Lag();
   // The trial of Failback has shown that it has the position.
   if (feeder != nullptr && feeder->HasAnswered(Lane::kFeed)) {
     compacted_at_.reset();

@@ -137,6 +137,16 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
+TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
+  FallBackInVain();
+  ASSERT_LE(SecondsUntil("a"), 16);
+  lagging_.clear();
+  for (int64_t second = 0; second < 100; ++second) {
+    scripts_["a"].freshness.age = Ms(1'000 * (7 - (second + 10) / 20 + (second + 10) % 20));
+    ASSERT_EQ(FeederAfter(1), "a") << second;
+  }
+}
+
 TEST_F(LaggingFeed, StaysAtASlowFallbackIfTheHubReachesNoLeader) {
   FallBackInVain();
   CutOff("a");
