@@ -49,6 +49,7 @@ void PreferredLeader::LeaderChanged() {
 void PreferredLeader::Connected(const NodeId& peer, raft::BootId boot_id) {
   if (boot_id && std::exchange(boot_ids_[peer], boot_id) == boot_id) return;
   if (!IsPreferred(peer)) return;
+  if (boot_id && node_.now() < held_until_) retry_at_ = Time();
   held_until_ = Time();
   failures_.erase(peer);
 }

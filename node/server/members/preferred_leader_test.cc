@@ -141,9 +141,11 @@ TEST(PreferredLeaders, LetEachTransferHoldForTenMinutesDespiteReconnections) {
 
 TEST(PreferredLeaders, EndThatHoldByARestart) {
   PreferringOnANetwork cluster({"n1"});
-  cluster.Ask("n1", protocol::TransferRequest{"n2"});
-  cluster.Reboot("n1");
-  EXPECT_EQ(cluster.LeaderAfter(12), "n1");
+  for (int i = 0; i < 4; ++i) {
+    cluster.Ask("n1", protocol::TransferRequest{"n2"});
+    cluster.Reboot("n1");
+    EXPECT_EQ(cluster.LeaderAfter(12), "n1") << i;
+  }
 }
 
 TEST(PreferredLeaders, AreNotAvoidedBecauseAnOperatorHasEndedTheirTerms) {
