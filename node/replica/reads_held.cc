@@ -40,7 +40,8 @@ bool Reads::IsThrottled(const OpenRequest& open, const Read& read, ForwardReason
 void Reads::UpdateThrottle() {
   const Upstream* const route = upstreams_.route();
   throttle_.Update({route != nullptr ? route->connection(route->Usable(Lane::kReads)) : 0,
-                    subscription_.bytes_received(), freshness_.link_has_backlog()});
+                    subscription_.bytes_received(), subscription_.bytes_loaded(),
+                    freshness_.link_has_backlog()});
 }
 
 void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason,

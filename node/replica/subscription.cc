@@ -123,6 +123,7 @@ bool Subscription::Handle(UpstreamReply& input) {
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
     const size_t bytes = server::AnswerBytes(reply.body);
     bytes_received_ += bytes;
+    if (!page->keys.empty()) bytes_loaded_ += bytes;
     freshness_.FeedArrived();
     credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
     Take(*page);

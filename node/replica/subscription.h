@@ -65,6 +65,8 @@ class Subscription {
   const protocol::Session& position() const { return *Target()->position(); }
   // Of all pages since the start.
   uint64_t bytes_received() const { return bytes_received_; }
+  // The same for the pages with keys.
+  uint64_t bytes_loaded() const { return bytes_loaded_; }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
   void CheckInvariants() const;
@@ -101,6 +103,7 @@ class Subscription {
   bool must_load_ = false;
   uint64_t loads_completed_ = 0;
   uint64_t bytes_received_ = 0;
+  uint64_t bytes_loaded_ = 0;
   Time urgent_until_;
 
   // Of the present upstream.

@@ -42,6 +42,8 @@ void Throttle::Update(const Link& link) {
   updated_at_ = updated_at_ + Duration::Millis(elapsed_ms);
   if (link.has_backlog && link_.has_backlog) {
     const auto fed = static_cast<int64_t>(link.feed_bytes - link_.feed_bytes);
+    // Keys come only while the changes keep up, so answers may then have half of the link.
+    tokens_ += static_cast<int64_t>(link.load_bytes - link_.load_bytes);
     tokens_ += fed / kFeedBytesPerToken + elapsed_ms * kTokensPerSecond / 1'000;
     tokens_ = std::clamp(tokens_, -kMaxTokens, kMaxTokens);
   } else {
@@ -67,7 +69,10 @@ Throttle::Cost Throttle::CostOf(const server::Query& query) const {
 }
 
 bool Throttle::Admits(const Cost& cost) const {
-  if (link_.has_backlog && cost.bytes > tokens_) return false;
+  // Only an answer corrects a guess, so one large value must not shut out all further reads.
+  const bool may_be_small = cost.is_guess && cost.kind == server::RequestClass::kRead;
+  const int64_t needed = may_be_small ? std::min(cost.bytes, kFirstGuess) : cost.bytes;
+  if (link_.has_backlog && needed > tokens_) return false;
   return bytes_in_flight_ == 0 || bytes_in_flight_ + cost.bytes <= window();
 }
 

@@ -27,6 +27,7 @@ class Throttle {
   struct Link {
     ConnectionId connection = 0;  // on which reads are forwarded
     uint64_t feed_bytes = 0;      // received since the start
+    uint64_t load_bytes = 0;      // those of them in pages with keys
     bool has_backlog = false;
   };
 

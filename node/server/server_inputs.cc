@@ -48,6 +48,8 @@ void Server::Handle(PeerMessage& message) {
 void Server::Receive(const raft::Header& header, raft::Body& consensus) {
   if (const auto* request = std::get_if<raft::RequestVote>(&consensus))
     preferred_leader_.AskedForVote(header.from.id, *request);
+  if (const auto* install = std::get_if<raft::InstallSnapshot>(&consensus))
+    ryw_reads_.SnapshotArrived(install->piece.bytes.size());
   consensus_.Change()->Receive(node_.now(), header, std::move(consensus));
 }
 

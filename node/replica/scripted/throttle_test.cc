@@ -90,6 +90,22 @@ TEST_F(ThrottledReads, GetASmallShareAsSoonAsPagesHoldUpAnAnswer) {
   EXPECT_EQ(AnswerForwarded(), 1);
 }
 
+TEST_F(ThrottledReads, GetAsMuchAsALoadThatGainsKeysAndAreNotShutOutByOneLongValue) {
+  const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
+  scripts_["a"].replies[kSubscribe] = empty;
+  Start();
+  FillLink();
+  Try(Get("huge"));
+  Answer(Last(kForward), protocol::RywReadOk{.value = Quoted(std::string(300'000, 'v'))}, At(10));
+  Advance(1);
+  Mark();
+  const int64_t read = Send(Get("x"));
+  protocol::FeedOk page = empty;
+  page.keys = {{.index = 3, .key = Quoted("a"), .value = Quoted(std::string(300'000, 'v'))}};
+  Feed(page);
+  EXPECT_EQ(Outcome(read), "forwarded after 0");
+}
+
 TEST_F(ThrottledReads, AreNotThoseThatAreShortOrWhoseClientChose) {
   FillLink();
   SendMany(20, Get("long"));

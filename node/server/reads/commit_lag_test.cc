@@ -1,5 +1,6 @@
 // When a follower of `serve` redirects a read: after a reply of the leader has shown that it lags.
 #include "gtest/gtest.h"
+#include "node/server/reads/link_share.h"
 #include "node/server/reads/read_window.h"
 #include "node/server/testing/queries.h"
 
@@ -111,6 +112,18 @@ TEST_F(WaitFromFarReply, ALinearizableReadIsNotRedirected) {
   WriteAtN1();
   EXPECT_EQ(ReadAtN2(GetWith(Within(0))), "n2 after 250");
   EXPECT_EQ(forwarded_, 0);
+}
+
+TEST(ShareOfALink, TakesNoConfirmationForAQueueAndGrowsWithASnapshot) {
+  LinkShare share;
+  for (const bool confirmed : {false, true}) {
+    share.Replied(Time(), Duration::Millis(confirmed ? 240 : 120), confirmed);
+    EXPECT_FALSE(share.is_full());
+  }
+  share.Replied(Time(), Duration::Millis(240), /*confirmed=*/false);
+  EXPECT_FALSE(share.Admits(Time(), 100'000));
+  share.SnapshotArrived(100'000);
+  EXPECT_TRUE(share.Admits(Time(), 100'000));
 }
 
 class ShrinkingWindow : public ::testing::Test {

@@ -23,19 +23,24 @@ class LinkShare {
     leader_ = leader;
   }
   // A reply of the leader has taken `took`; nullopt if it had been given up for lost.
-  void Replied(Time now, std::optional<Duration> took) {
+  // `confirmed`: the leader has asked a majority first, which takes a round trip of its own.
+  void Replied(Time now, std::optional<Duration> took, bool confirmed) {
     if (took) {
       // The idle round trip rises slowly, because the route may have changed.
       const int64_t rise = (now - std::exchange(measured_at_, now)).us / kTimePerRise;
       idle_ = std::min(*took, Duration{idle_.value_or(*took).us + rise});
+      if (idle_confirmed_) idle_confirmed_->us += rise;
+      if (confirmed) idle_confirmed_ = std::min(*took, idle_confirmed_.value_or(*took));
     }
-    const bool was_full =
-        std::exchange(is_full_, !took || took->us > idle_->us * 5 / 4 + kJitterUs);
+    const std::optional<Duration>& idle = confirmed ? idle_confirmed_ : idle_;
+    const bool was_full = std::exchange(is_full_, !took || took->us > idle->us * 5 / 4 + kJitterUs);
     if (was_full) return;
     tokens_ = kFirstTokens;
     refilled_at_ = now;
   }
   void EntriesArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes) / kEntryBytesPerToken); }
+  // A snapshot ends however slowly it comes, so answers may have half of the link meanwhile.
+  void SnapshotArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes)); }
   bool is_full() const { return is_full_; }
 
   // Whether an answer of about so many bytes may be asked for.
@@ -60,6 +65,7 @@ class LinkShare {
 
   NodeId leader_;
   std::optional<Duration> idle_;
+  std::optional<Duration> idle_confirmed_;
   Time measured_at_;
   bool is_full_ = false;
   int64_t tokens_ = 0;

@@ -48,7 +48,8 @@ void PendingRywReads::AwaitEntries(OpenRead* read) {
 
 void PendingRywReads::LeaderCommitted(Index committed) {
   if (!node_.options().wait_from_reply) return;
-  if (const auto took = freshness_.TakeRoundTrip()) link_share_.Replied(node_.now(), took);
+  if (const auto took = freshness_.TakeRoundTrip())
+    link_share_.Replied(node_.now(), took, /*confirmed=*/true);
   if (committed <= node_.applied()) return;
   const Duration usual = node_.options().follower_wait;
   lag_.Named(committed, node_.now() + std::min(usual, LongestWaitForEntries().value_or(usual)));
@@ -64,7 +65,7 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
   if (!asked_at && !node_.options().wait_from_reply) return;
   std::optional<Duration> took;
   if (asked_at) took = node_.now() - *asked_at;
-  if (node_.options().wait_from_reply) link_share_.Replied(node_.now(), took);
+  if (node_.options().wait_from_reply) link_share_.Replied(node_.now(), took, reply.confirmed);
   // The leader has used another round trip to confirm its leadership.
   if (took) forecast_.RoundTrip(reply.confirmed ? Duration{took->us / 2} : *took);
   forecast_.NoteLeaderCommit(reply.committed);

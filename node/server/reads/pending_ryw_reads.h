@@ -47,6 +47,7 @@ class PendingRywReads {
   void CatchUpAnswered(uint64_t number, const NodeId& leader, const CatchUpReply& reply);
   // A reply of the leader has named its commit index.
   void LeaderCommitted(Index committed);
+  void SnapshotArrived(size_t bytes) { link_share_.SnapshotArrived(bytes); }
   // The role, the term or the leader has changed: decides about every read again.
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.

@@ -64,7 +64,7 @@ absl::StatusOr<uint64_t> RunCampaign(const Campaign& campaign) {
   uint64_t done = 0;
   uint64_t failed = 0;
   std::optional<uint64_t> first_failed;
-  const absl::Status status = RunBatch(batch, [&](const SeedRun& run) {
+  absl::Status status = RunBatch(batch, [&](const SeedRun& run) {
     Tally& tally = tallies[ShapeOf(run.seed)];
     ++tally.runs;
     sums.ended_us += run.result.ended_us;
