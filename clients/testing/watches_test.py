@@ -131,7 +131,9 @@ def late_return(run):
     run.links[1].go_down()
     missed = run.write("first")
     run.start(timeout_ms=TIMEOUT * 1000)
-    wait_for(lambda: run.links[0].count(rb"since") > 1 or run.user.poll() is not None, "a second request")
+    wait_for(lambda: run.links[0].count(rb"since"), "the first request")
+    tries = len(run.links[1].seen)
+    wait_for(lambda: len(run.links[1].seen) > tries + 2 or run.user.poll() is not None, "further tries")
     run.links[1].is_down = False
     run.sees(missed, run.write("second"))
 
