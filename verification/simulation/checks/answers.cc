@@ -59,11 +59,14 @@ void Clients::Answered(const Attempt& attempt, const protocol::Reply& reply, int
   if (error != nullptr) CheckCalm(*call, *error);
   if (call->forged) return ForgedAnswered(call, reply);
   if (attempt.asks_fate && error == nullptr) return FateReported(attempt, reply.body);
-  // A request that waits has the position of its node, which may still have been in the old
-  // cluster.
+  // A poll that waits, or names no position, has the position of its node. That may still have been
+  // in the old cluster.
+  const bool has_nodes_position =
+      ExtrasOf(*call).waits > Duration() ||
+      (call->function == Function::kChanges && !ExtrasOf(*call).watch.since);
   const bool was_overtaken = error != nullptr &&
                              error->reason == protocol::Reason::kTokenOtherCluster &&
-                             ExtrasOf(*call).waits > Duration() && reference_->past().was_forced();
+                             has_nodes_position && reference_->past().was_forced();
   if (error != nullptr && RefusesSession(*error) &&
       (ExtrasOf(*call).since_may_be_refused || was_overtaken)) {
     return Finish(call, Outcome::kFailed, 0);
