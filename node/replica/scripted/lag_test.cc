@@ -142,7 +142,7 @@ TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
   ASSERT_LE(SecondsUntil("a"), 16);
   lagging_.clear();
   for (int64_t second = 0; second < 100; ++second) {
-    scripts_["a"].freshness.age = Ms(1'000 * (7 - (second + 10) / 20 + (second + 10) % 20));
+    scripts_["a"].freshness.age = Ms(2'400 - (second + 7) / 20 * 200 + (second + 7) % 20 * 1'000);
     ASSERT_EQ(FeederAfter(1), "a") << second;
   }
 }
