@@ -21,7 +21,7 @@ using workload::Trial;
 
 // What the node was found to understand.
 struct Dialect {
-  bool strings = true;     // keys and values are strings, as in the exercise; otherwise integers
+  bool strings = true;     // keys and values are strings; otherwise integers, as in lin-kv
   bool try_tokens = true;  // false if a request with `session` has made it crash
   bool has_tokens = false;
 };

@@ -22,7 +22,7 @@ using json::Json;
 
 constexpr size_t kShownBytes = 300;
 
-// Maelstrom counts from n0, and the exercise from n1.
+// Maelstrom counts from n0, and transcripts from n1.
 std::vector<std::string> NodeNames(const Options& options) {
   std::vector<std::string> names;
   names.reserve(static_cast<size_t>(options.nodes));

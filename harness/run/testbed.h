@@ -1,6 +1,5 @@
 // The nodes of a run. Nothing is assumed of them: what keeps one from being tested is put into
-// words
-// (`trouble`).
+// words (`trouble`).
 #ifndef TIDEMARK_HARNESS_RUN_TESTBED_H_
 #define TIDEMARK_HARNESS_RUN_TESTBED_H_
 
