@@ -128,7 +128,7 @@ std::chrono::milliseconds MaxAgeIn(const std::string& text) {
   const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
   if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
     Refuse("--stale-if-error-ms needs a number of milliseconds, a time such as 1h, or any, not " +
-           text);
+           text + RemarkOnDuration(text));
   }
   return std::chrono::milliseconds(*ms);
 }

@@ -206,8 +206,8 @@ std::optional<std::chrono::milliseconds> Arguments::ToTime(const std::string& te
                                                            std::string_view name) {
   const std::optional<std::chrono::milliseconds> time = ParseTime(text);
   if (!time) {
-    ReportError(
-        Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ", text));
+    ReportError(Concat(name, " needs a time with a unit, such as 500ms, 30s, 5m, 2h or 7d, not ",
+                       text, RemarkOnDuration(text)));
   }
   return time;
 }

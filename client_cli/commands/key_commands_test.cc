@@ -59,6 +59,39 @@ TEST(KeyCommands, TimesHaveUnits) {
   EXPECT_THAT(ProblemOfLine("write a 1 --ttl 0s"), HasSubstr("at least 1ms"));
 }
 
+TEST(KeyCommands, TimesAreWrittenAsForPrometheusOrSystemd) {
+  constexpr int64_t kHour = 3'600'000;
+  const std::pair<const char*, int64_t> times[] = {
+      {"1w", 168 * kHour},   {"1w2d3h4m5s6ms", 219 * kHour + 245'006},
+      {"1.5d", 36 * kHour},  {"2 weeks 1 day", 360 * kHour},
+      {"2hours", 2 * kHour}, {"1hr 30min", 5'400'000},
+      {"90sec", 90'000},     {"1 minute 2 seconds", 62'000},
+      {"500msec", 500},      {"1000usec 1000\u00b5s 1000000ns", 3},
+      {"30m1h", 5'400'000},  {"30min 1day", 24 * kHour + 1'800'000},
+      {"1_000ms", 1'000},    {"+.5s", 500}};
+  for (const auto& [text, ms] : times) {
+    EXPECT_TRUE(Means(std::string("write a 1 --ttl \"") + text + '"',
+                      client::WriteRequest(Write{"a", 1, {}, milliseconds(ms)})))
+        << text;
+  }
+}
+
+TEST(KeyCommands, DoubtfulTimesAreRefusedWithTheReason) {
+  const auto problem = [](const std::string& text) {
+    return ProblemOfLine("write a 1 --ttl \"" + text + '"');
+  };
+  for (const char* text : {"1M", "2months", "1y", "1d 1year", "1m15d"}) {
+    EXPECT_THAT(problem(text), HasSubstr("no fixed length")) << text;
+  }
+  for (const char* text :
+       {"99999999999999w", "9999999999999999999999s", "15000000000w 15000000000w"}) {
+    EXPECT_THAT(problem(text), HasSubstr("too long")) << text;
+  }
+  for (const char* text : {"1h 30", "1 5s", "1h-5m", "1H", "1h min", "1.2.3s", "infinity"}) {
+    EXPECT_THAT(problem(text), HasSubstr("with a unit")) << text;
+  }
+}
+
 TEST(KeyCommands, APrefixIsAString) {
   EXPECT_TRUE(Means("count 12", CountKeys{{.prefix = "12"}}));
   EXPECT_TRUE(Means(R"(count "a b")", CountKeys{{.prefix = "a b"}}));

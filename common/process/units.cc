@@ -49,16 +49,99 @@ std::optional<uint64_t> ParseSize(std::string number, const std::string& unit) {
   return static_cast<uint64_t>(bytes);
 }
 
-// `rest` may have further parts, as in 1h30m.
-std::optional<uint64_t> ParseSpan(const std::string& number, const std::string& rest,
-                                  absl::Duration unit) {
-  const bool in_days = rest == "d";
+absl::Status Malformed() { return absl::InvalidArgumentError(""); }
+
+// The units of Prometheus and systemd, but for months and years: a year has 365 days for one of
+// them, and 365.25 for the other.
+std::optional<absl::Duration> LengthOf(std::string_view unit) {
+  const std::pair<absl::Duration, std::string_view> lengths[] = {
+      {absl::Nanoseconds(1), " ns nsec "},
+      {absl::Microseconds(1), " us usec \u00b5s \u03bcs "},
+      {absl::Milliseconds(1), " ms msec "},
+      {absl::Seconds(1), " s sec second seconds "},
+      {absl::Minutes(1), " m min minute minutes "},
+      {absl::Hours(1), " h hr hour hours "},
+      {absl::Hours(24), " d day days "},
+      {absl::Hours(7 * 24), " w week weeks "}};
+  for (const auto& [length, names] : lengths) {
+    if (names.find(Concat(" ", unit, " ")) != std::string_view::npos) return length;
+  }
+  return std::nullopt;
+}
+
+bool IsMonthOrYear(std::string_view unit) {
+  constexpr std::string_view kNames[] = {"M", "month", "months", "y", "year", "years"};
+  return std::ranges::count(kNames, unit) > 0;
+}
+
+// Removes the first `size` bytes of `text`, and the blanks after them.
+std::string_view TakeFront(std::string_view* text, size_t size) {
+  const std::string_view front = text->substr(0, size);
+  *text = Trimmed(text->substr(front.size()));
+  return front;
+}
+
+// Returns nullopt if `number` is none. Abseil reads the digits, because that is exact.
+std::optional<absl::Duration> Times(std::string number, absl::Duration length) {
+  std::erase(number, '_');
+  const absl::Duration base = std::min(length, absl::Hours(1));  // it knows no days
   absl::Duration span;
-  if (!absl::ParseDuration(number + (in_days ? "h" : rest), &span)) return std::nullopt;
-  if (in_days) span *= 24;
-  const int64_t count = span / unit;
-  if (span == absl::InfiniteDuration() || count < 0 || count * unit != span) return std::nullopt;
+  if (!absl::ParseDuration(number + absl::FormatDuration(base).substr(1), &span)) {
+    return std::nullopt;
+  }
+  return span * (length / base);
+}
+
+// Adds up parts such as 1h and 30min. Errors: OutOfRange, with the reason, if the text is a
+// duration that cannot be used; otherwise InvalidArgument.
+absl::StatusOr<uint64_t> ParseSpan(std::string_view text, absl::Duration unit) {
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
+  if (text == "0") return 0;
+  absl::Duration sum;
+  bool has_m = false;
+  do {
+    const std::string number(TakeFront(&text, text.find_first_not_of("0123456789._")));
+    const std::string_view name = TakeFront(&text, text.find_first_of("0123456789. \t"));
+    const std::optional<absl::Duration> length = LengthOf(name);
+    // Whoever writes 1m15d means a month.
+    if (IsMonthOrYear(name) || (has_m && length >= absl::Hours(24))) {
+      return absl::OutOfRangeError("months and years have no fixed length, so give days");
+    }
+    has_m |= name == "m";
+    const std::optional<absl::Duration> part = length ? Times(number, *length) : std::nullopt;
+    if (!part) return Malformed();
+    sum += *part;
+  } while (!text.empty());
+  if (negative && sum != absl::ZeroDuration()) return Malformed();
+  const int64_t count = sum / unit;
+  if (count == std::numeric_limits<int64_t>::max()) return absl::OutOfRangeError("it is too long");
+  if (count * unit != sum) return Malformed();
   return count;
+}
+
+absl::StatusOr<uint64_t> Convert(std::string_view text, BaseUnit unit) {
+  text = Trimmed(text);
+  switch (unit) {
+    case BaseUnit::kMicroseconds:
+      return ParseSpan(text, absl::Microseconds(1));
+    case BaseUnit::kMilliseconds:
+      return ParseSpan(text, absl::Milliseconds(1));
+    case BaseUnit::kSeconds:
+      return ParseSpan(text, absl::Seconds(1));
+    case BaseUnit::kBytesPerSecond:
+      if (text.ends_with("/s")) text = Trimmed(text.substr(0, text.size() - 2));
+      // Links are sold in bits, so 10Mb may well mean an eighth of 10MB.
+      if (text.ends_with('b')) return Malformed();
+      break;
+    case BaseUnit::kBytes:
+      break;
+  }
+  std::string number(TakeFront(&text, text.find_first_not_of("0123456789._")));
+  std::erase(number, '_');
+  const std::optional<uint64_t> bytes = ParseSize(std::move(number), std::string(text));
+  if (!bytes) return Malformed();
+  return *bytes;
 }
 
 const char* ExamplesOf(BaseUnit unit) {
@@ -87,26 +170,8 @@ std::optional<BaseUnit> UnitOfFlag(std::string_view name) {
 }
 
 std::optional<uint64_t> ParseWithUnit(std::string_view text, BaseUnit unit) {
-  text = Trimmed(text);
-  if (unit == BaseUnit::kBytesPerSecond && text.ends_with("/s")) text.remove_suffix(2);
-  std::string number(text.substr(0, text.find_first_not_of("0123456789._")));
-  const std::string rest(Trimmed(text.substr(number.size())));
-  if (rest.find_first_of("0123456789.") == 0) return std::nullopt;  // "1 5s" is not 15s
-  // Links are sold in bits, so 10Mb may well mean an eighth of 10MB.
-  if (unit == BaseUnit::kBytesPerSecond && rest.ends_with('b')) return std::nullopt;
-  std::erase(number, '_');
-  switch (unit) {
-    case BaseUnit::kBytes:
-    case BaseUnit::kBytesPerSecond:
-      return ParseSize(std::move(number), rest);
-    case BaseUnit::kMicroseconds:
-      return ParseSpan(number, rest, absl::Microseconds(1));
-    case BaseUnit::kMilliseconds:
-      return ParseSpan(number, rest, absl::Milliseconds(1));
-    case BaseUnit::kSeconds:
-      break;
-  }
-  return ParseSpan(number, rest, absl::Seconds(1));
+  const absl::StatusOr<uint64_t> number = Convert(text, unit);
+  return number.ok() ? std::optional(*number) : std::nullopt;
 }
 
 absl::StatusOr<uint64_t> ParseQuantity(std::string_view text, BaseUnit unit) {
@@ -118,15 +183,21 @@ absl::StatusOr<uint64_t> ParseQuantity(std::string_view text, BaseUnit unit) {
   return absl::InvalidArgumentError(problem);
 }
 
+std::string RemarkOnDuration(std::string_view text, BaseUnit unit) {
+  const absl::Status status = Convert(text, unit).status();
+  return absl::IsOutOfRange(status) ? Concat(": ", std::string(status.message())) : "";
+}
+
 std::string RemoveUnit(std::string* text, BaseUnit unit) {
   std::string bare = *text;
   if (std::ranges::none_of(bare, absl::ascii_isalpha) ||
       MakeDecimal(&bare, /*is_signed=*/false).empty()) {  // 0x1B has no unit
     return "";
   }
-  const std::optional<uint64_t> number = ParseWithUnit(*text, unit);
-  if (!number) {
-    return Concat("\"", OneLine(*text, 100), "\" is not a whole number of ", ExamplesOf(unit));
+  const absl::StatusOr<uint64_t> number = Convert(*text, unit);
+  if (!number.ok()) {
+    return Concat("\"", OneLine(*text, 100), "\" is not a whole number of ", ExamplesOf(unit),
+                  RemarkOnDuration(*text, unit));
   }
   *text = Concat(*number);
   return "";

@@ -99,7 +99,8 @@ class Units(InAFolder):
     def test_flags_variables_and_files_take_them(self):
         sizes = {"2GiB": 2 << 30, "1.5 gib": 3 << 29, "512Mi": 512 << 20, "500MB": 500_000_000, "70_000B": 70_000,
                  "0.1GiB": 107_374_182, "0x1000B": 0x1000B}
-        durations = {"200ms": 200, "1.5s": 1_500, "1h30m": 5_400_000, "1d": 86_400_000, "5 m": 300_000}
+        durations = {"200ms": 200, "1.5s": 1_500, "1h30m": 5_400_000, "1d": 86_400_000, "5 m": 300_000,
+                     "1h 30min": 5_400_000, "90sec500msec": 90_500}
         for name, forms in ("max-open-bytes", sizes), ("request-timeout-ms", durations), ("snapshot-send-bytes-per-s", {"1MB/s": 10**6}):
             for typed, number in forms.items():
                 for status, out, _ in (run(*PRINT, f"--{name}={typed}"), run(*PRINT, "--config", put("config", f'{name} = "{typed}"')),
@@ -120,6 +121,8 @@ class Units(InAFolder):
             self.assert_refused(run(*PRINT, f"--snapshot-send-bytes-per-s={typed}"), "such as 65536, 500MB or 2GiB")
         for typed in "1MB", "5M", "0.5ms", "-1s", "inf", "1 5s", "9" * 18 + "h":
             self.assert_refused(run(*PRINT, f"--follower-wait-ms={typed}"), "such as 200, 200ms")
+        for flag in "--follower-wait-ms", "--stale-if-error-ms":
+            self.assert_refused(run(*PRINT, "--http-listen=127.0.0.1", f"{flag}=1y"), "no fixed length")
         self.assert_refused(run(*PRINT, "--follower-wait-ms=2d"), "not in range")
         self.assert_refused(run(*PRINT, "--max-connections=1kB"), "not a whole number")
 

@@ -38,7 +38,8 @@ Problem ParseStaleIfError(const std::string& text, std::optional<Duration>* age)
   const absl::StatusOr<uint64_t> ms = ParseQuantity(text, BaseUnit::kMilliseconds);
   if (!ms.ok() || *ms > protocol::kMaxTtlMs) {
     return Concat("--stale-if-error-ms: \"", OneLine(text, 100),
-                  "\" is neither a duration up to ten years, such as 5000 or 1h, nor any");
+                  "\" is neither a duration up to ten years, such as 5000 or 1h, nor any",
+                  RemarkOnDuration(text));
   }
   if (*ms > 0) *age = Duration::Millis(static_cast<int64_t>(*ms));
   return "";
