@@ -43,6 +43,12 @@ absl::StatusOr<KeptCluster> KeptCluster::Open(const std::string& dir, std::optio
         Concat("the cluster in ", dir, " was started with --nodes ", kept.founders_,
                ": leave the flag out, and use `members` to change it"));
   }
+  if (!*described && kept.Has("identity").value_or(false) &&
+      kept.Has("../cluster.json").value_or(false)) {
+    return absl::FailedPreconditionError(
+        Concat(dir, " is the directory of one node. For its cluster, give --data-dir ",
+               std::filesystem::canonical(dir, error).parent_path().string()));
+  }
   kept.founders_ = founders.value_or(kDefaultNodes);
   kept.joined_.clear();
   for (const std::string& node : NodeNames(kept.founders_)) {

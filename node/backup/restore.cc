@@ -162,7 +162,8 @@ absl::Status Write(kv::StateMachine* state, const raft::Snapshot& snapshot,
 absl::StatusOr<Restored> Restore(FileSystem* files, const std::string& path, const std::string& dir,
                                  const NodeId& node, IfWaiting if_waiting) {
   const std::string node_dir = Concat(dir, "/", storage::DirectoryName(node));
-  absl::Status status = CheckUnused(files, node_dir, node);
+  absl::Status status = storage::CheckDataDirLevel(files, dir, node).status();
+  if (status.ok()) status = CheckUnused(files, node_dir, node);
   if (status.ok()) status = CheckNoFormerData(*files, dir, node);
   if (!status.ok()) return status;
   const absl::StatusOr<Backup> backup = ReadBackup(files, path);

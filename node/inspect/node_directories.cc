@@ -58,6 +58,12 @@ absl::StatusOr<FoundDirectories> NodeDirectories(const storage::FileSystem& file
     }
   }
   if (!found.nodes.empty()) return found;
+  for (const std::string& name : *names) {
+    const std::string inner = Concat(dir, "/", name);
+    if (!file_system.List(inner).ok() || !IsNodeDirectory(file_system, inner, name)) continue;
+    return absl::NotFoundError(Concat(dir, " is not a node's directory and contains none, but ",
+                                      inner, " does: name that"));
+  }
   return absl::NotFoundError(
       Concat(dir,
              " is not a node's directory and contains none: a node keeps its data in DIR/<node "

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <filesystem>
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <string_view>
+#include <system_error>
 
 #include "common/base/concat.h"
+#include "common/text/shell_word.h"
 #include "node/kv/history.h"
 #include "node/kv/state_machine.h"
 #include "node/storage/snapshot/snapshot_names.h"
@@ -98,6 +102,69 @@ absl::StatusOr<bool> HasEntries(FileSystem* file_system, const std::string& node
   return static_cast<bool>(log->last.index);
 }
 
+bool MayHideData(const absl::Status& status) {
+  return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
+}
+
+// Whether `path` is a file that begins with `magic`, or may not be read. A name alone says little,
+// because nodes and the operator's own files can have any.
+absl::StatusOr<bool> IsFileWith(FileSystem* file_system, const std::string& path,
+                                std::string_view magic) {
+  const absl::StatusOr<std::unique_ptr<File>> file =
+      file_system->Open(path, FileSystem::Mode::kRead);
+  std::string bytes(magic.size(), '\0');
+  const absl::Status read =
+      file.ok() ? (*file)->ReadAt(0, bytes.size(), bytes.data()) : file.status();
+  if (MayHideData(read)) return read;
+  return read.ok() ? bytes == magic : absl::IsPermissionDenied(read);
+}
+
+// Whether `dir` is the directory of a node that has log entries or a restored backup. A node that
+// has only waited for a cluster has neither.
+absl::StatusOr<bool> HoldsData(FileSystem* file_system, const std::string& dir) {
+  const absl::StatusOr<std::vector<std::string>> names = file_system->List(dir);
+  if (MayHideData(names.status())) return names.status();
+  if (!names.ok()) return false;
+  constexpr std::string_view kBackupMagic = "TIDESNAP";
+  bool has_log = false;
+  for (const std::string& name : *names) {
+    const bool is_backup = name == kRestoredName || name == kRestoringName;
+    if (!is_backup && !SegmentNumber(name) && !ParseSnapshotName(name)) continue;
+    const absl::StatusOr<bool> is_ours =
+        IsFileWith(file_system, Concat(dir, "/", name), name == kRestoredName ? kBackupMagic : "");
+    if (!is_ours.ok() || (*is_ours && is_backup)) return is_ours;
+    has_log |= *is_ours;
+  }
+  if (!has_log) return false;
+  const absl::StatusOr<std::optional<Identity>> identity = ReadIdentity(file_system, dir);
+  absl::StatusOr<bool> has_entries = false;
+  if (identity.ok() && identity->has_value()) {
+    has_entries = HasEntries(file_system, dir, **identity);
+  } else if (absl::Status unused =
+                 identity.ok() ? CheckLeftovers(file_system, dir) : identity.status();
+             !unused.ok()) {
+    has_entries = unused;
+  }
+  // A damaged directory may have had some.
+  return has_entries.ok() || MayHideData(has_entries.status()) ? has_entries : true;
+}
+
+// Says how the node with the directory `name` gets to use the data in `node_dir`.
+std::string AdviceOnUsing(const std::string& node_dir, const std::string& name) {
+  std::filesystem::path path = node_dir;
+  while (path.has_relative_path() && (path.filename().empty() || path.filename() == ".")) {
+    path = path.parent_path();
+  }
+  // The node's directory may be a link itself, so links are followed only if the name is another.
+  std::error_code error;
+  if (path.filename() != name) path = std::filesystem::canonical(node_dir, error);
+  if (path.filename() != name) {
+    return Concat("If it is this node's, move it into ", node_dir, "/", name);
+  }
+  return Concat("To use it, give --data-dir ",
+                ShellWord(path.has_parent_path() ? path.parent_path().string() : "."));
+}
+
 }  // namespace
 
 bool Contains(const LoadedSnapshot& snapshot, const RecordReplay::Stamped& entry) {
@@ -186,26 +253,49 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
 
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir) {
-  const auto may_hide_data = [](const absl::Status& status) {
-    return absl::IsUnknown(status) || absl::IsInternal(status) || absl::IsUnavailable(status);
-  };
   const absl::StatusOr<std::vector<std::string>> names = file_system->List(data_dir);
-  if (may_hide_data(names.status())) return names.status();
+  if (MayHideData(names.status())) return names.status();
   std::vector<NodeId> nodes;
   if (!names.ok()) return nodes;
   for (const std::string& name : *names) {
     const std::string node_dir = Concat(data_dir, "/", name);
     const auto identity = ReadIdentity(file_system, node_dir);
-    if (may_hide_data(identity.status())) return identity.status();
+    if (MayHideData(identity.status())) return identity.status();
     if (!identity.ok() || !identity->has_value() || DirectoryName((*identity)->owner.id) != name) {
       continue;
     }
     const absl::StatusOr<bool> has_entries = HasEntries(file_system, node_dir, **identity);
-    if (may_hide_data(has_entries.status())) return has_entries.status();
+    if (MayHideData(has_entries.status())) return has_entries.status();
     // A damaged log may have had some.
     if (has_entries.value_or(true)) nodes.push_back((*identity)->owner.id);
   }
   return nodes;
+}
+
+absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
+                                              const NodeId& node) {
+  const std::string name = DirectoryName(node);
+  const std::string own = Concat(data_dir, data_dir.ends_with('/') ? "" : "/", name);
+  std::string other = data_dir;
+  absl::StatusOr<bool> found = HoldsData(file_system, other);
+  if (found.ok() && !*found) {
+    other = Concat(own, "/", name);
+    found = HoldsData(file_system, other);
+    // As after a restore by another user.
+    if (found.ok() && !*found && file_system->Lookup(other).value_or(false)) {
+      found = absl::IsPermissionDenied(file_system->List(other).status());
+    }
+  }
+  if (found.ok() && !*found) return "";
+  const absl::StatusOr<bool> has_own = HoldsData(file_system, own);
+  if (!has_own.ok()) return has_own.status();
+  if (!found.ok()) return *has_own ? absl::StatusOr<std::string>("") : found.status();
+  const std::string problem = Concat(other, " has the data of a node, but with this --data-dir, ",
+                                     node, " keeps its data in ", own);
+  const std::string advice = AdviceOnUsing(other, name);
+  if (*has_own) return Concat(problem, ", and ignores the other data. ", advice);
+  return absl::FailedPreconditionError(
+      Concat(problem, ", which has none. ", advice, ". If nobody needs that data, move it away"));
 }
 
 bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node) {

@@ -50,6 +50,12 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir);
 
+// Looks for data where `node` would have it if `data_dir` were one level higher or lower. Changes
+// nothing. If the node has data of its own, returns a warning or an empty string. Otherwise it
+// would begin empty, so the other data is a FailedPrecondition that names the right --data-dir.
+absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
+                                              const NodeId& node);
+
 // Whether a process uses the directory of `node` in `data_dir`.
 bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node);
 

@@ -122,6 +122,8 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
   if (absl::Status named = CheckName(dir, owner.node_id); !named.ok()) return named;
   const std::string node_dir = dir + "/" + DirectoryName(owner.node_id);
   if (absl::Status none = CheckNoUpgrade(*file_system, node_dir); !none.ok()) return none;
+  absl::StatusOr<std::string> warning = CheckDataDirLevel(file_system, dir, owner.node_id);
+  if (!warning.ok()) return warning.status();
   if (absl::Status made = file_system->MakeDirectories(node_dir); !made.ok()) return made;
   absl::StatusOr<std::unique_ptr<Lock>> lock = file_system->TakeLock(node_dir + "/lock");
   if (!lock.ok()) return lock.status();
@@ -129,6 +131,7 @@ absl::StatusOr<NodeStorage> OpenNodeStorage(FileSystem* file_system, const std::
   if (!identity.ok()) return identity.status();
 
   NodeStorage storage;
+  if (!warning->empty()) storage.notices.push_back(*std::move(warning));
   storage.fresh = !identity->has_value();
   const Identity fresh{{owner.node_id, fresh_incarnation}, owner.node_ids, ClusterId()};
   const LogPlace place = {node_dir, identity->value_or(fresh), options.segment_bytes};

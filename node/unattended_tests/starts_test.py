@@ -1,7 +1,7 @@
 """One command line serves every start, and never creates a second cluster."""
 import unittest
 
-from unattended import HOUR, NODE, Case, await_log, await_members, get, until
+from unattended import CLIENT, HOUR, NODE, Case, await_log, await_members, get, until
 
 IMPATIENT = "--request-timeout-ms=700"
 
@@ -52,6 +52,72 @@ class BootstrapUntil(Case):
         for time in "", "1h", "2030-01-01", "2030-01-01T10:00:00", "2030-02-30T10:00:00Z", "infinite-future":
             self.assertIn("An hour from now is 2", self.exits(2, *serve, "--bootstrap-until", time).stderr)
         self.assertIn("contradict", self.exits(2, *serve, until(HOUR), TIDEMARK_BOOTSTRAP="true").stderr)
+
+
+class DataDirOneLevelOff(Case):
+    def setUp(self):
+        super().setUp()
+        (self.node,) = self.cluster(1)
+        self.client(self.node, "write", "k", 1)
+        self.client(self.node, "backup", self.dir / "backup")
+        self.node.kill()
+
+    def restore(self, volume, *flags, status=0):
+        return self.exits(status, NODE, "restore", self.dir / "backup", "--id=n1", f"--data-dir={self.dir}/{volume}", *flags)
+
+    def assert_refused(self, volume, right):
+        before = sorted(self.dir.rglob("*"))
+        flags = "--id=n1", f"--data-dir={self.dir}/{volume}"
+        serve = NODE, "serve", *flags, f"--cluster=n1={self.node.peer}", f"--client-listen={self.node.client}", "--bootstrap"
+        for done in self.exits(3, *serve), self.restore(volume, "--if-empty", status=3):
+            self.assertIn(f"give --data-dir {self.dir / right}. ", done.stderr)
+        self.assertEqual(sorted(self.dir.rglob("*")), before)
+
+    def assert_serves(self, volume):
+        self.serve(self.node, [self.node], "--bootstrap", volume=volume)
+        await_members(self.node)
+        self.assertEqual(self.client(self.node, "read", "k").stdout, "1\n")
+        self.node.kill()
+
+    def test_data_is_found_one_level_above_and_below(self):
+        (self.dir / "link").symlink_to(self.dir / "n1/n1")
+        for volume in "", "n1/n1", "n1/n1//", "n1/n1/.", "link":
+            self.assert_refused(volume, "n1")
+        self.assert_serves("n1")
+
+    def test_so_is_a_restored_backup(self):
+        self.restore("a")
+        self.assert_refused("a/n1", "a")
+        self.restore("b/n1")
+        self.assert_refused("b", "b/n1")
+        self.assertIn(f"but {self.dir}/b/n1 does", self.exits(3, NODE, "check", self.dir / "b").stderr)
+        self.assert_serves("b/n1")
+
+    def test_a_node_that_has_only_waited_has_no_data(self):
+        self.serve(self.node, [self.node], volume="a")
+        await_log(self.node, "accepts")
+        self.node.kill()
+        self.restore("a/n1")
+        self.assert_refused("a", "a/n1")
+        self.assert_serves("a/n1")
+
+    def test_a_node_with_data_on_both_levels_starts_and_warns(self):
+        self.restore("a")
+        (self.dir / "a/n1").rename(self.dir / "n1/n1/n1")
+        self.assert_serves("n1")
+        self.assertIn("ignores the other data", self.node.log())
+
+    def test_other_files_with_the_names_of_ours_are_no_data(self):
+        (self.dir / "a/restored.new").mkdir(parents=True)
+        for name in "restored", "identity", "lock", "log":
+            (self.dir / "a" / name).write_text("the operator's own file")
+        self.restore("a")
+        self.assert_serves("a")
+
+    def test_the_client_starts_no_cluster_inside_one_of_its_nodes(self):
+        (self.dir / "n1/cluster.json").write_text('{"founders": 1, "joined": []}')
+        done = self.exits(1, CLIENT, "--node", NODE, "--data-dir", self.dir / "n1/n1", "-c", "read k")
+        self.assertIn(f"give --data-dir {self.dir}/n1\n", done.stderr)
 
 
 class Joining(Case):
