@@ -41,6 +41,8 @@ class WithoutACluster(unittest.TestCase):
             ("bootstrapUntil=2020-01-01T00:00:00", "RFC 3339"),
             (f"bootstrapUntil={in_hours(25)}", "more than a day"),
             ("secretPrefix=", "create secret tls tidemark-peer"),
+            ("secretPrefix=", "--dry-run=server"),
+            *((f"maxConnectionAge={age}", "up to one day") for age in ("1d1ms", "1w", "1M", "0.5ms")),
             ("accessTokens.shop=write", "generates no access tokens"),
             ("replicas.autoscaling.enabled=true,replicas.count=9", "With autoscaling"),
             ("replicas.from={eu1.example}", "another cluster than"),
@@ -122,6 +124,11 @@ class WithoutACluster(unittest.TestCase):
         for name in "StatefulSet/tidemark", REPLICAS:
             [container] = objects[name]["spec"]["template"]["spec"]["containers"]
             self.assertIn({"name": "TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS", "value": "30s"}, container["env"])
+
+    def test_the_maximum_age_is_written_as_for_prometheus_or_systemd(self):
+        for age in "0s", "1d", "1h 30min", "1.1sec500msec":
+            [container] = render(f"maxConnectionAge={age}")[REPLICAS]["spec"]["template"]["spec"]["containers"]
+            self.assertIn({"name": "TIDEMARK_HTTP_MAX_CONNECTION_AGE_MS", "value": age}, container["env"])
 
     def test_every_pod_gets_its_limits_labels_and_priority(self):
         values = ",".join(f"{group}.{value}" for group in ("voters", "replicas")

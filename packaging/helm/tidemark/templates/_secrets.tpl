@@ -91,7 +91,8 @@ Then name them:
   --set secretPrefix={{ $name }}
 {{- else if not (include "tidemark.connected" .) -}}
 The chart cannot see your cluster, as with `helm template` or Argo CD, so it would generate other keys each time.
-Create the four Secrets yourself, unless they exist:{{ include "tidemark.createSecrets" . }}
+If this is a dry run of `helm install` or `helm upgrade`, use --dry-run=server.
+Otherwise create the four Secrets yourself, unless they exist:{{ include "tidemark.createSecrets" . }}
 Then name them:
   --set secretPrefix={{ $name }}
 {{- else if $foreign -}}

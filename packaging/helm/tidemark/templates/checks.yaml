@@ -57,6 +57,28 @@
         (trimSuffix . $.Values.image.repository) " --set-string image.tag=" (trimPrefix ":" .)) }}
 {{- end }}
 
+{{- /* A node does not start with another age. */}}
+{{- with .Values.maxConnectionAge }}
+  {{- $units := dict "ms msec" 1 "s sec second seconds" 1000 "m min minute minutes" 60000 "h hr hour hours" 3600000
+        "d day days" 86400000 "w week weeks" 604800000 }}
+  {{- $ms := 0.0 }}
+  {{- $known := true }}
+  {{- range $part := regexFindAll "[0-9.]+ ?[a-zA-Z]+" . -1 }}
+    {{- $length := 0 }}
+    {{- range $names, $one := $units }}
+      {{- if has (regexFind "[a-zA-Z]+" $part) (splitList " " $names) }}
+        {{- $length = $one }}
+      {{- end }}
+    {{- end }}
+    {{- $known = and $known $length }}
+    {{- $ms = addf $ms (mulf (regexFind "[0-9.]{1,20}" $part) $length) }}
+  {{- end }}
+  {{- if or (not $known) (gt $ms 86400000.0) (ne $ms (floor $ms)) }}
+    {{- $problems = append $problems (print "maxConnectionAge must be a whole number of milliseconds up to one day, "
+          "such as 90s, 5min or 1h30m:\n  --set maxConnectionAge=30s") }}
+  {{- end }}
+{{- end }}
+
 {{- with .Values.replicas }}
   {{- if and .autoscaling.enabled (or (not .count) (gt (int .count) (int .autoscaling.max))) }}
     {{- $problems = append $problems (print "With autoscaling, replicas.count must be between 1 and the maximum:"
