@@ -14,10 +14,16 @@ namespace {
 constexpr uint64_t kUsualStackBytes = uint64_t{8} << 20;
 
 // Without a limit, version 2 says "max" and version 1 has a huge number.
-std::optional<size_t> MemoryOfGroup(const std::string& directory, bool v2) {
+size_t LimitIn(const std::string& file) {
   size_t bytes = 0;
-  std::ifstream(directory + (v2 ? "/memory.max" : "/memory.limit_in_bytes")) >> bytes;
-  return bytes == 0 ? std::nullopt : std::optional(bytes);
+  std::ifstream(file) >> bytes;
+  return bytes == 0 ? SIZE_MAX : bytes;
+}
+
+// Above memory.high the kernel does not kill a process, but slows it down until it is of no use.
+std::optional<size_t> MemoryOfGroup(const std::string& directory, bool v2) {
+  if (!v2) return LimitIn(directory + "/memory.limit_in_bytes");
+  return std::min(LimitIn(directory + "/memory.max"), LimitIn(directory + "/memory.high"));
 }
 
 }  // namespace

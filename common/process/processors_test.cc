@@ -62,6 +62,9 @@ TEST_F(ProcessorQuotaTest, MemoryIsLimitedByTheGroupsOfBothVersions) {
   Put("/cg/pods/a/memory.max", "max");
   Put("/cg/pods/memory.max", "30000000");
   EXPECT_EQ(UsableMemory(0, root_), 30'000'000u);
+  Put("/cg/pods/memory.high", "max");
+  Put("/cg/pods/a/memory.high", "25000000");
+  EXPECT_EQ(UsableMemory(0, root_), 25'000'000u);
   Put("/old/b/memory.limit_in_bytes", "20000000");
   EXPECT_EQ(UsableMemory(0, root_), 20'000'000u);
 }
