@@ -198,6 +198,8 @@ bool ResolveDataDir(Flags* flags, logging::Log* log) {
 stdio::StdioOptions ToOptions(const Flags& flags, bool seed_given) {
   stdio::StdioOptions options;
   options.server = flags::ServerOptionsOf(flags.node);
+  // The level shows in users' transcripts, and level 4 only serves the memory guard of `serve`.
+  options.server.raft.newest_level = server::kBatchLevel;
   options.server.bootstrap_delay = Duration::Millis(flags.bootstrap_delay_ms);
   options.server.raft.fast_reads = flags.fast_reads;
   if (flags.maelstrom) {

@@ -169,6 +169,13 @@ struct SetLimit {
   bool operator==(const SetLimit&) const = default;
 };
 
+// Sets how many bytes of the values that clients' transactions have read are kept for retries. Only
+// a node's memory guard asks for this.
+struct LimitKeptReads {
+  uint64_t max_bytes = 0;  // 0: only the limit for all outcomes applies
+  bool operator==(const LimitKeptReads&) const = default;
+};
+
 // Identifies one write for good: proposing the write again does not execute it again.
 struct WriteId {
   LogIndex writer = 0;
@@ -185,7 +192,7 @@ struct WriteId {
 };
 
 using Operation = std::variant<Write, Cas, Delete, Txn, OpenWriter, OpenClient, Fate, ChangeMember,
-                               Tick, SetLimit>;
+                               Tick, SetLimit, LimitKeptReads>;
 
 struct Command {
   WriteId id;  // `writer` is 0 for OpenWriter and Tick only
@@ -202,7 +209,7 @@ struct Command {
 
 // The results of commands. Each is decided by the state at the command's place in the log, and by
 // nothing else.
-struct Done {  // for Write, Cas, Delete, ChangeMember and SetLimit
+struct Done {  // for Write, Cas, Delete, ChangeMember, SetLimit and LimitKeptReads
   bool operator==(const Done&) const = default;
 };
 struct TxnDone {

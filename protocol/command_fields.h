@@ -78,6 +78,7 @@ constexpr CaseLabel LabelOf(const Fate*) { return {7, "fate"}; }
 constexpr CaseLabel LabelOf(const ChangeMember*) { return {8, "change_member"}; }
 constexpr CaseLabel LabelOf(const Tick*) { return {9, "tick"}; }
 constexpr CaseLabel LabelOf(const SetLimit*) { return {10, "set_limit"}; }
+constexpr CaseLabel LabelOf(const LimitKeptReads*) { return {11, "limit_kept_reads"}; }
 inline constexpr Alternatives<Operation> kOperations([](const auto* operation) {
   return LabelOf(operation);
 });
@@ -116,6 +117,7 @@ constexpr uint32_t LevelOf(const Fate*) { return 1; }
 constexpr uint32_t LevelOf(const ChangeMember*) { return 1; }
 constexpr uint32_t LevelOf(const Tick*) { return 2; }
 constexpr uint32_t LevelOf(const SetLimit*) { return 2; }
+constexpr uint32_t LevelOf(const LimitKeptReads*) { return 4; }
 
 // Its fields are among those of the operation, and of its reply.
 template <typename Visitor>
@@ -210,6 +212,12 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, SetLimit> limit) {
   auto& [max_data_bytes] = limit;
   visit.Count("max_data_bytes", max_data_bytes);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, LimitKeptReads> limit) {
+  auto& [max_bytes] = limit;
+  visit.Count("max_bytes", max_bytes);
 }
 
 constexpr CaseLabel LabelOf(ChangeMember::Kind kind) {

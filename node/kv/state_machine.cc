@@ -162,6 +162,7 @@ uint64_t StateMachine::Hash() const {
   }
   if (versions_) state = HashStep(HashStep(state, versions_->from), versions_->clock_ms);
   if (max_data_bytes() != 0) state = HashStep(state, max_data_bytes());
+  if (max_kept_read_bytes() != 0) state = HashStep(HashStep(state, 0), max_kept_read_bytes());
   return HashFinish(HashStep(state, membership_hash_));
 }
 
@@ -183,6 +184,7 @@ Outcome StateMachine::Settle(LogIndex index, const Command& command, Verdict ver
   Outcome outcome{index, verdict == Verdict::kHolds ? Execute(index, command)
                                                     : Result(SessionRefused{verdict})};
   writers_.Remember(command, operation_hash, outcome);
+  if (max_kept_read_bytes() != 0) writers_.DropClientsReadsBeyond(max_kept_read_bytes());
   return outcome;
 }
 
@@ -237,6 +239,11 @@ Result StateMachine::Execute(const Delete& deletion) {
 // Only a faulty peer appends one below the level of versions, whose snapshots could not hold it.
 Result StateMachine::Execute(const SetLimit& limit) {
   if (versions_) versions_->max_data_bytes = limit.max_data_bytes;
+  return Done{};
+}
+
+Result StateMachine::Execute(const protocol::LimitKeptReads& limit) {
+  if (versions_) versions_->max_kept_read_bytes = limit.max_bytes;
   return Done{};
 }
 

@@ -97,6 +97,8 @@ class StateMachine : public Keyspace {
   size_t size() const;
   // The limit for data_bytes(); 0 if there is none.
   uint64_t max_data_bytes() const { return versions_ ? versions_->max_data_bytes : 0; }
+  // The limit for writers().clients().read_bytes(); 0 if there is none.
+  uint64_t max_kept_read_bytes() const { return versions_ ? versions_->max_kept_read_bytes : 0; }
   const Writers& writers() const;
   const History& history() const;
   // The nodes that the cluster is to consist of. Empty before the first configuration.
@@ -139,6 +141,7 @@ class StateMachine : public Keyspace {
   protocol::Result Execute(const protocol::Txn& txn);
   protocol::Result Execute(const protocol::Tick& tick);
   protocol::Result Execute(const protocol::SetLimit& limit);
+  protocol::Result Execute(const protocol::LimitKeptReads& limit);
   // Whether the limit for the data forbids it to grow by so many bytes, or forbids that write.
   bool ExceedsDataLimit(int64_t growth) const;
   bool ExceedsDataLimit(std::string_view key, std::string_view value) const;

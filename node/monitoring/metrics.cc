@@ -180,6 +180,10 @@ void ExposeServer(const server::Server& server, Time now, Exposition* out) {
   ExposeKeys(state, out);
   out->Metric("tidemark_max_data_bytes", "That limit, or 0 if there is none.")
       .Add(state.max_data_bytes());
+  out->Metric("tidemark_kept_read_bytes", "The values that are kept for retries of transactions.")
+      .Add(state.writers().clients().read_bytes());
+  out->Metric("tidemark_max_kept_read_bytes", "The memory guard's limit for them, or 0.")
+      .Add(state.max_kept_read_bytes());
   out->Metric("tidemark_log_bytes", "The size of the entries in the log.")
       .Add(server.raft().log().bytes());
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")

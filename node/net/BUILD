@@ -248,6 +248,7 @@ cc_library(
     deps = [
         "//common/base",
         "//node/kv",
+        "//protocol",
     ],
 )
 

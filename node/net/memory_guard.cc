@@ -7,6 +7,7 @@ namespace {
 
 // For the log, the history of changes, and requests under way.
 constexpr uint64_t kMemoryBesideData = uint64_t{160} << 20;
+constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
 }  // namespace
@@ -28,6 +29,10 @@ uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse&
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
 
+uint64_t KeptReadFloor(const Limits& limits) {
+  return std::max<uint64_t>(kLeastKeptReadBytes, 2 * limits.Of(Limit::kAnswer));
+}
+
 // What a node replays at its start is no growth. So data that was large already, and stays as it
 // is, gets no limit.
 bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
@@ -35,16 +40,24 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  const uint64_t held = usage.memory.present + usage.outcome_bytes;
+  // Kept reads above their floor give way to the data.
+  const uint64_t lowest_reads =
+      std::min(usage.kept_read_bytes, usage.kept_read_floor.value_or(UINT64_MAX));
+  const uint64_t outcome_bytes = usage.outcome_bytes - usage.kept_read_bytes + lowest_reads;
+  const uint64_t held = usage.memory.present + outcome_bytes;
   if (usage.is_current) lowest_ = std::min(lowest_.value_or(held), held);
   const bool grows = usage.is_current && held > *lowest_ + best_ / 64;
-  if (grows && now >= find_again_at_) {
+  // At a limit nothing grows, and that is when operators add memory.
+  const bool is_limited = limit_ != 0 || usage.max_kept_read_bytes != 0;
+  const bool keeps_much = usage.kept_read_bytes > lowest_reads;
+  if ((grows || is_limited || keeps_much) && now >= find_again_at_) {
     find_again_at_ = now + kCapacityInterval;
     best_ = find_capacity_();
   }
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
-  const uint64_t for_data = best_ - std::min(usage.outcome_bytes, best_ - best_ / 8);
+  const uint64_t for_data = best_ - std::min(outcome_bytes, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
+  room_ = capacity_ - std::min(capacity_, usage.data_bytes);
   const uint64_t margin = capacity_ / 32;
   return grows && usage.data_bytes >= capacity_ - margin &&
          (limit_ == 0 || limit_ > capacity_ + margin);
@@ -58,6 +71,18 @@ std::optional<uint64_t> MemoryGuard::Limit(const Usage& usage, uint64_t unapplie
   const uint64_t limit = std::max(capacity_, usage.data_bytes + unapplied_bytes);
   if (present != 0 && present <= limit + limit / 32) return std::nullopt;
   return limit;
+}
+
+// Short reads take up to twice what they count, so they get half of the room. The limit is lower
+// still, and is removed only when it could be twice as high, so that it seldom changes.
+std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const {
+  if (!usage.is_current || !usage.kept_read_floor) return std::nullopt;
+  const uint64_t floor = *usage.kept_read_floor;
+  const uint64_t room = room_ < floor ? 0 : room_;
+  const uint64_t limit = floor + room / 4;
+  if (usage.kept_read_bytes > floor + room / 2) return limit;
+  if (usage.max_kept_read_bytes != 0 && usage.max_kept_read_bytes <= limit / 2) return 0;
+  return std::nullopt;
 }
 
 }  // namespace tidemark::net

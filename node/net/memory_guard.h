@@ -1,6 +1,6 @@
-// Decides when a cluster needs a data limit, or a lower one, because its nodes would run out of
-// memory together. The limit goes through the log: a node that refused writes by itself could
-// refuse a retry whose first copy commits.
+// Decides when a cluster needs a limit for its data or for the reads that it keeps for retries,
+// because its nodes would run out of memory together. The limits go through the log: a node that
+// refused writes by itself could refuse a retry whose first copy commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -11,6 +11,7 @@
 
 #include "common/base/time.h"
 #include "node/kv/data/data.h"
+#include "protocol/limits.h"
 
 namespace tidemark::net {
 
@@ -20,14 +21,22 @@ uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
+// Returns how many bytes of kept reads a cluster has however little memory is left, so that a
+// retried `take` does not lose its value.
+uint64_t KeptReadFloor(const Limits& limits);
+
 class MemoryGuard {
  public:
   struct Usage {
     uint64_t data_bytes = 0;
     kv::MemoryUse memory;
-    uint64_t max_data_bytes = 0;  // zero: there is no limit
-    bool is_current = false;      // the node has applied an entry of the present term
-    uint64_t outcome_bytes = 0;   // of the outcomes that are remembered for clients
+    uint64_t max_data_bytes = 0;       // zero: there is no limit
+    bool is_current = false;           // the node has applied an entry of the present term
+    uint64_t outcome_bytes = 0;        // of the outcomes that are remembered for clients
+    uint64_t kept_read_bytes = 0;      // the part of that which transactions have read
+    uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
+    // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
+    std::optional<uint64_t> kept_read_floor = {};
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -40,6 +49,9 @@ class MemoryGuard {
   // The limit to set then, behind entries of `unapplied_bytes`. Nullopt if the present one is
   // lower.
   std::optional<uint64_t> Limit(const Usage& usage, uint64_t unapplied_bytes) const;
+  // The limit that the kept reads need now, if that is not their present one. Zero removes it. Call
+  // NeedsLimit first.
+  std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
 
@@ -47,6 +59,7 @@ class MemoryGuard {
   const std::function<uint64_t()> find_capacity_;
   uint64_t best_;
   uint64_t capacity_;
+  uint64_t room_ = 0;  // by how much the data could still grow
   Time find_again_at_;
   uint64_t limit_ = 0;
   std::optional<uint64_t> lowest_;  // memory held since the node is current and has `limit_`

@@ -9,11 +9,26 @@ class GuardedMemory : public ::testing::Test {
  protected:
   bool NeedsLimit(uint64_t data, uint64_t limit = 0, bool is_current = true) {
     now_ = now_ + Duration::Millis(60'000);
-    usage_ = {data, {data * percent_held_ / 100, data * 9 / 10}, limit, is_current, outcomes_};
+    usage_ = {data,
+              {data * percent_held_ / 100, data * 9 / 10},
+              limit,
+              is_current,
+              outcomes_ + reads_,
+              reads_,
+              max_reads_,
+              floor_};
     return guard_.NeedsLimit(now_, usage_);
   }
 
+  std::optional<uint64_t> LimitForReads(uint64_t data, bool is_current = true) {
+    NeedsLimit(data, /*limit=*/0, is_current);
+    return guard_.LimitForKeptReads(usage_);
+  }
+
   uint64_t percent_held_ = 90;
+  uint64_t reads_ = 0;
+  uint64_t max_reads_ = 0;
+  std::optional<uint64_t> floor_ = 200;
   uint64_t outcomes_ = 0;
   MemoryGuard::Usage usage_;
   Time now_;
@@ -72,6 +87,57 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
   outcomes_ = 10'000;
   EXPECT_FALSE(NeedsLimit(500));
   EXPECT_EQ(guard_.capacity(), 800u);
+}
+
+TEST_F(GuardedMemory, LimitsKeptReadsOnlyWhenTheyTakeHalfOfTheRoom) {
+  reads_ = 3'300;
+  EXPECT_EQ(LimitForReads(0), std::nullopt);
+  EXPECT_EQ(LimitForReads(2'200, /*is_current=*/false), std::nullopt);
+  EXPECT_EQ(LimitForReads(2'200), 1'200u);
+  reads_ = max_reads_ = 1'200;
+  EXPECT_EQ(LimitForReads(2'200), std::nullopt);
+}
+
+TEST_F(GuardedMemory, ShrinksKeptReadsToTheirFloorInAFewStepsBeforeItLimitsData) {
+  int steps = 0;
+  reads_ = 10'000;
+  for (uint64_t data = 0; !NeedsLimit(data); data += 10) {
+    if (const std::optional<uint64_t> limit = guard_.LimitForKeptReads(usage_)) {
+      reads_ = max_reads_ = *limit;
+      ++steps;
+    }
+  }
+  EXPECT_EQ(guard_.Limit(usage_, 0), 6'200u);
+  EXPECT_EQ(reads_, floor_);
+  EXPECT_LE(steps, 6);
+  EXPECT_EQ(LimitForReads(9'000), std::nullopt);
+}
+
+TEST_F(GuardedMemory, RemovesTheLimitOfKeptReadsWhenThereIsRoomAgain) {
+  reads_ = max_reads_ = 200;
+  EXPECT_EQ(LimitForReads(6'000), std::nullopt);
+  EXPECT_EQ(LimitForReads(1'000), 0u);
+  capacity_ *= 2;
+  EXPECT_EQ(LimitForReads(6'000), 0u);
+}
+
+TEST_F(GuardedMemory, LeavesRoomForAllKeptReadsIfTheLevelAllowsThemNoLimit) {
+  floor_.reset();
+  reads_ = 5'000;
+  EXPECT_EQ(LimitForReads(0), std::nullopt);
+  EXPECT_EQ(guard_.capacity(), 1'400u);
+}
+
+TEST_F(GuardedMemory, NoticesMoreMemoryWhileTheDataStandsAtItsLimit) {
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  capacity_ *= 2;
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  EXPECT_EQ(guard_.capacity(), 12'800u);
+}
+
+TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
+  EXPECT_EQ(KeptReadFloor({.answer = 1'000}), 4u << 20);
+  EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);
 }
 
 }  // namespace

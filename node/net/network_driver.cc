@@ -21,8 +21,9 @@ namespace tidemark::net {
 namespace {
 
 constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
-// No connection has a name of this length.
+// No connection has a name of these lengths.
 constexpr std::string_view kMemoryGuardClient = "memory guard";
+constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
 
@@ -211,7 +212,7 @@ void NetworkDriver::Step() {
   }
   if (phase() == Phase::kGivingUp) inputs.emplace_back(server::Stopping{});
   if (node_->disk_ready()) node_->TakeFromDisk(begun_at);
-  if (memory_guard_ && node_->status().ok()) GuardMemory(begun_at, &inputs);
+  if (node_->status().ok()) GuardMemory(begun_at, &inputs);
   if (!inputs.empty()) node_->Step(begun_at, absl::MakeSpan(inputs));
   if (!node_->status().ok()) return;
   knows_leader_ = !node_->server().raft().leader().empty();
@@ -233,44 +234,73 @@ void NetworkDriver::Step() {
 void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
   const server::Server& server = node_->server();
   const raft::Raft& raft = server.raft();
-  const uint64_t data_bytes = server.machine().data_bytes();
-  const bool is_current = !raft.leader().empty() && server.applied() &&
-                          raft.log().TermAt(server.applied()) == raft.term();
-  const MemoryGuard::Usage usage{data_bytes, server.machine().data().memory(),
-                                 server.machine().max_data_bytes(), is_current,
-                                 server.machine().writers().clients().bytes()};
+  const kv::StateMachine& state = server.machine();
+  const auto allows = [&](const protocol::Operation& limit) {
+    return raft.Allows(raft::Level(kv::LevelOf(limit)));
+  };
+  const auto ask = [&](std::string_view client, protocol::Operation limit) {
+    if (!raft.leads() || now < guard_again_at_) return;
+    guard_again_at_ = now + options_.server.request_timeout;
+    inputs->insert(
+        inputs->begin(),
+        protocol::ClientRequest{{std::string(client)}, protocol::WriteRequest{std::move(limit)}});
+  };
+  if (!memory_guard_) {
+    // Operators have no command that removes this limit.
+    if (state.max_kept_read_bytes() != 0) ask(kKeptReadsClient, protocol::LimitKeptReads{0});
+    return;
+  }
+  const kv::WriterSet& clients = state.writers().clients();
+  MemoryGuard::Usage usage{.data_bytes = state.data_bytes(),
+                           .memory = state.data().memory(),
+                           .max_data_bytes = state.max_data_bytes(),
+                           .is_current = !raft.leader().empty() && server.applied() &&
+                                         raft.log().TermAt(server.applied()) == raft.term(),
+                           .outcome_bytes = clients.bytes(),
+                           .kept_read_bytes = clients.read_bytes(),
+                           .max_kept_read_bytes = state.max_kept_read_bytes()};
+  if (allows(protocol::LimitKeptReads{})) usage.kept_read_floor = KeptReadFloor(state.limits());
   const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
   observer_.set_data_capacity(capacity);
+  if (const std::optional<uint64_t> bytes = memory_guard_->LimitForKeptReads(usage)) {
+    ask(kKeptReadsClient, protocol::LimitKeptReads{*bytes});
+  }
   if (!needs_limit) return;
   const std::optional<uint64_t> bytes =
       memory_guard_->Limit(usage, raft.log().BytesAfter(server.applied()));
   if (!bytes) return;
-  const protocol::SetLimit limit{*bytes};
-  if (raft.leads() && raft.Allows(raft::Level(kv::LevelOf(protocol::Operation(limit))))) {
-    if (now < guard_again_at_) return;
-    guard_again_at_ = now + options_.server.request_timeout;
-    inputs->insert(inputs->begin(), protocol::ClientRequest{{std::string(kMemoryGuardClient)},
-                                                            protocol::WriteRequest{limit}});
-  } else if (data_bytes > capacity && now >= warn_again_at_) {
+  if (raft.leads() && allows(protocol::SetLimit{})) {
+    ask(kMemoryGuardClient, protocol::SetLimit{*bytes});
+  } else if (usage.data_bytes > capacity && now >= warn_again_at_) {
     warn_again_at_ = now + kMemoryWarningInterval;
     Log(logging::Level::kWarning,
-        Concat("the data has grown to ", data_bytes, " bytes, and the memory of ", options_.id,
-               " safely holds ", capacity, ". Give it more memory, or set a lower limit with `",
-               NameOf(Program::kClient), " limit BYTES`"));
+        Concat("the data has grown to ", usage.data_bytes, " bytes, and the memory of ",
+               options_.id, " safely holds ", capacity,
+               ". Give it more memory, or set a lower limit with `", NameOf(Program::kClient),
+               " limit BYTES`"));
   }
 }
 
 void NetworkDriver::LimitAnswered(const protocol::Reply& reply) {
   guard_again_at_ = Now() + kLimitRetryInterval;
   if (!std::holds_alternative<protocol::SetLimitOk>(reply.body)) return;
+  const kv::StateMachine& state = node_->server().machine();
+  if (reply.to.client == kKeptReadsClient) {
+    if (state.max_kept_read_bytes() == 0) return;
+    return Log(
+        logging::Level::kInfo,
+        Concat(options_.id, " is short of memory (--memory-guard), so the cluster keeps only ",
+               state.max_kept_read_bytes(),
+               " bytes of the values that transactions have read, for their retries"));
+  }
   observer_.CountGuardLimit();
-  Log(logging::Level::kWarning, Concat(options_.id, " has limited the cluster's data to ",
-                                       node_->server().machine().max_data_bytes(),
-                                       " bytes, because more could exhaust its memory "
-                                       "(--memory-guard). Reads and deletions go on. "
-                                       "Delete keys, or give all nodes more memory and run `",
-                                       NameOf(Program::kClient), " limit none`"));
+  Log(logging::Level::kWarning,
+      Concat(options_.id, " has limited the cluster's data to ", state.max_data_bytes(),
+             " bytes, because more could exhaust its memory "
+             "(--memory-guard). Reads and deletions go on. "
+             "Delete keys, or give all nodes more memory and run `",
+             NameOf(Program::kClient), " limit none`"));
 }
 
 void NetworkDriver::Flush() {
@@ -280,7 +310,9 @@ void NetworkDriver::Flush() {
 }
 
 void NetworkDriver::SendReply(protocol::Reply&& reply) {
-  if (reply.to.client == kMemoryGuardClient) return LimitAnswered(reply);
+  if (reply.to.client == kMemoryGuardClient || reply.to.client == kKeptReadsClient) {
+    return LimitAnswered(reply);
+  }
   // Only this front end has the flag.
   auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
@@ -295,8 +327,13 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
     if (memory_guard_) {
-      ConcatTo(&error->text, ". The memory of ", options_.id, " safely holds ",
-               memory_guard_->capacity(), " bytes; for more, first give all nodes more memory");
+      const uint64_t capacity = memory_guard_->capacity();
+      const uint64_t limit = node_->server().machine().max_data_bytes();
+      ConcatTo(&error->text, ". The memory of ", options_.id, " safely holds ", capacity,
+               capacity > limit + limit / 8
+                   ? " bytes; if the other nodes have as much, you can remove the limit with `"
+                   : " bytes; for more, give all nodes more memory and then run `",
+               NameOf(Program::kClient), " limit none`");
     }
   }
   SendToClient(std::move(reply));

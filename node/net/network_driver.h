@@ -70,7 +70,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   std::vector<server::Input> TakeInputs();
   void Flush();
   void UpdateLinks();
-  // Puts a request for a data limit before the `inputs`, if the MemoryGuard wants one.
+  // Puts a request for a limit before the `inputs`, if the MemoryGuard wants one.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.

@@ -51,7 +51,10 @@ void Raft::Disconnected(const NodeId& peer) {
 Level Raft::LevelKnownBy(const Member& node) const {
   const auto info = peer_infos_.find(node.id);
   if (info != peer_infos_.end() && info->second.node == node) return info->second.newest_level;
-  return node == self() || options_.peer_address.empty() ? options_.newest_level : kFirstLevel;
+  if (node != self() && !options_.peer_address.empty()) return kFirstLevel;
+  // On stdin, a node opens directories of a higher level than it gives to a cluster.
+  const Configuration* configuration = log_.configuration();
+  return std::max(options_.newest_level, configuration == nullptr ? Level() : configuration->level);
 }
 
 // Whether `node` may become a member: it has to apply what the cluster's level allows.

@@ -71,7 +71,7 @@ struct ConfiguredMember {
 using Level = Strong<struct LevelTag, uint32_t>;
 inline constexpr Level kFirstLevel(1);
 // The highest level that this program knows.
-inline constexpr Level kNewestLevel(3);
+inline constexpr Level kNewestLevel(4);
 
 // What a node says of itself when somebody connects to it.
 struct PeerInfo {

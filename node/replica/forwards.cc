@@ -71,6 +71,7 @@ bool AnswersWrite(const ReplyBody& reply, const protocol::Operation& operation) 
           [](const protocol::OpenWriter&) { return false; },
           [](const protocol::ChangeMember&) { return false; },
           [](const protocol::Tick&) { return false; },
+          [](const protocol::LimitKeptReads&) { return false; },
           [](const protocol::SetLimit&) { return false; }},
       operation);
 }

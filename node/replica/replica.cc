@@ -23,8 +23,9 @@ using protocol::ErrorCode;
 
 namespace {
 
-// An upstream of a lower level is not used, so no field that a client may send is lost on the way.
-constexpr uint32_t kKnownLevel = 3;
+// An upstream below level 3 is not used, and level 4 adds no request. So no field that a client may
+// send is lost on the way.
+constexpr uint32_t kKnownLevel = 4;
 // A step that is so late shows that this process was paused.
 constexpr Duration kPausedAfter = Duration::Millis(200);
 

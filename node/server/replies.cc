@@ -44,6 +44,7 @@ const std::string& KeyOf(const protocol::Operation& operation) {
                                [](const protocol::Fate&) -> Key { return *kNone; },
                                [](const protocol::ChangeMember&) -> Key { return *kNone; },
                                [](const protocol::SetLimit&) -> Key { return *kNone; },
+                               [](const protocol::LimitKeptReads&) -> Key { return *kNone; },
                                [](const protocol::Tick&) -> Key { return *kNone; }},
                     operation);
 }
@@ -117,6 +118,7 @@ ReplyBody DoneReply(const protocol::Operation& operation, Index index) {
                  [](const protocol::Fate&) { return Impossible(); },
                  [](const protocol::Tick&) { return Impossible(); },
                  [&](const protocol::SetLimit&) -> ReplyBody { return SetLimitOk{index}; },
+                 [&](const protocol::LimitKeptReads&) -> ReplyBody { return SetLimitOk{index}; },
                  [&](const protocol::ChangeMember& change) -> ReplyBody {
                    return ChangeMemberOk{change.kind, index};
                  }},
@@ -190,6 +192,7 @@ Asks WhatIsAsked(const protocol::Operation& operation) {
                                [](const protocol::Fate&) { return Asks::kFate; },
                                [](const protocol::ChangeMember&) { return Asks::kMember; },
                                [](const protocol::SetLimit&) { return Asks::kLimit; },
+                               [](const protocol::LimitKeptReads&) { return Asks::kLimit; },
                                [](const protocol::Tick&) { return Asks::kTick; }},
                     operation);
 }

@@ -104,6 +104,7 @@ size_t HeldBytes(const protocol::Operation& operation) {
           [](const protocol::Fate&) { return size_t{0}; },
           [](const protocol::Tick&) { return size_t{0}; },
           [](const protocol::SetLimit&) { return size_t{0}; },
+          [](const protocol::LimitKeptReads&) { return size_t{0}; },
           [](const protocol::ChangeMember& op) { return op.node.size() + op.by.size(); }},
       operation);
 }

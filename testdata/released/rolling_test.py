@@ -16,7 +16,7 @@ from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
 HAS_VERSIONS = RELEASE != "3293cd5b"
-HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031")  # and today's level
+HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031")  # and level 3
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100
@@ -129,7 +129,7 @@ class RollingUpgrade(InFolder):
 
     def expect_new_requests_refused(self, cluster, name):
         status = cluster.ask(name, type="status", meta=True)
-        self.assertEqual((status["level"], status["knows_level"]), (1, 3))
+        self.assertEqual((status["level"], status["knows_level"]), (1, 4))
         for request in ({"type": "write", "key": "lock", "value": 1, "if_index": 0, "ttl_ms": 5},
                         {"type": "read", "key": "old", "meta": True}, {"type": "scan"}):
             self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
@@ -139,7 +139,7 @@ class RollingUpgrade(InFolder):
             self.assertEqual(cluster.ask(name, **request).get("reason"), "level_too_low", request)
 
     def expect_level_3_served(self, cluster):
-        wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == 3 for name in THREE), "level 3")
+        wait_for(lambda: all(cluster.ask(name, type="status", meta=True)["level"] == 4 for name in THREE), "level 4")
         for number, name in enumerate(THREE, 1):
             self.assertEqual(cluster.call(name, type="txn", txn=[["add", "counter", 1]])["txn"][0][2], number)
         self.assertEqual(cluster.call("n3", type="batch_read", keys=["counter"])["items"],
@@ -218,6 +218,12 @@ class RollingUpgrade(InFolder):
                             cluster.call("n1", type="write", key="old", value=1)
                         else:
                             self.expect_new_requests_refused(cluster, name)
+                if name == order[1] and HAS_REPLICAS:  # The level has not risen, so a node can still go back.
+                    for program in released, NODE:
+                        cluster.program = program
+                        self.assertEqual(cluster.stop(name), 0)
+                        cluster.start(name)
+                        self.await_applied(cluster, name)
             self.expect_new_requests_served(cluster)
             self.expect_level_3_served(cluster)
             self.let_clients_work(clients)
@@ -228,12 +234,7 @@ class RollingUpgrade(InFolder):
             self.expect_all_after_a_crash(cluster, clients)
             self.expect_copies(cluster, replicas)
             self.assertEqual(cluster.stop("n1"), 0)
-            if HAS_REPLICAS:  # The level has stayed, so a node can still go back.
-                cluster.program = released
-                cluster.start("n1")
-                self.await_applied(cluster, "n1")
-            else:
-                self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
+            self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
 

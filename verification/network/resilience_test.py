@@ -20,8 +20,9 @@ class Resilience(unittest.TestCase):
     def cluster(self, size, *flags):
         self.stack = self.enterContext(Stack())
         nodes = [Node(self.stack, f"n{i + 1}") for i in range(size)]
+        self.flags = flags
         self.start = lambda node: node.start("--cluster", members(nodes), "--bootstrap", "--data-dir",
-                                             self.stack.dir / node.name, *flags)
+                                             self.stack.dir / node.name, *self.flags)
         for node in nodes:
             self.start(node)
         decided(nodes[0], type="write", key="flag", value=True)
@@ -42,6 +43,29 @@ class Resilience(unittest.TestCase):
         last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(120)][-1]
         self.assertEqual(last.get("reason"), "data_full")
         self.assertIn("give all nodes more memory", last["text"])
+        node.kill()
+        self.flags = "--memory-guard", "1GiB"
+        self.start(node)
+        text = decided(node, type="write", key="more", value="v" * 50_000)["text"]
+        self.assertIn("limit none", text)
+        self.assertNotIn("more memory", text)
+
+    def test_values_kept_for_vanished_clients_give_way_to_data(self):
+        nodes = self.cluster(3, "--memory-guard", "64MiB")
+        nodes.pop().kill()
+        decided(nodes[0], type="write", key="large", value="v" * 500_000)
+        sent = []
+        for _ in range(50):
+            opened = decided(nodes[0], type="open")
+            sent.append({"type": "txn", "txn": [["r", "large", None], ["add", "count", 1]], "once": {
+                "client": opened["client"], "key": opened["key"], "seq": 1, "first_unanswered": 1}})
+            self.assertEqual(decided(nodes[0], **sent[-1])["type"], "txn_ok")
+        for key in range(20):
+            self.assertEqual(decided(nodes[1], type="write", key=key, value="v" * 500_000)["type"], "write_ok")
+        for node in nodes:
+            self.assertEqual(decided(node, **sent[-1])["txn"][1][2], 50)
+            self.assertNotIn("txn", decided(node, **sent[0]))
+        self.assertEqual(decided(nodes[1], type="read", key="count")["value"], 50)
 
     def test_closed_connections_make_room_for_new_watchers(self):
         [node] = self.cluster(1, "--max-waiting-changes", 2)

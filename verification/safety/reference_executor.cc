@@ -160,6 +160,10 @@ protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Operation& operat
                    TM_ASSERT(false && "no simulated client asks for one");
                    return Refusal::kNone;
                  },
+                 [](const protocol::LimitKeptReads&) {
+                   TM_ASSERT(false && "simulated nodes have no memory guard");
+                   return Refusal::kNone;
+                 },
                  [](const protocol::Tick&) {
                    TM_ASSERT(false && "it has no id: Commit sees to it");
                    return Refusal::kNone;

@@ -26,6 +26,7 @@ inline bool MayHaveClientsId(const protocol::Operation& operation) {
                                [](const protocol::Fate&) { return false; },
                                [](const protocol::ChangeMember&) { return true; },
                                [](const protocol::Tick&) { return false; },
+                               [](const protocol::LimitKeptReads&) { return false; },
                                [](const protocol::SetLimit&) { return true; }},
                     operation);
 }
@@ -41,6 +42,7 @@ inline bool MayHaveSession(const protocol::Operation& operation) {
                                [](const protocol::Fate&) { return true; },
                                [](const protocol::ChangeMember&) { return true; },
                                [](const protocol::Tick&) { return false; },
+                               [](const protocol::LimitKeptReads&) { return false; },
                                [](const protocol::SetLimit&) { return true; }},
                     operation);
 }

@@ -68,6 +68,7 @@ std::optional<TooLarge> BeyondByItself(const Operation& operation, const Limits&
           [](const ChangeMember&) { return Beyond(); },
           [](const Tick&) { return Beyond(); },
           [](const SetLimit&) { return Beyond(); },
+          [](const protocol::LimitKeptReads&) { return Beyond(); },
       },
       operation);
 }

@@ -29,9 +29,10 @@ inline constexpr uint64_t kMaxClockMs = uint64_t{1} << 60;
 
 // What a state has from kLevelOfVersions on.
 struct Versions {
-  protocol::LogIndex from = 0;  // the entry that has reached that level
-  uint64_t clock_ms = 0;        // the sum of all ticks
-  uint64_t max_data_bytes = 0;  // of the last SetLimit
+  protocol::LogIndex from = 0;       // the entry that has reached that level
+  uint64_t clock_ms = 0;             // the sum of all ticks
+  uint64_t max_data_bytes = 0;       // of the last SetLimit
+  uint64_t max_kept_read_bytes = 0;  // of the last LimitKeptReads
   bool operator==(const Versions&) const = default;
 };
 

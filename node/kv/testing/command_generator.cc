@@ -105,6 +105,7 @@ Operation CommandGenerator::AnOperation(LogIndex index, const WriteId& own) {
   if (OneIn(12)) return AMemberChange(index);
   if (level_ > 1 && OneIn(7))
     return SetLimit{OneIn(5) ? 0 : Below(keys_) / 2 * (kDataBytesPerKey + 4) + 1};
+  if (level_ > 1 && OneIn(25)) return protocol::LimitKeptReads{OneIn(3) ? 0 : Below(600) + 1};
   return level_ > 1 && OneIn(2) ? OnVersions(index) : OnData();
 }
 

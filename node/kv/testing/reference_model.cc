@@ -214,6 +214,9 @@ Outcome ReferenceModel::Answer(LogIndex index, const Command& command, Verdict v
   Outcome outcome{index, SessionRefused{verdict}};
   if (verdict == Verdict::kHolds) outcome.result = Execute(index, command);
   Keep(command.id.name(), Kept{command.operation, outcome});
+  while (max_kept_read_bytes_ != 0 && BytesOfClientsReads() > max_kept_read_bytes_) {
+    OldestReader(/*is_client=*/true)->outcome.result = ReadsForgotten{};
+  }
   return outcome;
 }
 
@@ -275,6 +278,10 @@ Result ReferenceModel::Execute(LogIndex index, const Command& command) {
   }
   if (const auto* limit = std::get_if<SetLimit>(&command.operation)) {
     if (has_versions_) max_data_bytes_ = limit->max_data_bytes;
+    return Done{};
+  }
+  if (const auto* limit = std::get_if<protocol::LimitKeptReads>(&command.operation)) {
+    if (has_versions_) max_kept_read_bytes_ = limit->max_bytes;
     return Done{};
   }
   return ChangeKeys(command.operation);
@@ -340,6 +347,17 @@ ReferenceModel::Kept* ReferenceModel::OldestReader(bool is_client) {
     }
   }
   return oldest;
+}
+
+size_t ReferenceModel::BytesOfClientsReads() const {
+  size_t bytes = 0;
+  for (const ModelWriter& writer : writers_) {
+    for (const auto& [seq, kept] : writer.kept) {
+      if (!writer.is_client || !HasRead(kept)) continue;
+      bytes += OutcomeBytes(kept.outcome) - OutcomeBytes({kept.outcome.index, ReadsForgotten{}});
+    }
+  }
+  return bytes;
 }
 
 size_t ReferenceModel::Count(bool is_client) const {

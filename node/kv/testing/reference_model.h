@@ -101,6 +101,7 @@ class ReferenceModel {
   Kept* OldestReader(bool is_client);
   size_t Count(bool is_client) const;
   size_t Bytes(bool is_client) const;
+  size_t BytesOfClientsReads() const;
   void Forget(protocol::LogIndex index);
 
   WriterLimits limits_;
@@ -109,6 +110,7 @@ class ReferenceModel {
   std::map<std::string, Version> versions_;
   uint64_t clock_ms_ = 0;
   uint64_t max_data_bytes_ = 0;
+  uint64_t max_kept_read_bytes_ = 0;
   std::vector<std::pair<std::string, protocol::Change::Kind>> changed_;
   std::vector<ModelWriter> writers_;  // of both kinds, in the order of their openings
   std::vector<Place> places_;         // by index

@@ -79,6 +79,10 @@ uint64_t Fold(uint64_t state, const SetLimit& limit) {
   return HashStep(state, limit.max_data_bytes);
 }
 
+uint64_t Fold(uint64_t state, const protocol::LimitKeptReads& limit) {
+  return HashStep(state, limit.max_bytes);
+}
+
 }  // namespace
 
 uint64_t HashOperation(const Operation& operation) {

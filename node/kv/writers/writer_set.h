@@ -77,6 +77,10 @@ class WriterSet {
   // under `name`.
   void Remember(const protocol::WriteName& name, std::optional<uint64_t> operation_hash,
                 const protocol::Outcome& outcome);
+  // Drops the oldest reads until they take at most `bytes`.
+  void DropReadsBeyond(size_t bytes) {
+    while (reads_.bytes() > bytes) reads_.DropOldest();
+  }
 
   // Begins a copy of the current writers, as StateMachine::BeginCopy does. EndCopy ends it,
   // complete or not. `frozen` is the last applied log index. REQUIRES: this is not a fork.
@@ -94,6 +98,7 @@ class WriterSet {
   size_t size() const { return size_; }
   size_t outcomes() const { return outcomes_; }
   size_t bytes() const { return bytes_ + reads_.bytes(); }  // of the outcomes
+  size_t read_bytes() const { return reads_.bytes(); }      // the part of that which reads take
   // Depends only on what is kept and what has been dropped. O(1).
   uint64_t Hash(uint64_t seed) const;
 

@@ -60,6 +60,9 @@ class Writers {
   // for this id, nothing is kept.
   void Remember(const protocol::Command& command, uint64_t operation_hash,
                 const protocol::Outcome& outcome);
+  // Drops the oldest values that clients' transactions have read, until at most `bytes` are left.
+  // Their outcomes stay.
+  void DropClientsReadsBeyond(size_t bytes) { clients_.DropReadsBeyond(bytes); }
 
   // Answers `fate`. If the write that it asks for has not arrived, the write is cancelled. `own` is
   // the name of the command that asks. If that command asks for itself, or the tag does not match

@@ -87,6 +87,7 @@ class KeyCheck {
   Permission operator()(const protocol::SetLimit&) const { return AllKeys(); }
   Permission operator()(const protocol::OpenWriter&) const { return AllKeys(); }
   Permission operator()(const protocol::Tick&) const { return AllKeys(); }
+  Permission operator()(const protocol::LimitKeptReads&) const { return AllKeys(); }
 
  private:
   Permission Read(const std::string& key) const {

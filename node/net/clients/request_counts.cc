@@ -45,6 +45,7 @@ struct TypeOfPart {
   // No client can ask for these.
   RequestType operator()(const protocol::OpenWriter&) const { return kOpen; }
   RequestType operator()(const protocol::Tick&) const { return kWrite; }
+  RequestType operator()(const protocol::LimitKeptReads&) const { return kSetLimit; }
 };
 
 RequestOutcome CountedOutcomeOf(const protocol::ReplyBody& reply) {

@@ -72,7 +72,7 @@ TEST_F(ReplicaItself, HasTheStatusOfItsCopy) {
                               .learner = true};
   EXPECT_TRUE(status(false) == expected);
   expected.level = 2;
-  expected.knows_level = 3;
+  expected.knows_level = 4;
   expected.data_bytes = 104;
   EXPECT_TRUE(status(true) == expected);
   Kill("a");

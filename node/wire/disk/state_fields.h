@@ -39,11 +39,14 @@ void Describe(Visitor& visit, FieldRef<Visitor, Parent> parent) {
 
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, Versions> versions) {
-  auto& [from, clock_ms, max_data_bytes] = versions;
+  auto& [from, clock_ms, max_data_bytes, max_kept_read_bytes] = versions;
   visit.Count("from", from, 0, kAnyNumber);
   visit.Count("clock_ms", clock_ms, 0, kAnyNumber);
   if (visit.Has("max_data_bytes", max_data_bytes != 0)) {
     visit.Count("max_data_bytes", max_data_bytes, 1);
+  }
+  if (visit.Has("max_kept_read_bytes", max_kept_read_bytes != 0)) {
+    visit.Count("max_kept_read_bytes", max_kept_read_bytes, 1);
   }
 }
 

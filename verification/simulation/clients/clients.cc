@@ -57,6 +57,7 @@ const std::string* ValueWrittenBy(const protocol::Operation& operation) {
           [](const protocol::OpenClient&) -> Value { return nullptr; },
           [](const protocol::Tick&) -> Value { return nullptr; },
           [](const protocol::SetLimit&) -> Value { return nullptr; },
+          [](const protocol::LimitKeptReads&) -> Value { return nullptr; },
           [](const protocol::Fate&) -> Value { return nullptr; }},
       operation);
 }
