@@ -4,6 +4,7 @@ load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 load(":programs.bzl", "programs")
 
 package(default_visibility = ["//visibility:private"])
@@ -285,39 +286,37 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "plain_node_test",
-    size = "medium",
-    srcs = ["plain_node_test.py"],
     data = [
         ":without_harness",
         "//examples/ryw_nodes:nodes",
     ],
 )
 
-sh_test(
+python_test(
     name = "first_session_test",
     size = "small",
-    srcs = ["first_session_test.sh"],
     data = [
-        "first_session_test.py",
         "testing/patient_node.sh",
         ":without_harness",
         "//docs:tutorial.md",
     ],
 )
 
-[sh_test(
+[python_test(
     name = name,
-    size = "medium",
-    srcs = [name + ".sh"],
     data = [
-        name + ".py",
         "testing/patient_node.sh",
         "testing/served.py",
         ":without_harness",
         "//cluster:loopback.py",
     ] + (["//clients:files"] if name == "lock_test" else []),
+    imports = [
+        "client_cli/testing",
+        "clients/python",
+        "cluster",
+    ],
 ) for name in [
     "distance_test",
     "files_test",

@@ -1,7 +1,7 @@
 # The packages for Python and JavaScript are not built. Their tests run against real nodes.
 
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 filegroup(
     name = "files",
@@ -50,22 +50,21 @@ DATA = [
     "//docs:javascript.md",
 ]
 
-# `tools/test` by itself does not install what these need.
+# `tools/test --clients` does not install what these need.
 ONLY_WITH_BROWSER_SETUP = [
     "fastapi_test",
     "fastify_test",
     "uwsgi_test",
 ]
 
-# A test that needs other programs is never cached, because it may have been skipped.
 [
-    sh_test(
+    python_test(
         name = name,
-        size = "medium",
-        srcs = ["testing/run"],
-        args = ["--with " + need for need in needs] + ["clients/" + file for file in files],
+        src = files[0],
+        args = ["clients/" + file for file in files[1:]],
         data = DATA,
-        tags = (["external"] if needs else []) + (["long"] if name in ONLY_WITH_BROWSER_SETUP else []),
+        needs = needs,
+        tags = ["long"] if name in ONLY_WITH_BROWSER_SETUP else [],
     )
     for name, needs, files in [
         (
@@ -194,20 +193,16 @@ ONLY_WITH_BROWSER_SETUP = [
 
 # The same behaviour of both packages and the command line.
 [
-    sh_test(
+    python_test(
         name = name,
-        size = "medium",
-        srcs = ["testing/run"],
-        args = [
-            "--with node",
-            "clients/testing/%s.py" % name,
-        ],
+        src = "testing/%s.py" % name,
         data = DATA + [
             "//client_cli:without_harness",
             "//docs:locks.md",
             "//docs:operations.md",
         ],
-        tags = ["external"] + tags,
+        needs = ["node"],
+        tags = tags,
     )
     for name, tags in [
         (
@@ -221,41 +216,27 @@ ONLY_WITH_BROWSER_SETUP = [
     ]
 ]
 
-sh_test(
+python_test(
     name = "watches_test",
-    size = "medium",
-    srcs = ["testing/run"],
-    args = [
-        "--with node",
-        "clients/testing/watches_test.py",
-    ],
+    src = "testing/watches_test.py",
     data = DATA + [
         "//client/testing:watch_user",
         "//client_cli:without_harness",
         "//docs:watching.md",
     ],
-    tags = [
-        "external",
-        "long",
-    ],
+    needs = ["node"],
+    tags = ["long"],
 )
 
-sh_test(
+python_test(
     name = "routing_test",
-    size = "medium",
-    srcs = ["testing/run"],
-    args = [
-        "--with node",
-        "clients/testing/routing_test.py",
-    ],
+    src = "testing/routing_test.py",
     data = DATA + [
         "//client/testing:router_user",
         "//client_cli:without_harness",
     ],
-    tags = [
-        "external",
-        "long",
-    ],
+    needs = ["node"],
+    tags = ["long"],
 )
 
 # 2,000 logins behind haproxy, while nodes are killed.

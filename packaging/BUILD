@@ -1,6 +1,6 @@
 # What tools/package and tools/install put around the programs.
 
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 # A link to the rules, which are in the chart because Helm reads no file outside it.
 exports_files(
@@ -43,10 +43,8 @@ FILES = glob(
     "//packaging/helm:files",
 ]
 
-sh_test(
+python_test(
     name = "package_test",
-    size = "medium",
-    srcs = ["package_test.py"],
     data = FILES + ["//docs/tests:links_test.py"],
     tags = [
         "extended",
@@ -54,10 +52,8 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "manual_test",
-    size = "medium",
-    srcs = ["manual_test.py"],
     data = FILES + ["//node/monitoring:testing"],
     tags = [
         "extended",
@@ -66,10 +62,8 @@ sh_test(
 )
 
 # It is never cached, because it may have been skipped.
-sh_test(
+python_test(
     name = "server_test",
-    size = "medium",
-    srcs = ["server_test.py"],
     data = FILES + ["//cluster:loopback.py"],
     tags = [
         "extended",
@@ -79,10 +73,8 @@ sh_test(
 )
 
 # It is never cached, because it may have been skipped. Bazel's sandbox has only one user.
-sh_test(
+python_test(
     name = "image_test",
-    size = "medium",
-    srcs = ["image_test.py"],
     data = FILES + ["//cluster:loopback.py"],
     tags = [
         "external",
@@ -91,17 +83,15 @@ sh_test(
 )
 
 # It reads the source tree, which Bazel does not know as its input. So it is never cached.
-sh_test(
+python_test(
     name = "version_test",
     size = "small",
-    srcs = ["version_test.py"],
     tags = ["external"],
 )
 
 # It reads the source tree too.
-sh_test(
+python_test(
     name = "release_test",
     size = "small",
-    srcs = ["release_test.py"],
     tags = ["external"],
 )

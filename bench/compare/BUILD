@@ -1,7 +1,7 @@
 # Tidemark beside etcd and Redis, at several sizes and distances. docs/performance.md has the results.
 
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 package(
     default_testonly = True,
@@ -37,10 +37,8 @@ sh_binary(
     visibility = ["//bench/cluster:__pkg__"],
 )
 
-sh_test(
+python_test(
     name = "compare_test",
-    size = "medium",
-    srcs = ["compare_test.py"],
     data = [
         "testing/lying_node.py",
         ":modules",
@@ -48,17 +46,15 @@ sh_test(
     tags = ["long"],
 )
 
-sh_test(
+python_test(
     name = "capacity_test",
     size = "small",
-    srcs = ["capacity_test.py"],
     data = ["capacity.py"],
 )
 
-sh_test(
+python_test(
     name = "charts_test",
     size = "small",
-    srcs = ["charts_test.py"],
     data = [
         ":modules",
         "//docs:manual",

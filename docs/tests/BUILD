@@ -2,8 +2,8 @@
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "no_other_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["links_test.py"],
@@ -42,13 +42,11 @@ PAGES = [
 ]
 
 # Checks the commands that README and the pages show.
-sh_test(
+python_test(
     name = "commands_test",
     size = "small",
-    srcs = ["commands_test.sh"],
     args = ["$(locations %s)" % page for page in PAGES],
     data = [
-        "commands_test.py",
         "//:tool_files",
         "//client_cli",
         "//harness",
@@ -58,10 +56,8 @@ sh_test(
 )
 
 # Types README and the tutorial at a terminal.
-sh_test(
+python_test(
     name = "typed_test",
-    size = "medium",
-    srcs = ["typed_test.py"],
     data = [
         "//:README.md",
         "//:tool_files",
@@ -76,20 +72,17 @@ sh_test(
 )
 
 # It reads the whole source tree, which Bazel does not know as its input. So it is never cached.
-sh_test(
+python_test(
     name = "links_test",
     size = "small",
-    srcs = ["links_test.py"],
     tags = ["external"],
 )
 
 # Checks what CONTRIBUTING.md says about adding a message. It reads the source tree too.
-sh_test(
+python_test(
     name = "new_case_test",
-    size = "medium",
     timeout = "long",  # it compiles many files, on cores that it shares with other tests
-    srcs = ["new_case_test.sh"],
-    data = ["new_case_test.py"],
+    args = ["c++"],
     tags = [
         "external",
         "long",
@@ -98,10 +91,9 @@ sh_test(
 )
 
 # Checks what design.md says about namespaces. It reads the source tree too.
-sh_test(
+python_test(
     name = "namespaces_test",
     size = "small",
-    srcs = ["namespaces_test.py"],
     tags = ["external"],
 )
 

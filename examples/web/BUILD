@@ -1,4 +1,4 @@
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["stack.py"],
@@ -6,18 +6,11 @@ exports_files(
 )
 
 # It is never cached, because it may have been skipped.
-sh_test(
+python_test(
     name = "page_test",
-    size = "medium",
-    srcs = ["//clients:testing/run"],
-    args = [
-        "--with haproxy --with chromium",
-        "examples/web/page_test.py",
-    ],
     data = [
         "app.py",
         "page.html",
-        "page_test.py",
         "run",
         "serve.py",
         "stack.py",
@@ -25,5 +18,8 @@ sh_test(
         "//cluster:loopback.py",
         "//node",
     ],
-    tags = ["external"],
+    needs = [
+        "haproxy",
+        "chromium",
+    ],
 )

@@ -1,8 +1,8 @@
 # `harness run`: tests any node with real processes, clients and faults.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:harness_users"])
 
@@ -72,10 +72,10 @@ bundled_library(
     ],
 )
 
-[sh_test(
+[python_test(
     name = name,
     size = "large",
-    srcs = ["run_test.py"],
+    src = "run_test.py",
     args = [case],
     data = [
         "raft_mistakes.py",
@@ -91,10 +91,8 @@ bundled_library(
     ("regression_test", "Regression", "long"),
 ]]
 
-sh_test(
+python_test(
     name = "checked_transcripts_test",
-    size = "medium",
-    srcs = ["checked_transcripts_test.py"],
     data = [
         ":scenarios",
         "//examples/ryw_nodes:nodes",

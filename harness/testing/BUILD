@@ -1,4 +1,5 @@
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 load("//harness:golden.bzl", "golden_suite")
 
 package(default_visibility = ["//:harness_users"])
@@ -43,21 +44,17 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "like_maelstrom_test",
-    size = "medium",
-    srcs = ["like_maelstrom_test.sh"],
     data = [
-        "like_maelstrom_test.py",
         "//:tools/like_maelstrom",
         "//harness",
     ],
 )
 
-sh_test(
+python_test(
     name = "streams_test",
     size = "small",
-    srcs = ["streams_test.py"],
     data = [
         "//harness",
         "//node",
@@ -91,13 +88,16 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "review_terminal_test",
     size = "small",
-    srcs = ["review_terminal_test.sh"],
+    args = [
+        "harness/harness",
+        "cluster/testing/fake_node",
+        "harness/testing/conversation.jsonl",
+    ],
     data = [
         "conversation.jsonl",
-        "review_terminal_test.py",
         "//cluster/testing:fake_node",
         "//harness",
     ],

@@ -1,7 +1,7 @@
 # `node certs` and `node token`: what TLS and access need, on a machine without a checkout.
 
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -35,10 +35,9 @@ bundled_library(
     ],
 )
 
-sh_test(
+python_test(
     name = "credentials_test",
     size = "small",
-    srcs = ["credentials_test.py"],
     data = [
         "//:tools/certs",
         "//:tools/token",

@@ -1,8 +1,8 @@
 # What the command line says, in the words of those who are told.
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -53,12 +53,9 @@ bundled_library(
     ],
 )
 
-sh_test(
+python_test(
     name = "typed_test",
-    size = "medium",
-    srcs = ["typed_test.sh"],
     data = [
-        "typed_test.py",
         "//:tools/token",
         "//client_cli",
         "//harness",

@@ -1,8 +1,8 @@
 # Health, metrics and the live page (docs/monitor.md).
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -95,20 +95,16 @@ filegroup(
     ],
 )
 
-sh_test(
+python_test(
     name = "replicas_test",
-    size = "medium",
-    srcs = ["replicas_test.py"],
     data = [
         ":testing",
         "//client_cli:without_harness",
     ],
 )
 
-[sh_test(
+[python_test(
     name = name,
-    size = "medium",
-    srcs = [name + ".py"],
     data = [
         ":testing",
         "//docs:manual",

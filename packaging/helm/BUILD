@@ -1,6 +1,6 @@
 # The Helm chart (docs/containers.md).
 
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["testing/helm.py"],
@@ -17,10 +17,8 @@ filegroup(
 )
 
 # They are never cached, because they may have been skipped.
-sh_test(
+python_test(
     name = "chart_test",
-    size = "medium",
-    srcs = ["chart_test.py"],
     data = [
         "testing/helm.py",
         ":files",
@@ -31,10 +29,8 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "pods_test",
-    size = "medium",
-    srcs = ["pods_test.py"],
     data = [
         "testing/helm.py",
         "testing/pods.py",

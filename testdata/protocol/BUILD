@@ -1,4 +1,4 @@
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 load("//harness:golden.bzl", "golden_suite")
 
 # An example of each message and each reason. docs/protocol.md and docs/internals/messages.md show some:
@@ -8,16 +8,10 @@ golden_suite(
     together = True,
 )
 
-sh_test(
+python_test(
     name = "tcp_test",
-    size = "medium",
-    srcs = ["//testdata/released:run.sh"],
-    args = [
-        "$(location tcp_test.py)",
-        "$(location //node)",
-    ],
+    args = ["$(location //node)"],
     data = [
-        "tcp_test.py",
         "//cluster:loopback.py",
         "//node",
         "//testdata/released:nodes.py",

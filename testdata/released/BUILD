@@ -1,13 +1,10 @@
 # What the releases have stored and offered, checked with today's programs. See README.md.
 
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
-    [
-        "nodes.py",
-        "run.sh",
-    ],
+    ["nodes.py"],
     visibility = ["//testdata/protocol:__pkg__"],
 )
 
@@ -30,23 +27,16 @@ SHARED = [
     "//node",
 ]
 
-sh_test(
+python_test(
     name = "flags_test",
-    size = "medium",
-    srcs = ["run.sh"],
-    args = ["$(location flags_test.py)"],
     data = SHARED + glob(["*/flags.txt"]) + [
-        "flags_test.py",
         "//client_cli",
         "//harness",
     ],
 )
 
-sh_test(
+python_test(
     name = "stored_test",
-    size = "medium",
-    srcs = ["run.sh"],
-    args = ["$(location stored_test.py)"],
     data = SHARED + glob([
         "1d17fce3/*.tar.xz",
         "3293cd5b/*.tar.xz",
@@ -56,77 +46,58 @@ sh_test(
         "b30c5f9d/*.tar.xz",
     ]) + [
         "offered.py",
-        "stored_test.py",
         ":example",
         "//client_cli",
         "//harness",
     ],
 )
 
-sh_test(
+python_test(
     name = "upgrade_test",
-    size = "medium",
-    srcs = ["run.sh"],
-    args = ["$(location upgrade_test.py)"],
-    data = SHARED + glob(["*/*.tar.xz"]) + ["upgrade_test.py"],
+    data = SHARED + glob(["*/*.tar.xz"]),
 )
 
-sh_test(
+python_test(
     name = "offered_test",
-    size = "medium",
-    srcs = ["run.sh"],
-    args = ["$(location offered_test.py)"],
     data = SHARED + glob(["*/*.txt"]) + [
         "offered.py",
-        "offered_test.py",
         "//client_cli",
     ],
 )
 
-sh_test(
+python_test(
     name = "feed_test",
-    size = "medium",
-    srcs = ["run.sh"],
-    args = ["$(location feed_test.py)"],
     data = SHARED + glob([
         "*/feed.jsonl",
         "*/feed_status.json",
     ]) + [
-        "feed_test.py",
         "//harness",
     ],
 )
 
-# They are never cached, because they may have been skipped.
-sh_test(
+# It is never cached, because it may have been skipped.
+python_test(
     name = "chart_test",
     size = "small",
-    srcs = ["//clients:testing/run"],
-    args = ["$(location chart_test.py)"],
     data = SHARED + glob([
         "*/*.yaml",
         "*/chart.txt",
         "*/secrets.json",
     ]) + [
         "chart.py",
-        "chart_test.py",
         "offered.py",
         "//packaging/helm:files",
         "//packaging/helm:testing/helm.py",
     ],
+    needs = [],
     tags = ["external"],
 )
 
 [
-    sh_test(
+    python_test(
         name = language.lower() + "_test",
-        size = "medium",
-        srcs = ["//clients:testing/run"],
-        args = [
-            "--with " + framework,
-            "$(location packages_test.py)",
-            language,
-        ],
+        src = "packages_test.py",
+        args = [language],
         data = SHARED + glob([
             "1d17fce3/*",
             "426d0031/*",
@@ -138,12 +109,12 @@ sh_test(
         ]) + [
             "offered.py",
             "packages.py",
-            "packages_test.py",
             "//clients:files",
             "//packaging:server_files",
         ],
-        # `tools/test` by itself does not install Fastify.
-        tags = ["external"] + (["long"] if framework == "fastify" else []),
+        needs = [framework],
+        # `tools/test --clients` does not install Fastify.
+        tags = ["long"] if framework == "fastify" else [],
     )
     for language, framework in [
         ("Python", "django"),
@@ -154,16 +125,13 @@ sh_test(
 
 # The test itself builds the release, so it needs the repository and cannot run in a sandbox.
 [
-    sh_test(
+    python_test(
         name = name,
         size = "large",
         timeout = "eternal",
-        srcs = ["run.sh"],
-        args = [
-            "$(location rolling_test.py)",
-            release,
-        ],
-        data = SHARED + ["rolling_test.py"],
+        src = "rolling_test.py",
+        args = [release],
+        data = SHARED,
         tags = [
             "exclusive",
             "full",

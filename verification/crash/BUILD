@@ -3,8 +3,8 @@
 load("@rules_cc//cc:cc_binary.bzl", "cc_binary")
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -135,10 +135,10 @@ cc_binary(
     linkshared = True,
 )
 
-[sh_test(
+[python_test(
     name = name,
     size = size,
-    srcs = ["failing_calls_test.py"],
+    src = "failing_calls_test.py",
     args = args,
     data = [
         ":failing_calls.so",

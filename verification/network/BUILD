@@ -5,6 +5,7 @@ load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_shell//shell:sh_binary.bzl", "sh_binary")
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -74,14 +75,15 @@ sh_test(
         ":partition_run",
         "//node",
     ],
-    tags = ["long"],
+    tags = [
+        "external",  # it may have been skipped
+        "long",
+    ],
     visibility = ["//harness/network:__pkg__"],
 )
 
-sh_test(
+python_test(
     name = "names_test",
-    size = "medium",
-    srcs = ["names_test.py"],
     data = [
         "//:tools/certs",
         "//client:example",
@@ -91,10 +93,8 @@ sh_test(
     tags = ["long"],
 )
 
-sh_test(
+python_test(
     name = "long_log_test",
-    size = "medium",
-    srcs = ["long_log_test.py"],
     data = [
         "//cluster:loopback.py",
         "//node",
@@ -102,10 +102,8 @@ sh_test(
     tags = ["long"],
 )
 
-sh_test(
+python_test(
     name = "memory_test",
-    size = "medium",
-    srcs = ["memory_test.py"],
     args = [
         "Memory.test_growing_values",
         "Memory.test_megabyte_values",
@@ -121,10 +119,10 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "memory_full_test",
     size = "large",
-    srcs = ["memory_test.py"],
+    src = "memory_test.py",
     data = [
         "//client_cli",
         "//cluster:loopback.py",
@@ -136,20 +134,16 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "resilience_test",
-    size = "medium",
-    srcs = ["resilience_test.py"],
     data = [
         "//cluster:loopback.py",
         "//node",
     ],
 )
 
-sh_test(
+python_test(
     name = "slow_link_test",
-    size = "medium",
-    srcs = ["slow_link_test.py"],
     data = [
         "//:tools/certs",
         "//node",
@@ -174,10 +168,9 @@ sh_binary(
 )
 
 # The share of reads that copies serve depends on the machine's load, so only a long run judges it.
-sh_test(
+python_test(
     name = "replicas_test",
-    size = "medium",
-    srcs = ["replicas_run.py"],
+    src = "replicas_run.py",
     args = [
         "--seconds=5",
         "--kill-interval=0.5",
@@ -189,10 +182,10 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "replicas_day_test",
     size = "large",
-    srcs = ["replicas_run.py"],
+    src = "replicas_run.py",
     args = ["--day"],
     data = PROGRAMS + [
         "balancer.py",

@@ -1,6 +1,7 @@
 # Tests, on the programs themselves, what all of our programs have in common.
 
 load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//harness/programs:__pkg__"])
 
@@ -30,10 +31,9 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "permissions_test",
     size = "small",
-    srcs = ["permissions_test.py"],
     data = [
         "//client_cli",
         "//harness",
@@ -41,13 +41,14 @@ sh_test(
     ],
 )
 
-sh_test(
+python_test(
     name = "recorded_run_test",
-    size = "medium",
-    srcs = ["recorded_run_test.sh"],
+    args = [
+        "harness/harness",
+        "node/node",
+    ],
     data = [
         "gossip_node.py",
-        "recorded_run_test.py",
         "//harness",
         "//node",
         "//testdata/released:3293cd5b/cluster.tar.xz",

@@ -1,8 +1,8 @@
 # Backups and restores in simulated clusters (docs/backup.md).
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//visibility:private"])
 
@@ -22,10 +22,8 @@ cc_library(
     ],
 )
 
-sh_test(
+python_test(
     name = "manual_test",
-    size = "medium",
-    srcs = ["manual_test.py"],
     data = [
         "//client_cli:without_harness",
         "//cluster:loopback.py",

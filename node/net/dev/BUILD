@@ -1,7 +1,7 @@
 # The parts of `serve --dev`: its directory, its ports and its processes.
 
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -34,16 +34,13 @@ bundled_library(
     ],
 )
 
-sh_test(
+python_test(
     name = "dev_test",
-    size = "medium",
-    srcs = ["//node/net/http/testing:run.sh"],
-    args = ["$(location dev_test.py)"],
     data = [
-        "dev_test.py",
         "//client_cli",
         "//cluster:loopback.py",
         "//docs:tutorial.md",
         "//node",
     ],
+    imports = ["cluster"],
 )

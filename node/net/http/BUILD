@@ -1,8 +1,8 @@
 # The front end for HTTP (docs/http.md).
 
 load("@rules_cc//cc:cc_library.bzl", "cc_library")
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
+load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
@@ -93,37 +93,37 @@ cc_library(
     ],
 )
 
-[sh_test(
+[python_test(
     name = name,
-    size = "medium",
-    srcs = ["//node/net/http/testing:run.sh"],
-    args = ["$(location %s.py)" % name],
     data = [
-        name + ".py",
         "//:tools/certs",
         "//cluster:loopback.py",
         "//node",
         "//node/net/http/testing:nodes.py",
     ] + (["//client_cli"] if name == "rights_test" else []),
+    imports = [
+        "cluster",
+        "node/net/http/testing",
+    ],
 ) for name in [
     "connections_test",
     "rights_test",
     "routes_test",
 ]]
 
-sh_test(
+python_test(
     name = "proxies_test",
-    size = "medium",
-    srcs = ["//node/net/http/testing:run.sh"],
-    args = ["$(location proxies_test.py)"],
     data = [
-        "proxies_test.py",
         "//:tools/certs",
         "//cluster:loopback.py",
         "//docs:manual",
         "//node",
         "//node/net/http/testing:nodes.py",
         "//packaging:nginx.conf",
+    ],
+    imports = [
+        "cluster",
+        "node/net/http/testing",
     ],
 )
 

@@ -9,7 +9,4 @@ cc_library(
     deps = ["//node/net/http"],
 )
 
-exports_files([
-    "nodes.py",
-    "run.sh",
-])
+exports_files(["nodes.py"])

@@ -1,20 +1,20 @@
 # `node replica` with real processes (docs/growing.md).
 
-load("@rules_shell//shell:sh_test.bzl", "sh_test")
+load("//:tools/python_test.bzl", "python_test")
 
-[sh_test(
+[python_test(
     name = name,
-    size = "medium",
-    srcs = ["//node/net/http/testing:run.sh"],
-    args = ["$(location %s.py)" % name],
     data = [
-        name + ".py",
         "fleet.py",
         "//client_cli:without_harness",
         "//clients:files",
         "//cluster:loopback.py",
         "//node",
         "//node/net/http/testing:nodes.py",
+    ],
+    imports = [
+        "cluster",
+        "node/net/http/testing",
     ],
 ) for name in [
     "access_test",

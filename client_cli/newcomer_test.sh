@@ -1,2 +1,0 @@
-#!/usr/bin/env bash
-PYTHONPATH=cluster:client_cli/testing exec python3 -B client_cli/newcomer_test.py "$@"

@@ -1,2 +1,0 @@
-#!/usr/bin/env bash
-PYTHONPATH=cluster exec python3 -B client_cli/store_test.py "$@"

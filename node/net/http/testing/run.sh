@@ -1,3 +1,0 @@
-#!/usr/bin/env bash
-# Runs a test that imports nodes.py.
-PYTHONPATH=cluster:node/net/http/testing exec python3 -B "$@"
