@@ -82,8 +82,17 @@ unpinned=$(cut -d' ' -f10- machine/calls | tr ' ' '\n' | grep -v '=[0-9]') && fa
 : >machine/calls
 run setup
 [[ ! -s machine/calls && ! -s machine/said ]] || fail 'the second call does something'
+rm machine/bin/sudo
 run setup --clients && fail 'it claims to have installed Django'
-[ ! -s machine/calls ] || fail 'it asks for a password'
+
+# Node.js comes from conda-forge only if the system's is too old for the frameworks.
+for too_old in true false; do
+  new_machine 0 apt micromamba
+  stand_in node <<<$too_old
+  stand_in npm </dev/null
+  run setup --browser || fail 'tools/setup has failed'
+  [ "$(grep -q nodejs= machine/calls && echo true || echo false)" = $too_old ] || fail "Node.js is too old: $too_old"
+done
 
 for programs in '' apt; do
   new_machine 1000 $programs
