@@ -74,6 +74,15 @@ sh_test(
     ],
 )
 
+python_test(
+    name = "summary_test",
+    size = "small",
+    data = [
+        "//:tools/test",
+        "//:tools/toolchain.sh",
+    ],
+)
+
 sh_test(
     name = "tools_test",
     size = "small",
