@@ -10,6 +10,16 @@ import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 
+# Stands in for tools/package. Its harness prints the command of the node, and fails if that contains the file `broken`.
+PACKAGE = r"""#!/bin/sh
+mkdir -p dist; echo "$*" | tee -a dist/built
+case $* in *arm64*) name=tidemark-1.2.3-linux-aarch64 ;; *) name=tidemark-1.2.3-linux-x86_64 ;; esac
+mkdir -p $name/bin
+printf '#!/bin/sh\necho "$3"; ! echo "$3" | grep -qsf broken' >$name/bin/tidemark-harness
+chmod +x $name/bin/tidemark-harness
+tar -czf dist/$name.tar.gz --remove-files $name
+"""
+
 
 class InFolder(unittest.TestCase):
     def copy(self, *names):
@@ -45,15 +55,23 @@ class Checkout(InFolder):
 
 class Release(InFolder):
     def setUp(self):
-        self.copy(".ci/release", "tools/version", "tools/package")
+        self.copy(".ci/release", "tools/version", "tools/package", "tools/toolchain.sh", "tools/cross.sh")
         (self.dir / "tools/version").write_text("#!/bin/sh\necho 1.2.3")
-        (self.dir / "tools/package").write_text('#!/bin/sh\nmkdir -p dist; echo "$*" | tee -a dist/built')
+        (self.dir / "tools/package").write_text(PACKAGE)
         (self.dir / "CHANGELOG.md").write_text("## 1.2.30\nlater\n## 1.2.3\nnews\n## 1.2.2\nearlier\n")
 
     def test_it_builds_for_both_processors_and_prints_only_the_notes(self):
         self.assertEqual(self.call(".ci/release", "v1.2.3").stdout, "news\n")
         self.assertEqual((self.dir / "dist/built").read_text(), "dist\n--arch arm64 dist\n")
         self.assertIn("not empty", self.call(".ci/release", "v1.2.3", status=1).stderr)
+
+    def test_each_published_node_must_replay_the_transcripts(self):
+        for processor, emulator in ("x86_64", ""), ("aarch64", "qemu-aarch64 "):
+            (self.dir / "broken").write_text(processor)
+            done = self.call(".ci/release", "v1.2.3", status=1)
+            self.assertRegex(done.stderr, rf"--node={emulator}/\S*-{processor}/bin/tidemark-node\n.*for {processor} does not")
+            self.assertEqual(done.stdout, "")
+            shutil.rmtree(self.dir / "dist")
 
     def test_a_wrong_tag_or_missing_notes_build_nothing(self):
         self.assertIn("must be v1.2.3", self.call(".ci/release", "v1.2.4", status=1).stderr)
