@@ -90,7 +90,7 @@ python_test(
     visibility = ["//docs:__pkg__"],
 )
 
-# Checks what design.md says about namespaces. It reads the source tree too.
+# Checks that a namespace belongs to one top-level folder. It reads the source tree too.
 python_test(
     name = "namespaces_test",
     size = "small",
