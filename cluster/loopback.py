@@ -180,14 +180,14 @@ class Node:
     def __init__(self, stack: Stack, name: str, *, host: str = LOCALHOST, ports: Sequence[int] = (0, 0, 0),
                  http: bool = True, relayed: bool = False) -> None:
         self.name, self.host = name, host
-        self.http_port, self.client_port, peer_port = (stack.port(port, host) for port in ports)
-        self.http, self.client, self.peer = (f"{host}:{port}" for port in (self.http_port, self.client_port, peer_port))
+        self.http_port, self.client_port, self.peer_port = ports = [stack.port(port, host) for port in ports]
+        self.http, self.client, self.peer = (f"{host}:{port}" for port in ports)
         self._listen = ["--client-listen", self.client]
         self._listen_for_peers = ["--peer-listen", self.peer]
         if http:
             self._listen += ["--http-listen", self.http]
         if relayed:
-            self.relay = stack.enter_context(contextlib.closing(Relay(peer_port, host)))
+            self.relay = stack.enter_context(contextlib.closing(Relay(self.peer_port, host)))
             self.peer = f"{host}:{self.relay.port}"
         self._stack = stack
         self._opened_last = self.http_port if http else self.client_port

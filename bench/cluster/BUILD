@@ -13,6 +13,14 @@ exports_files(
     visibility = ["//bench/compare:__pkg__"],
 )
 
+filegroup(
+    name = "nodes",
+    srcs = [
+        "nodes.py",
+        "//cluster:loopback.py",
+    ],
+)
+
 cc_binary(
     name = "load",
     srcs = ["load.cc"],
@@ -42,8 +50,8 @@ sh_binary(
     name = "limits",
     srcs = ["limits.py"],
     data = [
-        "nodes.py",
         ":load",
+        ":nodes",
         "//:tools/certs",
         "//node",
     ],
@@ -61,9 +69,8 @@ sh_binary(
     srcs = ["promises.py"],
     data = [
         "lines.py",
-        "nodes.py",
         "slow_links.py",
-        "//cluster:loopback.py",
+        ":nodes",
         "//node",
     ],
 )
@@ -72,8 +79,8 @@ sh_binary(
     name = "watching",
     srcs = ["watching.py"],
     data = [
-        "nodes.py",
         ":load",
+        ":nodes",
         "//docs:manual",
         "//node/monitoring:testing",
     ],
@@ -83,8 +90,8 @@ sh_binary(
     name = "typical_work",
     srcs = ["typical_work.py"],
     data = [
-        "nodes.py",
         ":load",
+        ":nodes",
         "//bench/node:throughput",
         "//node",
     ],
@@ -100,10 +107,9 @@ sh_binary(
     name = "slow",
     srcs = ["slow.py"],
     data = [
-        "nodes.py",
         "slow_links.py",
+        ":nodes",
         ":slow_sync.so",
-        "//cluster:loopback.py",
         "//node",
     ],
     visibility = ["//harness/network/benchmark:__pkg__"],
@@ -131,8 +137,8 @@ sh_binary(
     name = "backup",
     srcs = ["backup.py"],
     data = [
-        "nodes.py",
         ":load",
+        ":nodes",
         "//client_cli:without_harness",
     ],
 )
@@ -142,8 +148,8 @@ sh_binary(
     srcs = ["scans.py"],
     data = [
         "backup.py",
-        "nodes.py",
         ":load",
+        ":nodes",
         "//node",
     ],
 )

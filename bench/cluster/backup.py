@@ -41,9 +41,9 @@ def back_up_until(stop: threading.Event, port: int, file: str, seconds: list[flo
 
 
 def measure(cluster: Cluster, port: int, rounds: int, seconds: int) -> None:
-    pid = cluster.processes[cluster.ports.index(port)].pid
+    pid = cluster.nodes[cluster.ports.index(port)].process.pid
     leader = [one for one in cluster.ports if one not in cluster.followers()]
-    file = f"{cluster.dir.name}/backup"
+    file = f"{cluster.stack.dir}/backup"
     ratios: list[float] = []
     took: list[float] = []
     growth = 0

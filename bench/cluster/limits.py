@@ -44,11 +44,11 @@ def report_memory(what, connections, aim, flags=(), context=None):
             return json.loads(connection.recv(65536))["body"]
 
     with Cluster(1, "--max-connections=20000", *flags, ask=ask if context else None) as cluster:
-        before = memory(cluster.processes[0])
+        before = memory(cluster.nodes[0].process)
         opened = open_connections(cluster.ports[0], connections, context)
         cluster.until("write_ok", type="write", key="first", value=1)
         time.sleep(2)  # the node may still give memory back
-        cost = (memory(cluster.processes[0]) - before) / len(opened)
+        cost = (memory(cluster.nodes[0].process) - before) / len(opened)
         print(f"an idle connection, {what}: {cost / 1024:.1f} KiB (the aim is {aim})", flush=True)
 
 

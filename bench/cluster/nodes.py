@@ -1,18 +1,13 @@
 """Clusters of `node serve` on the loopback interface."""
+import contextlib
 import json
 import pathlib
-import socket
 import subprocess
-import tempfile
+import sys
 import time
 
-
-def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+sys.path.insert(0, str(pathlib.Path(__file__).absolute().parents[2] / "cluster"))
+from loopback import Node, Stack, members
 
 
 class Cluster:
@@ -20,41 +15,31 @@ class Cluster:
 
     def __init__(self, size, *flags, ask=None, relay=None, env=None):
         """`relay` returns the port at which the others reach a node that listens for them at the given one."""
-        self.dir = tempfile.TemporaryDirectory(prefix="tidemark-")
-        ports = free_ports(2 * size)  # at once, or the system may name one twice
-        self.ports, peers = ports[:size], ports[size:]
-        cluster = ",".join(f"n{i + 1}=127.0.0.1:{relay(port) if relay else port}" for i, port in enumerate(peers))
-        self.log = open(f"{self.dir.name}/log", "w+", encoding="utf-8")
-        self.commands = [
-            ["node/node", "serve", "--id", f"n{i + 1}", "--cluster", cluster, "--bootstrap",
-             "--client-listen", f"127.0.0.1:{self.ports[i]}", "--peer-listen", f"127.0.0.1:{peers[i]}",
-             "--data-dir", f"{self.dir.name}/data", *flags]
-            for i in range(size)]
-        self.env = env
-        self.processes = [self.start(i) for i in range(size)]
-        self.ask = ask or self.ask_plainly
-        self.until("write_ok", type="write", key="first", value=1)
+        with contextlib.ExitStack() as on_failure:
+            self.stack = on_failure.enter_context(Stack())
+            self.nodes = [Node(self.stack, f"n{i + 1}", http=False) for i in range(size)]
+            for node in self.nodes if relay else []:
+                node.peer = f"{node.host}:{relay(node.peer_port)}"
+            self.ports = [node.client_port for node in self.nodes]
+            self.flags = ["--cluster", members(self.nodes), "--bootstrap", "--data-dir", self.stack.dir / "data", *flags]
+            self.env = env
+            self.ask = ask or (lambda port, body: self.nodes[self.ports.index(port)].ask(**body))
+            for number in range(size):
+                self.start(number)
+            self.until("write_ok", type="write", key="first", value=1)
+            on_failure.pop_all()
 
-    def start(self, number: int) -> subprocess.Popen:
-        return subprocess.Popen(self.commands[number], stderr=self.log, env=self.env)
+    def start(self, number):
+        self.nodes[number].start(*self.flags, env=self.env)
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        for process in self.processes:
-            process.terminate()
-        for process in self.processes:
-            process.wait()
-        self.log.close()
-        self.dir.cleanup()
-
-    @staticmethod
-    def ask_plainly(port, body):
-        with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
-            connection.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
-            with connection.makefile() as answers:
-                return json.loads(answers.readline())["body"]
+        with self.stack:
+            for node in self.nodes:  # one that is killed does not write the profile for tools/release
+                node.process.terminate()
+                node.process.wait()
 
     def until(self, kind, **body):
         """Asks the first node until the answer is of this kind, and returns that."""
@@ -67,7 +52,7 @@ class Cluster:
             except OSError as error:
                 answer = error
             time.sleep(0.1)
-        raise SystemExit(f"no {kind} but {answer}: {pathlib.Path(self.log.name).read_text(encoding='utf-8')}")
+        raise SystemExit(f"no {kind} but {answer}: {''.join(node.log() for node in self.nodes)}")
 
     def followers(self):
         status = [self.ask(port, {"type": "status"}) for port in self.ports]

@@ -156,11 +156,10 @@ def check_watch(seconds: float) -> bool:
         while time.monotonic() < end:
             time.sleep(2)
             leader = leader_of(cluster)
-            cluster.processes[leader].kill()
-            cluster.processes[leader].wait()
+            cluster.nodes[leader].kill()
             kills += 1
             time.sleep(1)
-            cluster.processes[leader] = cluster.start(leader)
+            cluster.start(leader)
 
     with Cluster(3) as cluster:
         traffic = Traffic(cluster)
@@ -223,7 +222,7 @@ def check_freshness(seconds: float) -> bool:
         at_once = sum(one["type"] == "ryw_read_ok" and one.get("waited_ms") == 0 for one in replies)
         fast = report(at_once >= 0.99 * len(replies),
                       f"{at_once / len(replies):.2%} of {len(replies):,} bounded reads at a far follower did not wait")
-        links.cut_off(follower, cluster.processes[follower].pid)
+        links.cut_off(follower, cluster.nodes[follower].process.pid)
         cut_at = time.monotonic()
         written = ask(cluster.ports[leader], type="write", key="first", value=2)
         time.sleep(max(0, cut_at + 1 - time.monotonic()))

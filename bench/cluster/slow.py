@@ -47,7 +47,7 @@ SETTINGS = {
 
 def slow_while_exists(flag: pathlib.Path) -> dict[str, str]:
     library = os.path.abspath("bench/cluster/slow_sync.so")
-    return {**os.environ, "LD_PRELOAD": library, "SLOW_SYNC_FLAG": str(flag)}
+    return {"LD_PRELOAD": library, "SLOW_SYNC_FLAG": str(flag)}
 
 
 def write(cluster: Cluster, port: int, value: str) -> str:
@@ -117,13 +117,13 @@ def failover_ms(cluster: Cluster) -> float:
     """Kills the leader, and starts it again once another node has acknowledged a write."""
     leader = complete_leader(cluster)
     killed_at = time.monotonic()
-    cluster.processes[leader].kill()
+    cluster.nodes[leader].process.kill()
     while write(cluster, cluster.ports[leader - 1], "after"):
         if time.monotonic() > killed_at + 60:
             raise SystemExit("no write is acknowledged a minute after the leader was killed")
     took = time.monotonic() - killed_at
-    cluster.processes[leader].wait()
-    cluster.processes[leader] = cluster.start(leader)
+    cluster.nodes[leader].process.wait()
+    cluster.start(leader)
     return took * 1000
 
 

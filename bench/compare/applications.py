@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 
 from measure import Contender, in_turn, median, ratio, short
 from report import Report, table
-from settings import ENVIRONMENT, TOP, Failed, Json, Settings, run, say
+from settings import TOP, Failed, Json, Settings, run, say
 from sizes import expect_keys
 from stores import HOST, DurableRedis, Redis, Store, Tidemark, TidemarkWithHttp
 
@@ -75,7 +75,7 @@ def import_and_restart(store: Store, command: list[object], file: pathlib.Path, 
                        take_snapshot: Callable[[], None]) -> Json:
     """After a fixed pause, the time of a restart would depend on whether a snapshot has just been completed."""
     def restart() -> float:
-        store.kill_all()
+        store.kill(0)
         killed = time.monotonic()
         store.start(0)
         store.until(serves, "a read after the restart")
@@ -83,8 +83,7 @@ def import_and_restart(store: Store, command: list[object], file: pathlib.Path, 
 
     began = time.monotonic()
     with open(file, "rb") as lines:
-        done = subprocess.run([str(word) for word in command], stdin=lines, env=ENVIRONMENT, capture_output=True,
-                              check=False)
+        done = subprocess.run([str(word) for word in command], stdin=lines, capture_output=True, check=False)
     imported = time.monotonic() - began
     if done.returncode:
         raise Failed(f"the import has ended with status {done.returncode}: {done.stderr[-500:]!r}")

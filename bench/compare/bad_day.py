@@ -19,7 +19,7 @@ from applications import PYTHON, READERS, has_library
 from documents import write
 from measure import short
 from report import Report, table
-from settings import ENVIRONMENT, Failed, Json, Settings, say
+from settings import Failed, Json, Settings, say
 from sites import ROUND_TRIP_MS, Sites
 from stores import HOST
 from wan import Wan
@@ -87,7 +87,7 @@ def users(sites: Sites, wan: Wan, reads: list[Read]) -> Iterator[None]:
                 words = [str(word) for word in (*program, f"users/{region}{number}/", USERS, VALUE_BYTES)]
                 with log.open("w") as output:
                     process = stack.enter_context(
-                        subprocess.Popen(words, env=ENVIRONMENT | variables, stdin=subprocess.PIPE, stdout=output))
+                        subprocess.Popen(words, env=os.environ | variables, stdin=subprocess.PIPE, stdout=output))
                 stack.callback(process.kill)
                 started.append((region, log, process))
         sites.until(lambda: all(log.stat().st_size or process.poll() for _, log, process in started), "the first reads")

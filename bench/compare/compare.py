@@ -10,6 +10,7 @@ docs/internals/benchmarks.md has the methods.
 import argparse
 import json
 import math
+import os
 import pathlib
 import shlex
 import signal
@@ -178,6 +179,9 @@ def measure(options: argparse.Namespace) -> bool:
 
 def main() -> int:
     options = arguments()
+    for name in list(os.environ):  # what would configure a server or a client, or send a request elsewhere
+        if name.startswith(("TIDEMARK_", "ETCD_", "REDISCLI_")) or name.lower().endswith("_proxy"):
+            del os.environ[name]
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:  # so that the servers are stopped on the way out
         signal.signal(number, lambda received, _: sys.exit(128 + received))
     try:

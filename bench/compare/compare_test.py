@@ -28,7 +28,7 @@ class CompareTest(unittest.TestCase):
                     link.symlink_to(program.absolute())
 
     def compare(self, *arguments, status=0, **variables):
-        environment = {name: value for name, value in os.environ.items() if name not in ("ETCD", "REDIS")}
+        environment = {name: value for name, value in os.environ.items() if name not in ("ETCD", "REDIS", "TEST_TMPDIR")}
         environment |= {"PATH": str(self.folder / "bin"), "TMPDIR": str(self.folder / "data"), **variables}
         done = subprocess.run([sys.executable, HERE / "compare.py", *SMALL, *arguments], env=environment,
                               capture_output=True, text=True, check=False)

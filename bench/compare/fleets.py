@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from capacity import upper_tier
 from settings import Failed, Settings
-from stores import HOST, Tidemark, reserve_port
+from stores import HOST, Tidemark
 
 VOTERS = 3
 CORES = sorted(os.sched_getaffinity(0))
@@ -58,7 +58,7 @@ class Fleet(Tidemark):
 
     def add_replica(self, upstream_port: int | Sequence[int], *flags: object) -> int:
         node = len(self.ports)
-        self.ports.append(reserve_port(self.stack))
+        self.ports.append(self.stack.port())
         upstreams = [upstream_port] if isinstance(upstream_port, int) else upstream_port
         self.replicas[node] = ["--from", ",".join(f"{HOST}:{port}" for port in upstreams), *flags]
         self.start(node)

@@ -11,9 +11,6 @@ from typing import Any
 Json = dict[str, Any]
 
 TOP = pathlib.Path(os.path.abspath(__file__)).parents[2]  # of the sources
-# Without what would configure a server or a client, or send a request elsewhere.
-ENVIRONMENT = {name: value for name, value in os.environ.items()
-               if not name.startswith(("TIDEMARK_", "ETCD_", "REDISCLI_")) and not name.lower().endswith("_proxy")}
 # Each has a flag of this name, and a variable in capitals. Without them, the first of these that exists is taken.
 # Bazel runs this in a folder that has its programs.
 PROGRAMS = {
@@ -36,8 +33,8 @@ def say(text: str) -> None:
 def run(*command: object, text: str = "", timeout: float = 1800) -> subprocess.CompletedProcess[str]:
     """Runs a program that must succeed, with `text` as its input."""
     words = [str(word) for word in command]
-    done = subprocess.run(words, env=ENVIRONMENT, input=text, capture_output=True, text=True, errors="replace",
-                          timeout=timeout, check=False)
+    done = subprocess.run(words, input=text, capture_output=True, text=True, errors="replace", timeout=timeout,
+                          check=False)
     if done.returncode:
         raise Failed(f"{os.path.basename(words[0])} has ended with status {done.returncode}: {done.stderr[-500:]!r}")
     return done

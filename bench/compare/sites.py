@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from fleets import Fleet
 from settings import TOP, Failed, Settings
-from stores import HOST, reserve_port
+from stores import HOST
 
 sys.path.append(str(TOP / "bench/cluster"))
 from slow_links import SlowLinks  # type: ignore[import]
@@ -24,7 +24,7 @@ class Sites(Fleet):
         return [*super().command(node), "--http-listen", f"{HOST}:{self.http_ports[node]}"]
 
     def add_replica(self, upstream_port: int | Sequence[int], *flags: object) -> int:
-        self.http_ports.append(reserve_port(self.stack))
+        self.http_ports.append(self.stack.port())
         return super().add_replica(upstream_port, *flags)
 
     def call(self, node: int, method: str, path: str, body: object = None,

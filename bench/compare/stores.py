@@ -8,28 +8,23 @@ import shutil
 import socket
 import ssl
 import subprocess
-import tempfile
+import sys
 import time
 from collections.abc import Callable
 from typing import ClassVar, NamedTuple, Self
 
-from settings import ENVIRONMENT, TOP, Failed, Json, Settings, run
+from settings import TOP, Failed, Json, Settings, run
 
-HOST = "127.0.0.1"
+sys.path.append(str(TOP / "cluster"))
+from loopback import LOCALHOST, EndedError, Stack
+
+HOST = LOCALHOST
 
 
 class Status(NamedTuple):
     leads: bool
     term: int
     applied: int
-
-
-def reserve_port(stack: contextlib.ExitStack) -> int:
-    """A port that stays bound, so that the system gives it to no other socket. A server can still listen there."""
-    holder = stack.enter_context(socket.socket())
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind((HOST, 0))
-    return holder.getsockname()[1]
 
 
 class Store:
@@ -51,14 +46,14 @@ class Store:
         self.term = 0
 
     def __enter__(self) -> Self:
-        with contextlib.ExitStack() as self.stack:
-            self.folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="compare-")))
-            self.stack.callback(self.kill_all)
+        with contextlib.ExitStack() as on_failure:
+            self.stack = on_failure.enter_context(Stack())
+            self.folder = self.stack.dir
             self.prepare()
             for node in [self.add_node() for _ in range(self.size)]:
                 self.start(node)
             self.settle()
-            self.stack = self.stack.pop_all()
+            on_failure.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -82,32 +77,27 @@ class Store:
 
     def add_node(self) -> int:
         for ports in self.ports, self.http_ports, self.peer_ports:
-            ports.append(reserve_port(self.stack))
+            ports.append(self.stack.port())
         self.relayed_ports.append(self.relay(self.peer_ports[-1]))
         return len(self.ports) - 1
 
     def start(self, node: int) -> None:
-        with open(self.folder / f"{node}.log", "ab") as log:
-            self.processes[node] = subprocess.Popen([str(word) for word in self.command(node)], env=ENVIRONMENT,
-                                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        try:
+            self.processes[node] = self.stack.start(self.command(node), self.ports[node])
+        except EndedError as error:
+            raise Failed(error) from error
 
     def kill(self, node: int) -> None:
         process = self.processes.pop(node)
         process.kill()
         process.wait()
 
-    def kill_all(self) -> None:
-        for process in self.processes.values():
-            process.kill()
-        for node in list(self.processes):
-            self.kill(node)
-
     def until(self, condition: Callable[[], bool], what: str, seconds: float = 120) -> None:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             for node, process in self.processes.items():
                 if process.poll() is not None:
-                    log = (self.folder / f"{node}.log").read_text(encoding="utf-8", errors="replace")
+                    log = self.stack.log_file(self.ports[node]).read_text(encoding="utf-8", errors="replace")
                     raise Failed(f"{self.protocol} n{node} has ended with status {process.returncode}: {log[-500:]!r}")
             with contextlib.suppress(OSError, ValueError, KeyError, http.client.HTTPException):
                 if condition():
