@@ -16,6 +16,7 @@ TIDEMARK = "#2f81f7"
 COLOURS = {"etcd": "#d9730d", "Redis": "#e5484d", "linearizable": "#1f9e77", "Tidemark": TIDEMARK, "token": TIDEMARK}
 PEERS = "etcd", "Redis"
 TOKEN, ETCD, SERIALIZABLE = "Tidemark, session token", "etcd, linearizable", "etcd, serializable"
+REPEATED = "etcd, repeated local read"
 LEADERS_COST, TOTAL_READS = "the leader's CPU for a write in µs", "reads each second of all replicas, computed"
 MIXED_READS = "with 5 % writes, computed"
 WIDTH, LEFT, TOP, LONGEST_BAR, ROW = 720, 200, 46, 370, 21
@@ -88,18 +89,23 @@ def bars(title: str, subtitle: str, groups: Mapping[str, Sequence[Bar]], unit: s
     return document(title, subtitle, *panel(groups, TOP, unit, lower_wins))
 
 
-def own_write(round_trip_ms: int, ours: float, etcd: float) -> str:
-    """The small chart of README."""
-    return bars(f"Read your own write in {short(ours)} ms, where etcd takes {short(etcd)} ms",
+def own_write(cases: Sequence[str], series: Series) -> str:
+    """The small chart of README: the correct reads of `distance`, in the cases with the longest round trip."""
+    round_trip_ms = cases[-1].split()[0]
+    groups = {"The writer is beside the " + ("leader, and tells the reader in no time" if "writer" in case else "reader"): [
+        Bar(name, series[name][i], colour_of(name)) for name in (TOKEN, REPEATED, ETCD) if name in series]
+        for i, case in enumerate(cases) if case.split()[0] == round_trip_ms}
+    ours, *theirs = next(iter(groups.values()))
+    return bars(f"Read your own write in {short(ours.value)} ms, or in {short(min(bar.value for bar in theirs))} ms with etcd",
                 f"The median time of a correct read, at a follower with a round trip of {round_trip_ms} ms to the leader.",
-                {"": [Bar(TOKEN, ours, colour_of(TOKEN)), Bar(ETCD, etcd, colour_of(ETCD))]}, " ms", lower_wins=True)
+                groups, " ms", lower_wins=True)
 
 
-def distance(round_trips_ms: Sequence[int], series: Series) -> str:
-    groups = {f"{round_trip} ms from the leader": [
-        Bar(name, values[i], colour_of(name), "may miss the write" * (name == SERIALIZABLE))
-        for name, values in series.items()] for i, round_trip in enumerate(round_trips_ms)}
-    return bars(f"Up to {max(round_trips_ms)} ms from the leader, a token read takes {short(max(series[TOKEN]))} ms or less",
+def distance(cases: Sequence[str], series: Series) -> str:
+    """Each case begins with its round trip in ms, and the last has the longest."""
+    groups = {case: [Bar(name, values[i], colour_of(name), "may miss the write" * (name == SERIALIZABLE))
+                     for name, values in series.items()] for i, case in enumerate(cases)}
+    return bars(f"Up to {cases[-1].split()[0]} ms from the leader, a token read takes {short(max(series[TOKEN]))} ms or less",
                 "The median time of a read at a follower, right after one's own write. Shorter is better.", groups,
                 " ms", lower_wins=True)
 
@@ -180,6 +186,6 @@ def ratios(rows: Sequence[tuple[str, str, float]]) -> str:
 
     others = list(dict.fromkeys(other for _, other, _ in rows))
     return bars("Tidemark is " + ", and ".join(map(finding, others[:2])),
-                "Operations each second, as a multiple of the other contender's. Three durable nodes on one machine.",
+                "Operations each second, relative to the other store. Three nodes on one machine, mostly 64 connections.",
                 {load: [Bar("Tidemark", ratio, TIDEMARK), Bar(other, 1, colour_of(other))]
                  for load, other, ratio in rows}, "×")

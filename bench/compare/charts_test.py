@@ -28,7 +28,6 @@ def numbers(cells):
 
 def charts_of_the_tables():
     head, *rows = table("distance")
-    round_trips = [int(number) for number in numbers(head[1:-1])]
     times = {name: numbers(cells) for name, *cells, _ in rows}
     replicas, sizes = table("replicas"), table("sizes")
     (_, *fleets), *of_fleets = table("read-replicas")
@@ -38,8 +37,8 @@ def charts_of_the_tables():
         return {fleet: numbers([cell])[0] for fleet, cell in zip(fleets, cells) if cell != "-"}
 
     return {
-        "own_write.svg": charts.own_write(round_trips[-1], times[charts.TOKEN][-1], times[charts.ETCD][-1]),
-        "distance.svg": charts.distance(round_trips, times),
+        "own_write.svg": charts.own_write(head[1:-1], times),
+        "distance.svg": charts.distance(head[1:-1], times),
         "replicas.svg": charts.read_replicas(*map(by_fleet, (charts.TOTAL_READS, charts.MIXED_READS, charts.LEADERS_COST))),
         "voters.svg": charts.voters(replicas[0][1:], {name: numbers(cells) for name, *cells in replicas[1:]}),
         "sizes.svg": charts.sizes(dict(zip(sizes[0][1:-1], numbers(sizes[1][1:-1])))),
@@ -66,8 +65,15 @@ class Charts(unittest.TestCase):
                          ("Reads are local again in time after 1 of 2 repairs", 2))
 
     def test_a_read_that_may_be_stale_does_not_win(self):
-        shown = texts(charts.distance([50], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))
+        shown = texts(charts.distance(["50 ms"], {charts.TOKEN: [2], charts.SERIALIZABLE: [1], charts.ETCD: [100]}))
         self.assertEqual(shown[-5::2], ["2 ms (fastest)", "1 ms (may miss the write)", "100 ms"])
+
+    def test_the_headline_names_the_fastest_correct_read_of_etcd(self):
+        shown = texts(charts.own_write(["0 ms from the leader", "50 ms from the leader", "50 ms, writer beside the leader"], {
+            charts.TOKEN: [9, 2, 3], charts.REPEATED: [9, 4, 25], charts.ETCD: [9, 100, 101], charts.SERIALIZABLE: [1, 1, 1]}))
+        self.assertEqual(shown[0], "Read your own write in 2 ms, or in 4 ms with etcd")
+        self.assertEqual(shown[-7::2], ["The writer is beside the leader, and tells the reader in no time",
+                                        "3 ms (fastest)", "25 ms", "101 ms"])
 
     def test_another_contender_can_win(self):
         shown = texts(charts.ratios([("reads", "Redis GET", 0.5)]))

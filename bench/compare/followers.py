@@ -4,7 +4,7 @@ import functools
 import sys
 
 import charts
-from charts import ETCD, SERIALIZABLE, TOKEN
+from charts import ETCD, REPEATED, SERIALIZABLE, TOKEN
 from measure import Contender, fill, in_turn, load, median, short
 from report import Report, table
 from settings import TOP, Json, Settings, say
@@ -13,12 +13,13 @@ from stores import Etcd, Store, Tidemark
 sys.path.append(str(TOP / "bench/cluster"))
 from slow_links import SlowLinks  # type: ignore[import]
 
-ROUND_TRIPS_MS = 0, 10, 50
+# The round trip in ms, and whether the writer is beside the leader.
+DISTANCES = (0, False), (10, False), (50, False), (50, True)
 VOTERS = 1, 3, 5, 7
 
 
-def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json:
-    """Each node is at a site of its own. The client is at a follower's, so its writes cross the distance too."""
+def at_distance(settings: Settings, round_trip_ms: int, beside_leader: bool, with_etcd: bool) -> Json:
+    """Each node is at a site of its own. The reader is at a follower's, and so is the writer unless `beside_leader`."""
     with contextlib.ExitStack() as stack:
         links = stack.enter_context(contextlib.closing(SlowLinks()))
         links.slow_down(round_trip_ms / 1000)
@@ -28,27 +29,32 @@ def at_distance(settings: Settings, round_trip_ms: int, with_etcd: bool) -> Json
             return links.relay(port) if round_trip_ms else port
 
         def session(store: Store, reading: str) -> Json:
+            leader = store.ports[store.order[0]]
             return load(store, work="session", reading=reading, connections=1, keys=100, warm_ms=0,
-                        ms=settings.seconds * (150 + 10 * round_trip_ms), write_port=relay(store.ports[store.order[0]]))
+                        ms=settings.seconds * (150 + 10 * round_trip_ms), write_port=leader if beside_leader else relay(leader))
 
         kinds: list[tuple[type[Store], dict[str, str]]] = [
             (Tidemark, {TOKEN: "token", "Tidemark, linearizable": "linearizable"})]
         if with_etcd:
-            kinds.append((Etcd, {ETCD: "linearizable", SERIALIZABLE: "local"}))
+            kinds.append((Etcd, {REPEATED: "repeated", ETCD: "linearizable", SERIALIZABLE: "local"}))
         contenders: dict[str, Contender] = {}
         for kind, readings in kinds:
             store = stack.enter_context(kind(settings, relay=relay))
             fill(store, 100)
             contenders |= {name: functools.partial(session, store, reading) for name, reading in readings.items()}
         rounds = in_turn(settings, contenders, "read_p50_ms")
-    return {"round_trip_ms": round_trip_ms, "rounds": rounds}
+    return {"round_trip_ms": round_trip_ms, "beside_leader": beside_leader, "rounds": rounds}
+
+
+def heading(round_trip_ms: int, beside_leader: bool) -> str:
+    return f"{round_trip_ms} ms" + (", writer beside the leader" if beside_leader else " from the leader")
 
 
 def measure_distance(settings: Settings) -> list[Json]:
     results, with_etcd = [], settings.has("etcd")
-    for round_trip_ms in ROUND_TRIPS_MS:
-        say(f"a round trip of {round_trip_ms} ms")
-        results.append(at_distance(settings, round_trip_ms, with_etcd))
+    for distance in DISTANCES:
+        say(heading(*distance))
+        results.append(at_distance(settings, *distance, with_etcd))
     return results
 
 
@@ -56,16 +62,15 @@ def report_distance(results: list[Json]) -> Report:
     def stale(rounds: list[Json]) -> str:
         return short(100 * sum(one["stale"] for one in rounds) / sum(one["checked"] for one in rounds))
 
-    groups = [f"{one['round_trip_ms']} ms from the leader" for one in results]
+    groups = [heading(one["round_trip_ms"], one.get("beside_leader", False)) for one in results]
     sides = {name: [dict(one["rounds"])[name] for one in results] for name, _ in results[0]["rounds"]}
     series = {name: [median(rounds, "read_p50_ms") for rounds in each] for name, each in sides.items()}
     text = table(["a read in ms", *groups, "% that miss the write"], [
         [name, *map(short, series[name]), ", ".join(map(stale, each))]
         for name, each in sides.items()])
-    round_trips = [one["round_trip_ms"] for one in results]
-    report = Report(text, {"distance.svg": charts.distance(round_trips, series)})
+    report = Report(text, {"distance.svg": charts.distance(groups, series)})
     if ETCD in series:
-        report.other_charts["own_write.svg"] = charts.own_write(round_trips[-1], series[TOKEN][-1], series[ETCD][-1])
+        report.other_charts["own_write.svg"] = charts.own_write(groups, series)
     return report
 
 

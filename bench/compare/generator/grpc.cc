@@ -42,6 +42,16 @@ std::string_view Field(std::string_view message, uint64_t field) {
   return {};
 }
 
+// That of the store when it answered. All fields of a reply's header are numbers.
+int64_t RevisionOf(std::string_view reply) {
+  for (std::string_view header = Field(reply, 1); !header.empty();) {
+    const uint64_t tag = TakeVarint(header);
+    const uint64_t number = TakeVarint(header);
+    if (tag >> 3 == 3) return static_cast<int64_t>(number);
+  }
+  return 0;
+}
+
 std::string BigEndian(size_t number) {
   return {static_cast<char>(number >> 24), static_cast<char>(number >> 16),
           static_cast<char>(number >> 8), static_cast<char>(number)};
@@ -65,7 +75,9 @@ std::pair<std::string_view, std::string> CallOf(const Request& request) {
   std::string message;
   if (request.verb == Verb::kRead) {
     PutField(message, 1, request.pairs[0].key);
-    if (request.reading == Reading::kLocal) message += "\x38\x01";  // serializable
+    if (request.reading == Reading::kLocal || request.reading == Reading::kRepeated) {
+      message += "\x38\x01";  // serializable
+    }
     return {"Range", std::move(message)};
   }
   if (request.pairs.size() == 1) return {"Put", PutRequest(request.pairs[0])};
@@ -194,6 +206,14 @@ class Grpc : public Dialect {
                          .value = Field(Field(message_, 2), 5),
                          .text = "an error of gRPC, or another value"};
     streams_.erase(found);
+    if (Request& request = *reply.request; reply.ok && request.reading == Reading::kRepeated) {
+      if (request.verb != Verb::kRead) {
+        request.index = RevisionOf(message_);
+      } else if (RevisionOf(message_) < request.index) {
+        Send(request);
+        return std::nullopt;
+      }
+    }
     return reply;
   }
 

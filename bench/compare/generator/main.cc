@@ -92,7 +92,8 @@ void Main(int argc, char** argv) {
       "Puts load on a store on this machine, and checks every reply",
       {{"--protocol", &protocol, "tidemark, tidemark-http, etcd, etcd-http or redis"},
        {"--work", &work, "write, read, session, fill, or thin or increment (only for tidemark)"},
-       {"--reading", &reading, "token, local (etcd's serializable) or linearizable"},
+       {"--reading", &reading,
+        "token, local (etcd's serializable), linearizable, or repeated (only for etcd)"},
        {"--write-port", &plan.write_port, "where writes go"},
        {"--read-port", &read_ports, "where reads go; the connections are spread over these"},
        {"--tls", &plan.tls, "1 for TLS"},
@@ -122,7 +123,8 @@ void Main(int argc, char** argv) {
                                   {"increment", Work::kIncrement}});
   plan.reading = Choose<Reading>(reading, {{"token", Reading::kToken},
                                            {"local", Reading::kLocal},
-                                           {"linearizable", Reading::kLinearizable}});
+                                           {"linearizable", Reading::kLinearizable},
+                                           {"repeated", Reading::kRepeated}});
   plan.read_ports = read_ports.empty() ? std::vector{plan.write_port} : Numbers(read_ports);
   if (std::min({plan.connections, plan.depth, plan.keys, plan.batch}) == 0 || plan.bytes < 16) {
     Fail("counts must be at least 1, and --bytes at least 16");
@@ -136,6 +138,7 @@ void Main(int argc, char** argv) {
   if (plan.batch > 1 && protocol != "tidemark" && protocol != "etcd") {
     Fail("--batch is only for tidemark and etcd");
   }
+  if (plan.reading == Reading::kRepeated && protocol != "etcd") Fail("repeated is only for etcd");
   if (plan.items > 0 && protocol == "tidemark-http") Fail("--items is not for tidemark-http");
   Measure(plan, warm_ms, ms, Numbers(pids));
 }
