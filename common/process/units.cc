@@ -63,8 +63,8 @@ std::optional<absl::Duration> LengthOf(std::string_view unit) {
       {absl::Hours(1), " h hr hour hours "},
       {absl::Hours(24), " d day days "},
       {absl::Hours(7 * 24), " w week weeks "}};
-  for (const auto& [length, names] : lengths) {
-    if (names.find(Concat(" ", unit, " ")) != std::string_view::npos) return length;
+  for (const auto& [length, spellings] : lengths) {
+    if (spellings.find(Concat(" ", unit, " ")) != std::string_view::npos) return length;
   }
   return std::nullopt;
 }
