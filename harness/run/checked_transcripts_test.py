@@ -34,6 +34,23 @@ def example(name):
 WRITE = {**ask("$L", "write", key="x", value="new"), "wait_ms": 60_000}
 BEHIND = [START, CHECK, ROLES, {"hold": "$A"}, WRITE, ask("$A", "ryw_read", key="x")]
 
+# After three writes, it sends n2 their values in one go. Every reply says how many of those have arrived.
+SENDS_BATCHES = """
+import json, os, sys
+values, arrived = [], 0
+for message in map(json.loads, sys.stdin):
+    body, out = message["body"], []
+    if body["type"] == "batch":
+        arrived += 1
+        continue
+    if body["type"] == "write":
+        values.append(body["value"] if sys.argv[1] == "plain" else "hidden")
+        if len(values) == 3:
+            out = [("n2", {"type": "batch", "value": values[i]}) for i in (1, 0, 1, 2)]
+    out.append((message["src"], {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"], "commit_index": 1, "arrived": arrived}))
+    os.write(1, "".join(json.dumps({"src": message["dest"], "dest": dest, "body": body}) + "\\n" for dest, body in out).encode())
+"""
+
 
 class Transcripts(unittest.TestCase):
     def setUp(self):
@@ -94,6 +111,15 @@ class Transcripts(unittest.TestCase):
                             {"roles": ["$M", "$F"], "among": ["$A", "$B"]},
                             ask("$F", "status", msg_id=2), expect("$F", leader="$M")])
 
+    def test_a_drop_begins_right_after_the_message_that_completes_the_writes(self):
+        node = self.file.with_name("node.py")
+        node.write_text(SENDS_BATCHES)
+        link = ["n1", "n2"]
+        for values, writes, arrived in ("plain", 1, 2), ("plain", 2, 3), ("hidden", 1, 4):
+            self.replay(0, [START, CHECK, {"hold": link}, {"burst": 3, "to": "n1"}, {"await": link}, {"release": link},
+                            {"drop": link, "after_writes": writes}, ask("n2", "write", key="x", value="new"),
+                            expect("n2", arrived=arrived)], "--clock=real", "--node", f"'{sys.executable}' '{node}' {values}")
+
     def test_a_paused_node_answers_when_it_is_resumed(self):
         paused = [START, {"pause": "n1"}, ask("n1", "echo", msg_id=1, echo=1), {"advance_ms": 100}]
         self.assertIn("not answered", self.replay(1, paused))
@@ -138,7 +164,8 @@ class Transcripts(unittest.TestCase):
         for line, words in [(ask("$L", "delete", key="x"), "knows only"), (ask("$L", "write", key="x", value=None), "null"),
                             (ask("$L", "write", key="x", value=1, ttl_ms=5), "ttl_ms"), (again, "msg_id 1 already"),
                             (CHECK, "once"), ({"roles": ["L"]}, "captures"), ({"hold": "n9"}, "not a node"),
-                            ({"if_served": "c9"}, "no request")]:
+                            ({"if_served": "c9"}, "no request"), ({"drop": ["$L", "$A"], "after_writes": 0}, "at least 1"),
+                            ({"drop": ["$L", "$A"], "after_writes": 2}, "burst")]:
             self.assertRegex(self.replay(2, [START, CHECK, ROLES, again, line]), f"t.jsonl:5: .*{words}")
         self.assertIn("needs", self.replay(2, [START, {"read_back": True}]))
 

@@ -25,6 +25,8 @@ BOUNDED = ('max(self.match_index[src], body["index"])', 'max(self.match_index[sr
 WINS = "                self.match_index = dict.fromkeys(self.peers, 0)\n"
 NO_OP = (WINS, WINS + '                self.log.append({"term": self.term, "request": {"type": "read", "key": None}})\n')
 FORGETS_VOTE = ('self.role, self.leader = "follower", src', 'self.role, self.leader, self.voted_for = "follower", src, None')
+COMMITS_OLD_TERMS = (' and self.log[index]["term"] == self.term', "")
+COUNTS_OLD_REPLIES = (*BOUNDED, 'self.role != "leader" or body["term"] != self.term', 'self.role != "leader"')
 
 # Each is a text of the example, and what replaces it.
 MISTAKES = {
@@ -44,9 +46,11 @@ MISTAKES = {
     "applies_before_the_commit": ('min(body["commit"], prev + len(entries))', "prev + len(entries)"),
     "matches_its_own_log_length": ('max(self.match_index[src], body["index"])', "len(self.log) - 1"),
     "acknowledges_its_log_length": (*BOUNDED, "success=True, index=prev + len(entries)", "success=True, index=len(self.log) - 1"),
-    "counts_acknowledgements_of_old_terms": (*BOUNDED, 'self.role != "leader" or body["term"] != self.term', 'self.role != "leader"'),
+    "counts_acknowledgements_of_old_terms": COUNTS_OLD_REPLIES,
+    "counts_old_replies_and_has_a_no_op": (*NO_OP, *COUNTS_OLD_REPLIES),
     "commits_without_a_majority": ("self.is_majority(copies)", "copies >= (len(self.peers) + 1) // 2"),
-    "commits_entries_of_old_terms": (' and self.log[index]["term"] == self.term', ""),
+    "commits_entries_of_old_terms": COMMITS_OLD_TERMS,
+    "commits_a_batch_before_its_no_op": (*NO_OP, *COMMITS_OLD_TERMS),
     "checks_the_term_of_its_last_entry": ('self.log[index]["term"] == self.term', 'self.log[-1]["term"] == self.term'),
     "answers_old_clients_when_it_leads_again": ('if request == entry["request"]:', 'if request and self.role == "leader":'),
     "answers_by_index_alone": ('if request == entry["request"]:', "if request:"),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/str_join.h"
@@ -40,12 +41,13 @@ workload::Request ModelWrite(const Script& script) {
 }  // namespace
 
 Checker::Checker(const Script& script, const PlayOptions& options, cluster::World* world,
-                 workload::Trace* trace, Conversation* conversation, std::function<void(Time)> step,
+                 Tracer* tracer, Conversation* conversation, std::function<void(Time)> step,
                  const bool* stopped)
     : script_(script),
       options_(options),
       world_(*world),
-      trace_(*trace),
+      tracer_(*tracer),
+      trace_(tracer->trace()),
       conversation_(*conversation),
       step_(std::move(step)),
       stopped_(stopped),
@@ -126,7 +128,42 @@ absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
 }
 
 void Checker::Burst(int64_t count, const std::string& node) {
-  for (int64_t i = 0; i < count; ++i) probes_.Write(node);
+  std::vector<std::string>& marks = bursts_[node];
+  marks.clear();
+  for (int64_t i = 0; i < count; ++i) {
+    marks.push_back(probes_.NextMark());
+    probes_.Write(node);
+  }
+}
+
+// A leader that searches backwards for the end of a follower's log sends the later writes first,
+// and the follower refuses them. So a write counts only after all those before it.
+void Checker::DropAfterWrites(const cluster::Drop& drop, int64_t count) {
+  const std::vector<std::string>& marks = bursts_[drop.from];
+  auto next = marks.begin();
+  bool shown = true;  // a message has shown a write of the burst lately
+  bool dropped = false;
+  const auto cut = [&] {
+    dropped = true;
+    conversation_.RecordDirective(Now(), cluster::FaultLine(drop));
+    world_.Inject(drop).IgnoreError();  // only faults of nodes can fail
+  };
+  tracer_.on_arrival = [&](const Tracer::Delivery& message) {
+    if (message.from != drop.from || message.to != drop.to) return;
+    const auto is_in_message = [&](const std::string& mark) {
+      return message.line.find(mark) != std::string::npos;
+    };
+    shown = shown || std::ranges::any_of(marks, is_in_message);
+    next = std::find_if_not(next, marks.end(), is_in_message);
+    if (next - marks.begin() >= count) cut();
+  };
+  const auto wait = [&] { trial_.Until([&] { return dropped; }, probes_.timeout()); };
+  const Time end = Now() + options_.election_wait;
+  while (!dropped && std::exchange(shown, false) && Now() < end) wait();
+  count = 0;  // any message will do now
+  wait();
+  tracer_.on_arrival = nullptr;
+  if (!dropped) cut();
 }
 
 void Checker::AwaitReply(const LastRequest& last) {

@@ -15,6 +15,7 @@
 #include "cluster/world.h"
 #include "harness/transcript/conversation.h"
 #include "harness/transcript/player.h"
+#include "harness/transcript/tracer.h"
 #include "harness/workload/probes.h"
 #include "harness/workload/trial.h"
 
@@ -25,9 +26,8 @@ namespace tidemark::transcript {
 class Checker final : private workload::Transport {
  public:
   // `step` lets time pass until something happens, at most until then. `stopped` ends all waiting.
-  Checker(const Script& script, const PlayOptions& options, cluster::World* world,
-          workload::Trace* trace, Conversation* conversation, std::function<void(Time)> step,
-          const bool* stopped);
+  Checker(const Script& script, const PlayOptions& options, cluster::World* world, Tracer* tracer,
+          Conversation* conversation, std::function<void(Time)> step, const bool* stopped);
   ~Checker() override;
 
   // To be called with all that nodes say. Returns true if it needs no expected line.
@@ -36,6 +36,9 @@ class Checker final : private workload::Transport {
 
   absl::Status Ask(const CheckedRequest& step, const std::string& node);
   void Burst(int64_t count, const std::string& node);
+  // Waits until the link has delivered the first `count` writes of its sender's last burst, and
+  // cuts it at that moment. If its messages stop showing that burst, cuts it after the next one.
+  void DropAfterWrites(const cluster::Drop& drop, int64_t count);
   // Waits for the replies to the script's requests, for each as long as it allows.
   void AwaitReplies();
   bool LastWasServed(const std::string& client) const;
@@ -69,6 +72,7 @@ class Checker final : private workload::Transport {
   const Script& script_;
   const PlayOptions& options_;
   cluster::World& world_;
+  Tracer& tracer_;
   workload::Trace& trace_;
   Conversation& conversation_;
   const std::function<void(Time)> step_;
@@ -81,6 +85,7 @@ class Checker final : private workload::Transport {
   std::set<std::pair<std::string, int64_t>> needs_no_line_;  // by client and msg_id
   std::map<std::string, LastRequest> last_;                  // by client
   std::set<std::string> leaders_;                            // so far
+  std::map<std::string, std::vector<std::string>> bursts_;   // the marks of each node's last one
 };
 
 }  // namespace tidemark::transcript

@@ -261,6 +261,11 @@ class Player {
     if (BeginDirective()) checker().Burst(burst.count, ValueOf(burst.node));
   }
 
+  void Do(const DropAfterWrites& step) {
+    if (!BeginDirective()) return;
+    checker().DropAfterWrites({ValueOf(step.drop.from), ValueOf(step.drop.to)}, step.writes);
+  }
+
   void Do(const Await& await) {
     if (BeginDirective()) Require(checker().AwaitMessage({ValueOf(await.from), ValueOf(await.to)}));
   }
@@ -289,7 +294,7 @@ class Player {
   Checker& checker() {
     if (checker_) return *checker_;
     return checker_.emplace(
-        script_, options_, world_.get(), &tracer_->trace(), &conversation_,
+        script_, options_, world_.get(), tracer_.get(), &conversation_,
         [this](Time until) { TakeStep(until); }, &stop_);
   }
 

@@ -11,6 +11,7 @@ void Tracer::Arrived(uint64_t number, const Delivery& delivery, Time now) {
   const bool dead = world_.Owns(delivery.to) && !world_.Running(delivery.to);
   AddToTrace(number, delivery, dead ? Time::Never() : now);
   if (recording_ != nullptr) recording_->Arrived(number, delivery, now);
+  if (on_arrival) on_arrival(delivery);
 }
 
 void Tracer::Lost(uint64_t number, const Delivery& delivery, Time now) {

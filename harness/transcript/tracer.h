@@ -3,6 +3,7 @@
 #define TIDEMARK_HARNESS_TRANSCRIPT_TRACER_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 
 #include "cluster/world.h"
@@ -16,11 +17,14 @@ class Tracer final : public cluster::Network::Observer {
   Tracer(const cluster::World& world, cluster::Network::Observer* recording)
       : world_(world), recording_(recording) {}
 
-  workload::Trace& trace() { return trace_; }
-
- private:
   using Delivery = cluster::Network::Delivery;
 
+  workload::Trace& trace() { return trace_; }
+
+  // May be null. A fault that it injects spares this message, and applies to the next one.
+  std::function<void(const Delivery&)> on_arrival;
+
+ private:
   void Sent(uint64_t number, Time now) override;
   void Arrived(uint64_t number, const Delivery& delivery, Time now) override;
   void Lost(uint64_t number, const Delivery& delivery, Time now) override;

@@ -33,6 +33,8 @@ struct Traffic {
 
 Probes::Probes(Trial* trial, Request model) : trial_(*trial), model_(std::move(model)) {}
 
+std::string Probes::NextMark() const { return Concat(kFirstProbeValue + count_ + 1); }
+
 const Call& Probes::Write(const std::string& node) {
   const int64_t value = kFirstProbeValue + ++count_;
   const Json key =
@@ -87,7 +89,7 @@ std::string Probes::FindLeader(const std::string& writer, const std::vector<std:
                                Time end) {
   cluster::World& world = trial_.transport().world();
   std::map<std::string, Traffic> traffic;
-  const std::string value = Concat(kFirstProbeValue + count_ + 1);
+  const std::string value = NextMark();
   world.network().set_tap([&](const cluster::Link& link, std::string_view line) {
     if (!world.Owns(link.first) || !world.Owns(link.second) || link.first == link.second) return;
     Traffic& sent = traffic[link.first];

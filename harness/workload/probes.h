@@ -24,6 +24,8 @@ class Probes {
 
   bool Owns(const std::string& client) const { return clients_.contains(client); }
 
+  // Returns the text by which the next write can be recognized in a message between nodes.
+  std::string NextMark() const;
   // Does not wait for the reply.
   const Call& Write(const std::string& node);
   // Writes until a node of the group acknowledges, and returns the one that leads. Returns an empty

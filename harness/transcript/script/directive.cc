@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "cluster/fault.h"
 #include "cluster/fields.h"
@@ -43,7 +44,11 @@ absl::StatusOr<Step> ParseRetry(Fields& fields) { return RetryMs{fields.Natural(
 absl::StatusOr<Step> ParseFaultStep(Fields& fields) {
   absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(DirectiveIn(fields.object()), fields);
   if (!fault.ok()) return fault.status();
-  return Step(*std::move(fault));
+  const auto* const drop = std::get_if<cluster::Drop>(&*fault);
+  if (drop == nullptr || !fields.Has("after_writes")) return Step(*std::move(fault));
+  const int64_t writes = fields.Natural("after_writes");
+  if (writes >= 1) return DropAfterWrites{*drop, writes};
+  return absl::InvalidArgumentError(R"("after_writes" must be at least 1)");
 }
 
 absl::StatusOr<Step> ParseInTurn(Fields& fields) { return InTurn{fields.Bool("in_turn")}; }

@@ -1,5 +1,6 @@
 #include "harness/transcript/script/script.h"
 
+#include <map>
 #include <optional>
 #include <span>
 #include <utility>
@@ -206,7 +207,16 @@ class Parser {
     if (step.request.msg_id) status.Update(CheckId(step.client, *step.request.msg_id));
     return status;
   }
-  absl::Status Check(const Burst& burst) { return NeedsCheck({burst.node}); }
+  absl::Status Check(const Burst& burst) {
+    last_bursts_[burst.node] = burst.count;
+    return NeedsCheck({burst.node});
+  }
+  absl::Status Check(const DropAfterWrites& step) {
+    const auto& [from, to] = step.drop;
+    if (step.writes <= last_bursts_[from]) return NeedsCheck({from, to});
+    return absl::InvalidArgumentError(Concat(R"("after_writes" needs a "burst" of at least )",
+                                             step.writes, " to ", from, " above it"));
+  }
   absl::Status Check(const ReadBack& read_back) { return NeedsCheck(read_back.nodes); }
   absl::Status Check(const IfServed& condition) {
     if (!script_.check || checked_clients_.contains(condition.client)) return NeedsCheck({});
@@ -309,6 +319,7 @@ class Parser {
   std::set<std::string> services_;
   bool has_requests_ = false;
   std::set<std::string> checked_clients_;
+  std::map<std::string, int64_t> last_bursts_;  // their sizes, by node
   std::set<std::pair<std::string, int64_t>> ids_;
   std::vector<std::pair<const ScriptLine*, std::string>> mentioned_;  // nodes and services
   Captures captures_;  // those of the lines so far; the values do not matter

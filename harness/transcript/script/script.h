@@ -115,6 +115,11 @@ struct Burst {
   int64_t count = 0;
   std::string node;
 };
+// A drop that begins when the link has delivered so many writes of its sender's last burst.
+struct DropAfterWrites {
+  cluster::Drop drop;
+  int64_t writes = 0;
+};
 // The lines below are carried out only if the client's last request has succeeded.
 struct IfServed {
   std::string client;
@@ -124,9 +129,10 @@ struct ReadBack {
   std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
 };
 
-using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show,
-                          CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles,
-                          Await, CheckReplies, CheckedRequest, Burst, IfServed, ReadBack>;
+using Step =
+    std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show, CloseStdin,
+                 Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles, Await, CheckReplies,
+                 CheckedRequest, Burst, DropAfterWrites, IfServed, ReadBack>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1
