@@ -157,7 +157,8 @@ Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
 
 absl::Status NoSuchScenario(const std::string& name) {
   return absl::NotFoundError(
-      Concat("there is no scenario \"", name, "\"; --list-scenarios shows their names"));
+      Concat("there is no scenario \"", name,
+             "\"; --list-scenarios shows their names, and --scenario adds a file"));
 }
 
 absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& options) {
