@@ -94,8 +94,8 @@ class DataDirOneLevelOff(Case):
         self.assert_serves("b/n1")
 
     def test_a_node_that_has_only_waited_has_no_data(self):
-        self.serve(self.node, [self.node], volume="a")
-        await_log(self.node, "accepts")
+        self.serve(self.node, [self.node], IMPATIENT, volume="a")
+        self.assert_no_cluster(self.node)
         self.node.kill()
         self.restore("a/n1")
         self.assert_refused("a", "a/n1")
@@ -116,7 +116,7 @@ class DataDirOneLevelOff(Case):
 
     def test_the_client_starts_no_cluster_inside_one_of_its_nodes(self):
         (self.dir / "n1/cluster.json").write_text('{"founders": 1, "joined": []}')
-        done = self.exits(1, CLIENT, "--node", NODE, "--data-dir", self.dir / "n1/n1", "-c", "read k")
+        done = self.exits(3, CLIENT, "--node", NODE, "--data-dir", self.dir / "n1/n1", "-c", "read k")
         self.assertIn(f"give --data-dir {self.dir}/n1\n", done.stderr)
 
 
