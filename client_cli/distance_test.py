@@ -1,6 +1,7 @@
 """The client's commands over a long link."""
 
 import contextlib
+import itertools
 import json
 import random
 import re
@@ -54,6 +55,11 @@ class DefaultTimeouts(unittest.TestCase):
         wait_for(lambda: re.search(wanted, self.client("health").stdout), "the state degraded")
 
 
+def body_of(line):
+    message = json.loads(line)
+    return message.get("body", message)  # a large value is sent without an envelope
+
+
 class Intercepted(Served):
     def intercept(self, kind, on_answer):
         """Puts a proxy before the node. `on_answer` gets each request of this type before the client gets its answer,
@@ -68,7 +74,7 @@ class Intercepted(Served):
                       far.makefile("rb") as answers):
                     in_background(self.pass_requests, far)
                     for line in answers:
-                        number = json.loads(line)["body"]["in_reply_to"]
+                        number = body_of(line)["in_reply_to"]
                         if number in self.open and on_answer(self.open[number]) is False:
                             break
                         self.open.pop(number, None)
@@ -79,7 +85,7 @@ class Intercepted(Served):
             def pass_requests(self, far):
                 with contextlib.suppress(OSError, ValueError):
                     for line in self.rfile:
-                        request = json.loads(line)["body"]
+                        request = body_of(line)
                         if request["type"] == kind:
                             asked.append((request, list(self.open.values())))
                             self.open[request["msg_id"]] = request
@@ -164,6 +170,71 @@ class Import(Intercepted):
         self.import_from_afar([(line, "x" * (200 if line == 10_000 else 1)) for line in range(1, 15_001)], status=1)
         found = re.search(r"line 10000: .* \(9999 keys\), and (?:none|(\d+) keys?) after it", self.errors)
         self.assertEqual(self.client("count"), f"{9999 + int(found[1] or 0)}\n")
+
+
+class ImportIfMissing(Intercepted):
+    def load(self, rows, status=0):
+        """Returns how many keys were written, and how many kept."""
+        file = self.stack.dir / "keys.jsonl"
+        file.write_text("".join(json.dumps(dict(zip(("key", "value", "ttl_ms"), row))) + "\n" for row in rows))
+        result = json.loads(self.client("--json", "import", "--if-missing", file, status=status))
+        return result["count"], result["kept"]
+
+    def state(self, key):
+        reply = self.nodes[0].ask(type="read", key=key, meta=True)
+        return reply["value"], reply["mod_index"], "ttl_ms" in reply
+
+    def test_keys_that_exist_keep_value_version_and_lifetime(self):
+        self.serve(1)
+        self.client("-c", "write 0 null; write 1500 new --ttl 1h; write 2499 new")
+        before = [self.state(key) for key in (0, 1500, 2499)]
+        self.intercept("txn", lambda _: True)
+        rows = [(key, "old", 3_600_000) if key > 2000 else (key, "old") for key in range(2500)]
+        self.assertEqual(self.load(rows), (2497, 3))
+        self.assertEqual([self.state(key) for key in (0, 1500, 2499)], before)
+        self.assertEqual([self.state(key)[::2] for key in (1, 2498)], [("old", False), ("old", True)])
+        self.assertLess(len({self.state(key)[1] for key in range(1, 100)}), 10, "the keys were not written in batches")
+        self.asked.clear()
+        self.assertEqual((self.load(rows), self.asked), ((0, 2500), []))
+
+    def test_the_first_line_of_a_key_wins(self):
+        self.serve(1)
+        self.assertEqual(self.load([("a", 1), ("b", 1), ("a", 2)]), (2, 1))
+        self.assertEqual(self.state("a")[0], 1)
+
+    def test_a_key_that_is_written_after_the_import_has_looked_for_it_is_kept(self):
+        self.serve(1)
+        self.intercept("batch_read", lambda request: self.nodes[0].ask(type="write", key=request["keys"][0], value="new"))
+        self.assertEqual(self.load([("a", 1), ("b", 1)]), (1, 1))
+        self.assertEqual([self.state(key)[0] for key in "ab"], ["new", 1])
+
+    def test_so_it_is_with_a_value_that_needs_several_requests(self):
+        self.serve(1, "--max-line-bytes=1000")
+        long = ["x" * 100] * 30
+        self.assertEqual(self.load([("a", long)]), (1, 0))
+        self.assertEqual(self.load([("a", "x" * 2000)]), (0, 1))
+        reads = itertools.count()  # the first is for the transaction, the second for the value alone
+        self.intercept("batch_read", lambda _: next(reads) == 0 or self.nodes[0].ask(type="write", key="b", value="new"))
+        self.assertEqual(self.load([("b", long)]), (0, 1))
+        self.assertEqual([self.state(key)[0] for key in "ab"], [long, "new"])
+
+    def test_existing_values_may_be_too_large_for_one_reply(self):
+        self.serve(1, "--max-answer-bytes=1000")
+        for key in range(3):
+            self.client("write", key, "x" * 900)
+        self.assertEqual(self.load([(key, 1) for key in range(5)]), (2, 3))
+
+    def test_a_lost_reply_does_not_change_the_counts(self):
+        self.serve(1)
+        self.client("write", "a", "new")
+        self.intercept("txn", lambda _: len(self.asked) > 1)
+        self.assertEqual(self.load([("a", 1), ("b", 1), ("c", 1)]), (2, 1))
+        self.assertGreater(len(self.asked), 1)
+
+    def test_a_failure_counts_both(self):
+        self.serve(1, "--max-value-bytes=100")
+        self.client("write", "a", "new")
+        self.assertEqual(self.load([("a", 1), ("b", 1), ("c", "x" * 200)], status=1), (1, 1))
 
 
 if __name__ == "__main__":

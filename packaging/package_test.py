@@ -4,7 +4,9 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tarfile
@@ -94,6 +96,7 @@ class Packages(unittest.TestCase):
         ("tidemark-node serve --id check --readmit a", ["ask", "auto"]),
         ("tidemark-node dump --k", ["--keys"]),
         ("tidemark --session get --json tr", ["transfer"]),
+        ("tidemark import --if", ["--if-missing"]),
         ("tidemark get x --ex", ["--explain"]),
         ("tidemark-harness replay --upd", ["--update"]),
     )
@@ -126,6 +129,17 @@ class Packages(unittest.TestCase):
             self.assertNotIn(name, self.call("systemd-analyze", "verify", unit))
             self.call("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
         self.assertNotIn("tidemark", self.call("systemd-analyze", "verify", unit.with_suffix(".timer")))
+
+    def test_a_reload_needs_no_program_but_the_shell(self):
+        for name in "tidemark.service", "tidemark-replica.service":
+            unit = (self.prefix / "lib/systemd/system" / name).read_text()
+            with subprocess.Popen(["env", "--default-signal=HUP", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as service:
+                os.write(service.stdin.fileno(), b"x")
+                service.stdout.read(1)  # it runs
+                words = shlex.split(re.search("^ExecReload=(.*)", unit, re.MULTILINE)[1].replace("${MAINPID}", str(service.pid)))
+                self.assertEqual(words[0], "/bin/sh")
+                subprocess.run(words, env={"PATH": "/nonexistent"}, check=True)
+                self.assertEqual(service.wait(60), -signal.SIGHUP)
 
     def test_the_archive_has_what_is_installed(self):
         (archive,) = self.dir.glob("dist/*.tar.gz")

@@ -86,6 +86,7 @@ struct Export {
 };
 struct Import {
   std::string file;  // empty: stdin
+  bool if_missing = false;
   bool operator==(const Import&) const = default;
 };
 

@@ -246,11 +246,12 @@ const std::vector<CommandHelp>& AllCommands() {
        "  FILE is replaced when the export is complete.\n"},
       {"import",
        {},
-       "import [FILE]",
+       "import [FILE] [--if-missing]",
        "Write the keys that export has put into a file",
        "  Without a file, a single command reads stdin. Keys that exist are overwritten, and\n"
        "  lifetimes count from now. At a bad line the import ends, and says how far it got.\n"
-       "  The objects may also be indented, or stand in a JSON array.\n"},
+       "  The objects may also be indented, or stand in a JSON array.\n"
+       "    --if-missing   keep the keys that exist, with their versions and lifetimes\n"},
       {"use", {}, "use NODE", "Send requests to this node from now on", ""},
       {"status",
        {},

@@ -132,7 +132,8 @@ absl::StatusOr<Command> ParseExport(Arguments& arguments) {
 }
 
 absl::StatusOr<Command> ParseImport(Arguments& arguments) {
-  return arguments.Finish(Import{TakeFile(&arguments)});
+  const bool if_missing = arguments.TakeFlag("--if-missing");
+  return arguments.Finish(Import{TakeFile(&arguments), if_missing});
 }
 
 }  // namespace tidemark::cli

@@ -1,6 +1,8 @@
 #include "client_cli/export/importer.h"
 
 #include <algorithm>
+#include <string_view>
+#include <unordered_set>
 #include <variant>
 
 #include "client/reply.h"
@@ -22,10 +24,16 @@ constexpr size_t kMaxPending = 512;
 constexpr size_t kMaxPendingBytes = size_t{2} << 20;
 
 constexpr size_t kMaxBatchKeys = 5'000;  // with their lifetimes, all that a txn may have
+constexpr size_t kMaxReadKeys = 1'000;   // all that a batch_read may have
 constexpr size_t kMinBatchBytes = 4'096;
 constexpr Duration kMaxCollecting = Duration::Millis(100);
 // If a transaction takes less, a second one would only make the node's other clients wait longer.
 constexpr Duration kLongLink = Duration::Millis(150);
+
+bool KeyExists(const client::WriteResult& written) {
+  const auto* const failure = std::get_if<client::Failure>(&written);
+  return failure != nullptr && failure->reason == "index_mismatch";
+}
 
 }  // namespace
 
@@ -39,8 +47,10 @@ void Importer::Take(const KeyText& object) {
     Finish();
     return Fail({last_, "bad_line", MessageOf(write.status())});
   }
+  if (if_missing_) write->if_index = 0;
   const size_t bytes = KeyBatch::BytesOf(*write);
-  if (collected_.size() == kMaxBatchKeys || collected_.bytes() + bytes > max_batch_bytes_) {
+  if (collected_.size() == (if_missing_ ? kMaxReadKeys : kMaxBatchKeys) ||
+      collected_.bytes() + bytes > max_batch_bytes_) {
     SendBatch();
   }
   // Large values gain more from being under way together than from sharing a transaction.
@@ -84,12 +94,73 @@ void Importer::SendBatch() {
   AwaitWrites();
   KeyBatch keys = std::exchange(collected_, {});
   if (failed()) return;
+  size_t repeats = 0;
+  if (if_missing_) {
+    std::optional<KeyBatch> missing = MissingOf(keys, &repeats);
+    if (!missing) {
+      AwaitBatches();
+      return WriteSingly(keys);
+    }
+    if (missing->empty()) return;
+    keys = *std::move(missing);
+  }
   client::Call call = keys.ToCall(session_);
   call.plan = Plan();
   // A cluster that is being upgraded would refuse it until the time is over.
   const bool is_trial = keys.has_lifetimes() && !has_set_lifetimes_;
   if (is_trial) call.plan.repeat = false;
-  sent_.push_back({caller_->Start(std::move(call)), std::move(keys), is_trial, sent_.size() + 1});
+  sent_.push_back(
+      {caller_->Start(std::move(call)), std::move(keys), is_trial, sent_.size() + 1, repeats});
+}
+
+// The import fails unless some node has answered. A refusal does no harm, for example because the
+// values are too large for one reply: the writes have their conditions anyway.
+client::BatchReadResult Importer::ReadKeys(std::vector<client::Json> keys, const Place& first) {
+  const client::BatchRead read{.keys = std::move(keys),
+                               .max_staleness = std::chrono::milliseconds(0)};
+  client::Call call = client::CallOf(read, session_);
+  call.plan = Plan();
+  const client::CallResult result = caller_->Run(std::move(call));
+  const client::AttemptsResult& attempts = result.attempts;
+  client::BatchReadResult found = client::ToBatchReadResult(result, words_);
+  if (const auto* const ok = std::get_if<client::BatchReadOk>(&found)) {
+    const auto exists = [](const client::Item& item) { return item.value.has_value(); };
+    Keep(attempts.reply->endpoint, std::ranges::count_if(ok->items, exists));
+  } else if (attempts.decided || ReasonOf(attempts) == "too_old") {
+    LearnFrom(attempts);
+  } else {
+    FailWrite(first, attempts);
+  }
+  return found;
+}
+
+// Returns nullopt if the keys could not be read.
+std::optional<KeyBatch> Importer::MissingOf(const KeyBatch& keys, size_t* repeats) {
+  std::vector<client::Json> names;
+  names.reserve(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    names.push_back(client::Json::FromText(std::string(keys.key(i))));
+  }
+  const client::BatchReadResult found = ReadKeys(std::move(names), keys.place(0));
+  const auto* const ok = std::get_if<client::BatchReadOk>(&found);
+  if (ok == nullptr || ok->items.size() != keys.size()) return std::nullopt;
+  KeyBatch missing;
+  // Conditions see the state before their transaction, so they would let a second write through.
+  std::unordered_set<std::string_view> taken;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (ok->items[i].value) continue;
+    if (taken.insert(keys.key(i)).second) {
+      missing.Add(keys.place(i), keys.write(i));
+    } else {
+      ++*repeats;
+    }
+  }
+  return missing;
+}
+
+void Importer::WriteSingly(const KeyBatch& keys) {
+  for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.place(i), keys.write(i));
+  AwaitWrites();  // whether later keys count as imported after a failure depends on these
 }
 
 void Importer::AwaitBatches() {
@@ -116,9 +187,9 @@ void Importer::AwaitOldestBatch() {
     Fail({keys.place(0), failure_.reason, failure_.text});  // nothing more is sent after Stop
   } else {
     LearnFrom(attempts);
-    for (size_t i = 0; i < keys.size(); ++i) StartWrite(keys.place(i), keys.write(i));
-    AwaitWrites();  // whether later keys count as imported after a failure depends on these
+    WriteSingly(keys);
   }
+  if (!failed()) kept_ += oldest.repeats;
 }
 
 // So that later transactions are not refused for the same reason.
@@ -149,7 +220,7 @@ void Importer::StartWrite(const Place& place, client::Write write) {
   pending_bytes_ += bytes;
   pending_.push_back({caller_->Start(std::move(call)), place, std::move(write), bytes});
   // The first write shows whether the cluster takes any, and which node does.
-  if (imported() == 0) AwaitOldest();
+  if (!has_begun_) AwaitOldest();
 }
 
 void Importer::AwaitWrites() {
@@ -159,7 +230,7 @@ void Importer::AwaitWrites() {
 client::AttemptsPlan Importer::Plan() const {
   client::AttemptsPlan plan = caller_->PlanFor(endpoints_, timeout_);
   plan.then_all = true;
-  plan.repeat = imported() > 0;  // an election does not end an import that has begun
+  plan.repeat = has_begun_;  // an election does not end an import that has begun
   return plan;
 }
 
@@ -173,13 +244,20 @@ void Importer::AwaitOldest() {
   if (std::holds_alternative<client::WriteOk>(written)) {
     return Succeed(oldest.place, result.attempts.reply->endpoint);
   }
+  if (KeyExists(written)) return Keep(result.attempts.reply->endpoint);
   if (!failed() && NeedsLargeWrite(result.attempts)) return WriteAlone(oldest.write, oldest.place);
   if (std::holds_alternative<client::Unsettled>(written)) ++unknown_;
   FailWrite(oldest.place, result.attempts);
 }
 
 void Importer::WriteAlone(const client::Write& write, const Place& place) {
+  if (if_missing_) {  // a key that exists is kept even if its new value fits into no request
+    const uint64_t kept_before = kept_;
+    ReadKeys({write.key}, place);
+    if (failed() || kept_ > kept_before) return;
+  }
   const LargeWriteResult result = WriteLarge(write, Plan(), caller_, session_);
+  if (result.exists) return Keep(result.attempts.reply->endpoint);
   if (result.ok) return Succeed(place, result.attempts.reply->endpoint);
   if (result.too_large)
     return Fail({place, "bad_line", "the value is longer than any request can be"});
@@ -191,6 +269,16 @@ void Importer::WriteAlone(const client::Write& write, const Place& place) {
 
 void Importer::Succeed(const Place& place, size_t endpoint, size_t count) {
   (failed() && failure_.place.number < place.number ? after_ : before_) += count;
+  Prefer(endpoint);
+}
+
+void Importer::Keep(size_t endpoint, size_t count) {
+  kept_ += count;
+  Prefer(endpoint);
+}
+
+void Importer::Prefer(size_t endpoint) {
+  has_begun_ = true;
   std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
               endpoints_.end());
 }
@@ -218,6 +306,7 @@ std::string Importer::Describe() const {
   const auto [number, line, item] = failure_.place;
   std::string text =
       Concat("line ", line, item == 0 ? "" : Concat(", item ", item), ": ", failure_.text);
+  if (kept_ > 0) ConcatTo(&text, "; kept ", SoManyKeys(kept_), " that existed");
   if (imported() + unknown_ == 0) return text + "; nothing was imported";
   ConcatTo(&text, "; all ", item == 0 ? "lines" : "items", " before it are imported (",
            SoManyKeys(before_), ")");

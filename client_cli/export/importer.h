@@ -3,12 +3,16 @@
 // Keys go in transactions, and the next one is collected meanwhile. Over a long link, several are
 // under way together. A key that is too large for that has a write of its own, and so has each key
 // of a transaction that was refused: the failure is then that of one line.
+//
+// With --if-missing, every write has the condition that its key is missing. One key that exists
+// would fail a whole transaction, so a read first takes such keys out of it.
 #ifndef TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 #define TIDEMARK_CLIENT_CLI_EXPORT_IMPORTER_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -28,12 +32,13 @@ class Importer {
  public:
   // `timeout`: how long one write may take. All pointers must outlive this object.
   Importer(Caller* caller, client::SessionState* session, const client::EndpointWords* words,
-           std::vector<size_t> endpoints, Duration timeout)
+           std::vector<size_t> endpoints, Duration timeout, bool if_missing)
       : caller_(caller),
         session_(session),
         words_(*words),
         endpoints_(std::move(endpoints)),
         timeout_(timeout),
+        if_missing_(if_missing),
         window_(kMaxSentBatches, timeout) {}
 
   // Does nothing if the import has failed.
@@ -47,6 +52,7 @@ class Importer {
 
   bool failed() const { return failure_.place.number != 0; }
   uint64_t imported() const { return before_ + after_; }
+  uint64_t kept() const { return kept_; }  // objects that were left out because their key exists
   ExitStatus status() const;
   // These require that it has failed, and is finished.
   size_t failed_line() const { return failure_.place.line; }
@@ -63,6 +69,7 @@ class Importer {
     KeyBatch keys;
     bool is_trial = false;  // it has lifetimes, and no such transaction has succeeded before
     size_t in_flight = 0;   // see Window
+    size_t repeats = 0;     // objects that were left out because `keys` has their key
   };
   struct Pending {
     uint64_t call = 0;
@@ -78,6 +85,9 @@ class Importer {
 
   client::AttemptsPlan Plan() const;
   void SendBatch();
+  client::BatchReadResult ReadKeys(std::vector<client::Json> keys, const Place& first);
+  std::optional<KeyBatch> MissingOf(const KeyBatch& keys, size_t* repeats);
+  void WriteSingly(const KeyBatch& keys);
   void AwaitBatches();
   void AwaitOldestBatch();
   void LearnFrom(const client::AttemptsResult& refusal);
@@ -86,6 +96,8 @@ class Importer {
   void AwaitOldest();
   void WriteAlone(const client::Write& write, const Place& place);
   void Succeed(const Place& place, size_t endpoint, size_t count = 1);
+  void Keep(size_t endpoint, size_t count = 1);
+  void Prefer(size_t endpoint);
   void FailWrite(const Place& place, const client::AttemptsResult& attempts,
                  const std::string& remark = "");
   void Fail(Failure failure);
@@ -95,7 +107,9 @@ class Importer {
   const client::EndpointWords& words_;
   std::vector<size_t> endpoints_;
   const Duration timeout_;
+  const bool if_missing_;
   Window window_;
+  bool has_begun_ = false;  // some endpoint has answered
   // Half of what a cluster with the default limits takes. 0: transactions do not work.
   size_t max_batch_bytes_ = size_t{1} << 19;
   bool has_set_lifetimes_ = false;  // in a transaction
@@ -110,6 +124,7 @@ class Importer {
   uint64_t before_ = 0;   // writes of earlier objects
   uint64_t after_ = 0;    // writes of later objects, which were under way by then
   uint64_t unknown_ = 0;  // writes that may have taken effect
+  uint64_t kept_ = 0;
   bool unreachable_ = false;
 };
 

@@ -14,13 +14,17 @@ size_t KeyBatch::BytesOf(const client::Write& write) {
   constexpr size_t kMaxTtlDigits = 12;
   const size_t key = write.key.text().size();
   return AnswerBytesOf(key, write.value.text().size()) +
-         (write.ttl ? AnswerBytesOf(key, kMaxTtlDigits) : 0);
+         (write.ttl ? AnswerBytesOf(key, kMaxTtlDigits) : 0) +
+         (write.if_index ? AnswerBytesOf(key, 1) : 0);
 }
 
 void KeyBatch::Add(const KeyPlace& place, const client::Write& write) {
   const std::string& key = write.key.text();
   const std::string& value = write.value.text();
-  operations_ += empty() ? R"(["w",)" : R"(,["w",)";
+  if (!empty()) operations_ += ',';
+  if_missing_ = write.if_index.has_value();
+  if (if_missing_) ConcatTo(&operations_, R"(["if_index",)", key, ",0],");
+  operations_ += R"(["w",)";
   const int64_t ttl_ms = write.ttl ? write.ttl->count() : 0;
   keys_.push_back({place, operations_.size(), key.size(), value.size(), ttl_ms});
   ConcatTo(&operations_, key, ",", value, "]");
@@ -34,6 +38,7 @@ client::Write KeyBatch::write(size_t i) const {
   client::Write write{
       client::Json::FromText(operations_.substr(one.at, one.key_bytes)),
       client::Json::FromText(operations_.substr(one.at + one.key_bytes + 1, one.value_bytes))};
+  if (if_missing_) write.if_index = 0;
   if (one.ttl_ms > 0) write.ttl = std::chrono::milliseconds(one.ttl_ms);
   return write;
 }
@@ -48,7 +53,7 @@ bool KeyBatch::SharesAKeyWith(const KeyBatch& other) const {
 client::Call KeyBatch::ToCall(client::SessionState* session) const {
   client::Call call = client::CallOf(client::Txn{}, session);
   call.body.insert(call.body.find("[]") + 1, operations_);
-  if (has_lifetimes_) call.level = client::kBatchLevel;
+  if (has_lifetimes_ || if_missing_) call.level = client::kBatchLevel;
   call.ignores_operations = true;
   return call;
 }

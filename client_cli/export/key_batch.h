@@ -26,6 +26,7 @@ class KeyBatch {
   // At most what `write` adds to the request or to its answer.
   static size_t BytesOf(const client::Write& write);
 
+  // REQUIRES: either all writes have an if_index of 0, or none has an if_index.
   void Add(const KeyPlace& place, const client::Write& write);
 
   bool empty() const { return keys_.empty(); }
@@ -34,6 +35,7 @@ class KeyBatch {
   bool has_lifetimes() const { return has_lifetimes_; }
   const KeyPlace& place(size_t i) const { return keys_[i].place; }
   client::Write write(size_t i) const;
+  std::string_view key(size_t i) const { return TextOf(keys_[i]); }
   bool SharesAKeyWith(const KeyBatch& other) const;
 
   // The call only lacks its plan.
@@ -56,6 +58,7 @@ class KeyBatch {
   std::vector<Key> keys_;
   size_t bytes_ = 0;
   bool has_lifetimes_ = false;
+  bool if_missing_ = false;
 };
 
 }  // namespace tidemark::cli

@@ -9,6 +9,7 @@
 
 #include "client/reply.h"
 #include "client/request_text.h"
+#include "client/token.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
@@ -46,9 +47,15 @@ class LargeWrite {
     if (!has_sent_) return {.too_large = true};
     if (written && ReadInSession()) return {.ok = true, .attempts = attempts_};
     if (written) return {false, true, attempts_, " (the key is written)"};
-    if (index_ == 0) return {false, attempts_.uncertain, attempts_};
-    return {false, true, attempts_,
-            Concat(" (only ", done_, " of the list's ", items_.size(), " items are written)")};
+    const protocol::Error* const refusal = RefusalIn(attempts_);
+    const bool was_changed =
+        refusal != nullptr && refusal->reason == protocol::Reason::kIndexMismatch;
+    if (index_ == 0)
+      return {.uncertain = attempts_.uncertain, .attempts = attempts_, .exists = was_changed};
+    return {
+        false, true, attempts_,
+        Concat(" (only ", done_, " of the list's ", items_.size(), " items are written",
+               write_.if_index && !was_changed ? ": delete the key before you try again)" : ")")};
   }
 
  private:
@@ -65,6 +72,7 @@ class LargeWrite {
     const size_t bytes = body.size();
     has_sent_ = true;
     client::Call call{.body = std::move(body), .compact = true};
+    if (write_.if_index) call.level = client::CallOf(client::Write{"", {}, 0}, session_).level;
     call.plan = caller_->PlanFor({endpoint_}, plan_.attempt_timeout);
     call.plan.is_write = true;
     attempts_ = caller_->Run(std::move(call)).attempts;
@@ -79,7 +87,8 @@ class LargeWrite {
 
   std::string WriteOf(const std::string& value) const {
     return Concat(R"({"type":"write","key":)", write_.key.text(), R"(,"value":)", value,
-                  write_.ttl ? Concat(R"(,"ttl_ms":)", write_.ttl->count()) : "", "}");
+                  write_.ttl ? Concat(R"(,"ttl_ms":)", write_.ttl->count()) : "",
+                  write_.if_index ? R"(,"if_index":0)" : "", "}");
   }
 
   // An append would remove a lifetime. For the same reason, a list with one has never grown.
@@ -107,6 +116,7 @@ class LargeWrite {
       if ((!long_answer && !Exceeds(attempts_, Limit::kLine)) || !guarded) return false;
       if (long_answer) max_appends = std::max<size_t>(count / 2, 1);
       guarded = count > 1;  // a single item may leave no room for the condition
+      if (!guarded && write_.if_index) return false;  // another client's write must never lose
     }
     return true;
   }
@@ -123,7 +133,8 @@ class LargeWrite {
         ConcatTo(&list, comma, items_[count]);
       }
       // The old value stays if the list cannot be completed.
-      const size_t append = TxnOf(AppendOf("")).size();
+      const std::string condition = write_.if_index ? ConditionOf(client::kMaxIndex) : "";
+      const size_t append = TxnOf(condition + AppendOf("")).size();
       for (size_t i = count; i < items_.size(); ++i) {
         if (append + items_[i].size() > max_bytes_) return false;
       }
@@ -137,8 +148,7 @@ class LargeWrite {
 
   // The condition keeps the rest from being appended to what another client has written meanwhile.
   std::string Appends(bool guarded, size_t max_count, size_t* count) const {
-    std::string ops =
-        guarded ? Concat(R"(["if_index",)", write_.key.text(), ",", index_, "],") : "";
+    std::string ops = guarded ? ConditionOf(index_) : "";
     ops += AppendOf(items_[done_]);
     const size_t around = TxnOf(",").size();
     for (*count = 1; guarded && *count < max_count && done_ + *count < items_.size(); ++*count) {
@@ -149,6 +159,9 @@ class LargeWrite {
     return TxnOf(ops);
   }
 
+  std::string ConditionOf(uint64_t index) const {
+    return Concat(R"(["if_index",)", write_.key.text(), ",", index, "],");
+  }
   std::string AppendOf(const std::string& item) const {
     return Concat(R"(["append",)", write_.key.text(), ",", item, "]");
   }

@@ -22,12 +22,13 @@ struct LargeWriteResult {
   client::AttemptsResult attempts = {};  // of the last request
   std::string remark = {};               // after a failure: what the key has now; may be empty
   bool too_large = false;                // for any cluster, so nothing was sent
+  bool exists = false;                   // the write's condition has kept the key as it was
 };
 
 // Whether the node has refused a request for its length or depth, without an effect.
 bool NeedsLargeWrite(const client::AttemptsResult& attempts);
 
-// Each request may take `plan.attempt_timeout`.
+// Each request may take `plan.attempt_timeout`. REQUIRES: an if_index is 0.
 LargeWriteResult WriteLarge(const client::Write& write, const client::AttemptsPlan& plan,
                             Caller* caller, client::SessionState* session);
 

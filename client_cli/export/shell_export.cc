@@ -96,22 +96,29 @@ void Shell::Do(const Import& command) {
   const absl::Cleanup closes = [fd, from_stdin] {
     if (!from_stdin) close(fd);
   };
-  Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.timeout);
+  Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.timeout,
+                    command.if_missing);
   ImportFrom(fd, &importer);
   has_changed_ |= importer.imported() > 0;
   options_.on_answer();
   out_.RaiseExitStatus(importer.status());
-  const json::Json::Member count = {"count", json::Json::Number(importer.imported())};
+  std::vector<json::Json::Member> members = {{"count", json::Json::Number(importer.imported())}};
+  if (command.if_missing) members.emplace_back("kept", json::Json::Number(importer.kept()));
   if (importer.failed()) {
-    const uint64_t line = importer.failed_line();
+    members.emplace(members.begin(), "file_line",
+                    json::Json::Number(uint64_t{importer.failed_line()}));
     return out_.ReportError(importer.reason(), Concat(name, ", ", importer.Describe()),
-                            {{"file_line", json::Json::Number(line)}, count});
+                            std::move(members));
   }
-  const std::string text = Concat("imported ", SoManyKeys(importer.imported()));
+  std::string text = Concat("imported ", SoManyKeys(importer.imported()));
+  if (command.if_missing)
+    ConcatTo(&text, ", and kept ", SoManyKeys(importer.kept()), " that existed");
   const std::optional<client::Seen> seen = session_->seen();
   const std::string token = seen ? client::ToText(*seen) : "";
   if (out_.format() != OutputFormat::kBare) {
-    return out_.Print(text, {TypeMember("import_ok"), count, TextMember("token", token)});
+    members.insert(members.begin(), TypeMember("import_ok"));
+    members.push_back(TextMember("token", token));
+    return out_.Print(text, std::move(members));
   }
   out_.PrintNote(text);
   out_.PrintLine(token);
@@ -141,7 +148,7 @@ void Shell::ImportFrom(int fd, Importer* importer) {
     if (got > 0) {
       stream.Take({bytes.data(), static_cast<size_t>(got)}, take);
       done += static_cast<uint64_t>(got);
-      bar.Show(done, SoManyKeys(importer->imported()), caller_->Now());
+      bar.Show(done, SoManyKeys(importer->imported() + importer->kept()), caller_->Now());
     } else if (errno != EINTR && errno != EAGAIN) {
       const std::string why = Concat("cannot read it: ", std::strerror(errno));
       importer->Finish();
