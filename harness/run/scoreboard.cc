@@ -29,7 +29,9 @@ std::string_view WordsFor(Score score) {
 }
 
 std::string RuleLine(const Scenario& scenario) {
-  return scenario.rule.empty() ? "" : Concat("    It tests this rule: ", scenario.rule, "\n");
+  return scenario.rule.empty()
+             ? ""
+             : Concat("    Hint (other mistakes can fail it too): ", scenario.rule, "\n");
 }
 
 }  // namespace
