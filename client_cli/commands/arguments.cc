@@ -84,12 +84,12 @@ std::optional<uint64_t> Arguments::TakeNumberOption(std::string_view name, std::
                                                     uint64_t max, std::optional<BaseUnit> unit) {
   const std::optional<Word> word = TakeOption(name, "a number");
   if (!word) return std::nullopt;
-  return ToNumber(word->text, what, max, unit);
+  return ToNumber(unit ? ToText(*word) : word->text, what, max, unit);
 }
 
 std::optional<std::chrono::milliseconds> Arguments::TakeTimeOption(std::string_view name) {
   const std::optional<Word> word = TakeOption(name, "a time");
-  return word ? ToTime(word->text, name) : std::nullopt;
+  return word ? ToTime(ToText(*word), name) : std::nullopt;
 }
 
 std::optional<client::Json> Arguments::TakeKeyOption(std::string_view name) {
