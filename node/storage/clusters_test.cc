@@ -213,7 +213,8 @@ TEST_F(Clusters, OfALevelThatThisProgramDoesNotKnowAreLeftAlone) {
   storage_ = {};
   const absl::Status refused = node_.Open().status();
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-  EXPECT_NE(refused.message().find("cannot be used: its cluster has reached level 4"),
+  EXPECT_NE(refused.message().find("cannot be used: its cluster has reached level " +
+                                   std::to_string(raft::kNewestLevel.Next().value())),
             std::string::npos)
       << refused;
 }
