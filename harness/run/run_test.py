@@ -375,7 +375,7 @@ class Scenarios(Case):
         said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
                             "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
         self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
-        self.assertRegex(said, r"missed_writes +failed.*\n.*this rule: .*section 5\.3")
+        self.assertRegex(said, r"missed_writes +failed.*\n.*Hint .*: .*section 5\.3")
         self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
