@@ -87,7 +87,8 @@ std::optional<absl::Duration> Times(std::string number, absl::Duration length) {
   const absl::Duration base = std::min(length, absl::Hours(1));  // it knows no days
   absl::Duration span;
   if (!absl::ParseDuration(number + absl::FormatDuration(base).substr(1), &span)) {
-    return std::nullopt;
+    const bool overflows = !number.empty() && number.find('.') == std::string::npos;
+    return overflows ? std::optional(absl::InfiniteDuration()) : std::nullopt;
   }
   return span * (length / base);
 }
