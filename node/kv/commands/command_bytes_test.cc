@@ -109,10 +109,10 @@ TEST(CommandBytes, AreRefusedWithFieldAndOffset) {
   for (const auto& [bytes, error] : std::vector<std::pair<std::string, std::string>>{
            {"", "kind at byte 0: it takes 1 bytes, 0 are left"},
            {"\1", "flags at byte 1: it takes 1 bytes, 0 are left"},
-           {Concat("\xb\0"s, kId),
+           {Concat("\xc\0"s, kId),
             "kind at byte 1: expected 1 (write) or 2 (cas) or 3 (delete) or 4 (txn) or "
             "5 (open_writer) or 6 (open_client) or 7 (fate) or 8 (change_member) or 9 (tick) or "
-            "10 (set_limit), got 11"},
+            "10 (set_limit) or 11 (limit_kept_reads), got 12"},
            {Concat("\3\4"s, kId, "\1\0\0\0001"s), "flags at byte 2: expected 0 to 3, got 4"},
            {Concat("\6\0"s, kNoId, kBits),
             "writer at byte 34: zero is the writer where a node opens one, and nowhere else"},
