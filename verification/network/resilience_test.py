@@ -64,7 +64,7 @@ class Resilience(unittest.TestCase):
             self.assertEqual(decided(nodes[1], type="write", key=key, value="v" * 500_000)["type"], "write_ok")
         for node in nodes:
             self.assertEqual(decided(node, **sent[-1])["txn"][1][2], 50)
-            wait_for(lambda node=node: node.ask(**sent[0]).get("reason") == "outcome_forgotten", "forgotten values")
+            wait_for(lambda node=node: "no longer known" in node.ask(**sent[0]).get("text", ""), "dropped values")
         self.assertEqual(decided(nodes[1], type="read", key="count")["value"], 50)
 
     def test_closed_connections_make_room_for_new_watchers(self):
