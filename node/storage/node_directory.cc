@@ -149,6 +149,19 @@ absl::StatusOr<bool> HoldsData(FileSystem* file_system, const std::string& dir) 
   return has_entries.ok() || MayHideData(has_entries.status()) ? has_entries : true;
 }
 
+// Returns where, apart from `data_dir` itself, the directory of `node` is after a mistake of one
+// level. Operators type the id for that level, also if the directory has an escaped name.
+std::vector<std::string> PlacesOneLevelOff(std::string data_dir, const NodeId& node) {
+  while (data_dir.size() > 1 && data_dir.ends_with('/')) data_dir.pop_back();
+  const std::filesystem::path dir = data_dir;
+  const std::string name = DirectoryName(node);
+  std::vector<std::string> places = {dir / name / name};
+  if (node == name || node == "." || node == ".." || node.find('/') != node.npos) return places;
+  places.push_back(dir / node / name);
+  if (dir.filename() == node) places.push_back(dir.parent_path() / name);
+  return places;
+}
+
 // Says how the node with the directory `name` gets to use the data in `node_dir`.
 std::string AdviceOnUsing(const std::string& node_dir, const std::string& name) {
   std::filesystem::path path = node_dir;
@@ -278,8 +291,9 @@ absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std
   const std::string own = Concat(data_dir, data_dir.ends_with('/') ? "" : "/", name);
   std::string other = data_dir;
   absl::StatusOr<bool> found = HoldsData(file_system, other);
-  if (found.ok() && !*found) {
-    other = Concat(own, "/", name);
+  for (const std::string& place : PlacesOneLevelOff(data_dir, node)) {
+    if (!found.ok() || *found) break;
+    other = place;
     found = HoldsData(file_system, other);
     // As after a restore by another user.
     if (found.ok() && !*found && file_system->Lookup(other).value_or(false)) {

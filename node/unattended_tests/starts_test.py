@@ -85,6 +85,13 @@ class DataDirOneLevelOff(Case):
             self.assert_refused(volume, "n1")
         self.assert_serves("n1")
 
+    def test_an_id_whose_directory_has_an_escaped_name_is_found_too(self):
+        for given, right in ("a", "a/db.example"), ("b/db.example", "b"):
+            self.exits(0, NODE, "restore", self.dir / "backup", "--id=db.example", f"--data-dir={self.dir / right}")
+            done = self.exits(3, NODE, "serve", "--id=db.example", f"--data-dir={self.dir / given}", "--bootstrap",
+                              f"--cluster=db.example={self.node.peer}", f"--client-listen={self.node.client}")
+            self.assertIn(f"give --data-dir {self.dir / right}. ", done.stderr)
+
     def test_so_is_a_restored_backup(self):
         self.restore("a")
         self.assert_refused("a/n1", "a")
