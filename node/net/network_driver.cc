@@ -25,6 +25,8 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
+// What a remembered client takes beside its outcomes, with its node in a map.
+constexpr uint64_t kBytesOfClient = sizeof(kv::Writer) + 48;
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
 
 std::string BootstrapAdvice(const NetworkOptions& options) {
@@ -256,7 +258,7 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
                            .max_data_bytes = state.max_data_bytes(),
                            .is_current = !raft.leader().empty() && server.applied() &&
                                          raft.log().TermAt(server.applied()) == raft.term(),
-                           .outcome_bytes = clients.bytes(),
+                           .outcome_bytes = clients.bytes() + clients.size() * kBytesOfClient,
                            .kept_read_bytes = clients.read_bytes(),
                            .max_kept_read_bytes = state.max_kept_read_bytes()};
   if (allows(protocol::LimitKeptReads{})) usage.kept_read_floor = KeptReadFloor(state.limits());
