@@ -57,8 +57,8 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(outcome_bytes, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
-  room_ = capacity_ - std::min(capacity_, usage.data_bytes);
   const uint64_t margin = capacity_ / 32;
+  room_ = capacity_ - std::min(capacity_, usage.data_bytes + margin);
   return grows && usage.data_bytes >= capacity_ - margin &&
          (limit_ == 0 || limit_ > capacity_ + margin);
 }

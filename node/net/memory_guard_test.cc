@@ -90,12 +90,12 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
 }
 
 TEST_F(GuardedMemory, LimitsKeptReadsOnlyWhenTheyTakeHalfOfTheRoom) {
-  reads_ = 3'300;
+  reads_ = 2'900;
   EXPECT_EQ(LimitForReads(0), std::nullopt);
-  EXPECT_EQ(LimitForReads(2'200, /*is_current=*/false), std::nullopt);
-  EXPECT_EQ(LimitForReads(2'200), 1'200u);
+  EXPECT_EQ(LimitForReads(2'007, /*is_current=*/false), std::nullopt);
+  EXPECT_EQ(LimitForReads(2'007), 1'200u) << "the floor, and a quarter of the 4,000 that are left";
   reads_ = max_reads_ = 1'200;
-  EXPECT_EQ(LimitForReads(2'200), std::nullopt);
+  EXPECT_EQ(LimitForReads(2'007), std::nullopt);
 }
 
 TEST_F(GuardedMemory, ShrinksKeptReadsToTheirFloorInAFewStepsBeforeItLimitsData) {
@@ -124,7 +124,7 @@ TEST_F(GuardedMemory, RemovesTheLimitOfKeptReadsWhenThereIsRoomAgain) {
 TEST_F(GuardedMemory, LeavesRoomForAllKeptReadsIfTheLevelAllowsThemNoLimit) {
   floor_.reset();
   reads_ = 5'000;
-  EXPECT_EQ(LimitForReads(0), std::nullopt);
+  EXPECT_EQ(LimitForReads(1'000), std::nullopt);
   EXPECT_EQ(guard_.capacity(), 1'400u);
 }
 
