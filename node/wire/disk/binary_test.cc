@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/byte_fields.h"
 #include "common/base/concat.h"
 #include "common/base/random.h"
 #include "common/json/excerpt.h"
@@ -97,11 +98,15 @@ TEST(Record, ComesBackAsItWasWritten) {
   }
 }
 
-TEST(Record, IsRefusedWhenCutAnywhereOrLongerByAByte) {
+// Optional fields at the end of a command leave a valid record when they are cut off. The log's
+// framing detects that.
+TEST(Record, IsRefusedWhenCutElsewhereThanBeforeAnOptionalFieldOrLongerByAByte) {
+  const std::string mark(sizeof kPresenceMark, '\xff');
   Random random(2);
   for (int i = 0; i < 100; ++i) {
     std::string bytes = Encoded(RandomRecord(&random));
     for (size_t size = 0; size < bytes.size(); ++size) {
+      if (std::string_view(bytes).substr(size).starts_with(mark)) continue;
       EXPECT_NE(BinaryErrorOf(std::string_view(bytes).substr(0, size)), "taken") << size;
     }
     EXPECT_NE(BinaryErrorOf(bytes + '\0'), "taken");
