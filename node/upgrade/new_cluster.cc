@@ -26,7 +26,8 @@ NewCluster::NewCluster(const std::vector<NodeId>& names, const Limits& limits, K
   raft::Configuration& configuration = snapshot_.configuration;
   configuration.cluster = ClusterId(random->NextIdentity32());
   configuration.limits = limits;
-  configuration.level = raft::kNewestLevel;
+  // The highest level of a cluster on stdin. `serve` raises it by itself.
+  configuration.level = raft::Level(3);
   std::vector<WantedMember> members;
   for (const NodeId& name : names) {
     configuration.members.emplace_back(Member{name, Incarnation(random->NextIdentity())});
