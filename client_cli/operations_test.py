@@ -85,7 +85,7 @@ class Import(Served):
                     for line in self.rfile:
                         requests.append(line)
                         upstream.sendall(line)
-                        self.wfile.write(replies.readline().replace(b'"knows_level": 3', b'"knows_level": 2'))
+                        self.wfile.write(replies.readline().replace(b'"knows_level": 4', b'"knows_level": 2'))
 
         server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler))
         threading.Thread(target=server.serve_forever, args=[0.01]).start()

@@ -229,7 +229,7 @@ TEST_F(FreshnessQuestions, NameTheChainSoThatACycleProvesNothing) {
   Answer(1, {.level = 3, .leader = "n2", .chain = {"above"}});
   protocol::FreshnessOk own{At(10), Ms(0)};
   freshness_.DescribeSource(&own);
-  EXPECT_TRUE(own.level == 4 && own.leader == "n2");
+  EXPECT_TRUE(own.level == 3 && own.leader == "n2");
   EXPECT_EQ(own.chain, (std::vector<std::string>{"0000000000000005", "above"}));
   Await();
   EXPECT_EQ(Answer(2, own), Finding::kCycle);
