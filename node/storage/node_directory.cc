@@ -113,8 +113,7 @@ absl::StatusOr<bool> IsFileWith(FileSystem* file_system, const std::string& path
   const absl::StatusOr<std::unique_ptr<File>> file =
       file_system->Open(path, FileSystem::Mode::kRead);
   std::string bytes(magic.size(), '\0');
-  const absl::Status read =
-      file.ok() ? (*file)->ReadAt(0, bytes.size(), bytes.data()) : file.status();
+  absl::Status read = file.ok() ? (*file)->ReadAt(0, bytes.size(), bytes.data()) : file.status();
   if (MayHideData(read)) return read;
   return read.ok() ? bytes == magic : absl::IsPermissionDenied(read);
 }
