@@ -224,9 +224,12 @@ TEST(VirtualWorld, AtTheEndOfItsInputANodeExits) {
 TEST(VirtualWorld, ANodeThatHangsIsAnError) {
   WorldOptions options = ThreeNodes();
   options.timeout = Duration::Millis(50);
-  Cluster cluster = Cluster::Virtual(options);
-  absl::Status status = cluster->Send("n1", Request("n1", R"({"type": "hang"})"));
+  // It hangs from its start, because a busy machine may delay any answer beyond so short a timeout.
+  options.command = {"sh", "-c", "while read line; do :; done"};
+  VirtualWorld world(options);
+  absl::Status status = world.StartAndInit({"n1"});
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;
+  EXPECT_NE(std::string(status.message()).find("said nothing"), std::string::npos) << status;
 }
 
 TEST(VirtualWorld, AProgramWithoutAVirtualClockIsAnError) {

@@ -10,7 +10,6 @@
 //                             starts, is kept in the data directory
 //   say {line}                prints the line as it is
 //   exit {status}             exits without an answer
-//   hang                      never prints anything again
 //
 // Messages have their keys in the usual order and are numbered like a node's replies. A line that
 // is no message is reported on stderr. Without --clock=virtual, timers run by the steady clock.
@@ -175,7 +174,6 @@ class FakeNode {
         {"rumour", &FakeNode::Rumour},   {"heard", &FakeNode::Heard},
         {"flood", &FakeNode::Flood},     {"start", &FakeNode::Start},
         {"say", &FakeNode::Say},         {"exit", &FakeNode::Exit},
-        {"hang", &FakeNode::Hang},
     };
     std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(line);
     auto handler = envelope ? handlers.find(envelope->type()) : handlers.end();
@@ -291,10 +289,6 @@ class FakeNode {
   void Exit(const Message& request) {
     Flush();
     std::exit(static_cast<int>(request.Integer("status").value_or(0)));
-  }
-
-  void Hang(const Message& /*request*/) {
-    while (true) pause();
   }
 
   const Flags flags_;
