@@ -73,8 +73,9 @@ std::optional<uint64_t> MemoryGuard::Limit(const Usage& usage, uint64_t unapplie
   return limit;
 }
 
-// Short reads take up to twice what they count, so they get half of the room. The limit is lower
-// still, and is removed only when it could be twice as high, so that it seldom changes.
+// Small values take up to twice the memory that is counted for them, so kept reads may fill only
+// half of the room. The limit is set below that, and is removed only when it could be twice as
+// high, so that it seldom changes.
 std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const {
   if (!usage.is_current || !usage.kept_read_floor) return std::nullopt;
   const uint64_t floor = *usage.kept_read_floor;
