@@ -31,6 +31,12 @@ std::string NameOf(const CLI::Option& option) {
   return option.get_lnames().empty() ? "" : option.get_lnames().front();
 }
 
+// Whether a file that names the option's default has the same effect as one that leaves it out.
+// Any value of --follower-wait-ms replaces the usual wait with a fixed timer.
+bool DefaultCanBeSaved(const CLI::Option& option) {
+  return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms";
+}
+
 std::string VariableOf(const std::string& name) {
   std::string variable = "TIDEMARK_";
   for (const char c : name) {
@@ -219,7 +225,7 @@ std::string Settings::Text() const {
   std::string text;
   for (const CLI::Option* option : std::as_const(*app_).get_options()) {
     if (!option->get_configurable() || option == app_->get_config_ptr()) continue;
-    const bool unset = option->count() == 0 && option->get_default_str().empty();
+    const bool unset = option->count() == 0 && !DefaultCanBeSaved(*option);
     ConcatTo(&text, unset ? "# " : "", NameOf(*option), " = ", ValueOf(*option), "  # ",
              OneLine(SourceOf(*option)), "\n");
   }

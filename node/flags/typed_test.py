@@ -161,6 +161,17 @@ class PrintConfig(InAFolder):
         for path in put("file", ""), "file/db":
             self.assert_refused(run(*SERVE, "--print-config", "--data-dir", path), "is not a directory")
 
+    def test_a_saved_copy_leaves_the_wait_at_a_follower_unset(self):
+        # Setting the flag, even to its default, replaces the usual wait with a fixed timer.
+        for command in "serve", "replica":
+            saved = put("saved.toml", run(NODE, command, "--print-config")[1])
+            self.assertIn('\n# follower-wait-ms = "100"  # default\n', run(NODE, command, "--config", saved, "--print-config")[1])
+            self.assertIn('\nfollower-wait-ms = "100"', run(NODE, command, "--follower-wait-ms=100", "--print-config")[1])
+
+    def test_it_shows_the_bound_that_a_lazy_replica_has(self):
+        for flags, bound in ([], 1000), (["--lazy"], 3600000), (["--lazy", "--http-max-staleness-ms=2s"], 2000):
+            self.assertIn(f'\nhttp-max-staleness-ms = "{bound}"', run(NODE, "replica", *flags, "--print-config")[1])
+
     def test_it_needs_neither_the_ports_nor_the_data(self):
         with serving("--data-dir=db") as (client, _):
             for flags in ["--dev"], ["--id=n1", "--cluster=n1=127.0.0.1", "--data-dir=db"]:

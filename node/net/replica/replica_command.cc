@@ -29,6 +29,9 @@
 namespace tidemark::net {
 namespace {
 
+// The default bound of a lazy replica, because a test must not depend on the clock.
+constexpr int64_t kLazyMaxStalenessMs = 3'600'000;
+
 struct ReplicaFlags {
   std::vector<std::string> from;
   std::string prefix;
@@ -227,13 +230,14 @@ int RunReplica(std::vector<std::string> arguments) {
   flags::Settings settings(&app, &flags.log);
   if (const std::optional<int> status = ParseFlags(&app, &settings, std::move(arguments)))
     return *status;
+  CLI::Option* const max_staleness = app.get_option("--http-max-staleness-ms");
+  if (flags.limits.lazy) max_staleness->default_str(Concat(kLazyMaxStalenessMs));
   if (settings.prints()) return PrintReplicaConfig(flags, settings);
   ReplicaOptions options;
   if (const Problem problem = ToOptions(flags, &options); !problem.empty())
     return FailToStart(problem);
-  // A test must not depend on the clock.
-  if (options.replica.lazy && !settings.SourceOf("--http-max-staleness-ms")) {
-    options.http.max_staleness = Duration::Millis(3'600'000);
+  if (flags.limits.lazy && max_staleness->count() == 0) {
+    options.http.max_staleness = Duration::Millis(kLazyMaxStalenessMs);
   }
   std::signal(SIGPIPE, SIG_IGN);
   Signals signals;
