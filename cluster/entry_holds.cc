@@ -28,11 +28,13 @@ constexpr size_t kMaxWholeMessages = 1'000;
 void EntryHolds::Begin(const std::string& node, bool until_read) {
   Held& held = held_[node];
   held.until_read = until_read;
-  held.asked = false;
+  held.asked = held.read_is_open = false;
+  answers_at_.erase(node);
   held.ends = Time::Never();
 }
 
 void EntryHolds::EndAll() {
+  answers_at_.clear();
   for (auto& [node, held] : std::exchange(held_, {})) Release(&held, Time{0}, Time{0});
 }
 
@@ -47,11 +49,15 @@ void EntryHolds::Asked(const std::string& node, std::string_view line, Time now)
   if (held == held_.end() || !held->second.until_read) return;
   const std::optional<Envelope> request = ParseEnvelope(line);
   if (!request || (request->type() != "ryw_read" && request->type() != "read")) return;
-  held->second.asked = true;
+  held->second.asked = held->second.read_is_open = true;
   if (!held->second.whole.empty()) NoteReaction(node, now);  // such a node may wait silently
 }
 
-void EntryHolds::Answered(const std::string& node, Time now) { NoteReaction(node, now); }
+void EntryHolds::Answered(const std::string& node, Time now) {
+  answers_at_.erase(node);
+  if (const auto held = held_.find(node); held != held_.end()) held->second.read_is_open = false;
+  NoteReaction(node, now);
+}
 
 // The time counts from when the node is seen to work on the read. If it counted from the request, a
 // node on a busy machine could get the read and the entries at once, and would not wait.
@@ -62,12 +68,17 @@ void EntryHolds::NoteReaction(const std::string& node, Time now) {
 }
 
 bool EntryHolds::Admit(Message* message, Time now) {
-  if (held_.empty()) return true;
+  if (!Affects(message->from) && !Affects(message->to)) return true;
   const std::optional<Envelope> envelope = ParseEnvelope(message->line);
   if (!envelope) return true;
   const std::string_view type = envelope->type();
   if (type == "catch_up" || type == "forward_read" || type == "read_index_request") {
     NoteReaction(message->from, now);
+  }
+  if (const auto due = answers_at_.find(message->to);
+      type == "read_served" && due != answers_at_.end() && now < due->second) {
+    later_.emplace(due->second, *message);
+    return false;
   }
   const auto found = held_.find(message->to);
   if (found == held_.end()) return true;
@@ -107,6 +118,7 @@ std::optional<EntryHolds::Message> EntryHolds::TakeDue(Time now) {
       continue;
     }
     Release(&held, now, now + kAfterRead);
+    if (held.read_is_open) answers_at_[at->first] = now + kAfterRead;
     at = held_.erase(at);
   }
   if (later_.empty() || later_.begin()->first > now) return std::nullopt;

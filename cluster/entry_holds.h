@@ -34,6 +34,8 @@ class EntryHolds {
   // All that was kept is due at once.
   void EndAll();
   bool Has(const std::string& node) const { return held_.contains(node); }
+  // Whether Admit may keep or change a message from or to this node.
+  bool Affects(const std::string& node) const { return Has(node) || answers_at_.contains(node); }
 
   // A client has sent this node a line, which may be a read.
   void Asked(const std::string& node, std::string_view line, Time now);
@@ -52,6 +54,7 @@ class EntryHolds {
   struct Held {
     bool until_read = false;
     bool asked = false;
+    bool read_is_open = false;
     Time ends = Time::Never();
     // By the index before their first entry, so that a repeated message needs no more memory.
     std::map<int64_t, Message> entries;
@@ -63,6 +66,9 @@ class EntryHolds {
   void NoteReaction(const std::string& node, Time now);
 
   std::map<std::string, Held> held_;
+  // Nodes that have just got their entries, and have not answered the read yet. On a busy machine,
+  // an answer of the leader that arrived right behind the entries would be used first.
+  std::map<std::string, Time> answers_at_;
   std::multimap<Time, Message> later_;
 };
 

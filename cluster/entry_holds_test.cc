@@ -78,6 +78,27 @@ TEST_F(EntryHoldsTest, AfterAReadTheEntriesComeBeforeTheLeadersAnswer) {
   EXPECT_EQ(Due(2050), Lines{Between("n1", "n2", "read_served").line});
 }
 
+TEST_F(EntryHoldsTest, AnAnswerThatFollowsTheEntriesWaitsUntilTheNodeHasUsedThem) {
+  const EntryHolds::Message answer = Between("n1", "n2", "read_served");
+  holds_.Begin("n2", /*until_read=*/true);
+  Read("n2");
+  Admitted(Between("n2", "n1", "catch_up"));
+  Due(50);
+  EXPECT_TRUE(holds_.Affects("n2"));
+  EXPECT_EQ(Admitted(answer, 51), "");
+  EXPECT_EQ(Due(100), Lines{answer.line});
+  holds_.Answered("n2", At(100));
+  EXPECT_FALSE(holds_.Affects("n2"));
+}
+
+TEST_F(EntryHoldsTest, NoAnswerWaitsIfTheReadWasServedDuringTheHold) {
+  holds_.Begin("n2", /*until_read=*/true);
+  Read("n2");
+  holds_.Answered("n2", At(0));
+  Due(50);
+  EXPECT_NE(Admitted(Between("n1", "n2", "read_served"), 51), "");
+}
+
 TEST_F(EntryHoldsTest, AReadThatNeedsNoEntriesEndsItToo) {
   holds_.Begin("n2", /*until_read=*/true);
   Read("n2");

@@ -98,7 +98,7 @@ std::optional<Network::Delivery> Network::TakeDue(Time now) {
 }
 
 std::optional<Network::Delivery> Network::Arrive(uint64_t number, Delivery delivery, Time now) {
-  if (entry_holds_.Has(delivery.from) || entry_holds_.Has(delivery.to)) {
+  if (entry_holds_.Affects(delivery.from) || entry_holds_.Affects(delivery.to)) {
     EntryHolds::Message message{delivery.from, delivery.to, delivery.line, number};
     if (!entry_holds_.Admit(&message, now)) return std::nullopt;
     if (message.line != delivery.line) {  // the original is still under way
