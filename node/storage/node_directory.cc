@@ -157,7 +157,11 @@ std::vector<std::string> PlacesOneLevelOff(std::string data_dir, const NodeId& n
   std::vector<std::string> places = {dir / name / name};
   if (node == name || node == "." || node == ".." || node.find('/') != node.npos) return places;
   places.push_back(dir / node / name);
-  if (dir.filename() == node) places.push_back(dir.parent_path() / name);
+  // The path may also reach a folder of that name through a link or a dot.
+  std::error_code error;
+  const std::filesystem::path folder =
+      dir.filename() == node ? dir : std::filesystem::canonical(dir, error);
+  if (folder.filename() == node) places.push_back(folder.parent_path() / name);
   return places;
 }
 

@@ -86,9 +86,12 @@ class DataDirOneLevelOff(Case):
         self.assert_serves("n1")
 
     def test_an_id_whose_directory_has_an_escaped_name_is_found_too(self):
-        for given, right in ("a", "a/db.example"), ("b/db.example", "b"):
+        for folder in "c", "d":
+            (self.dir / folder / "db.example").mkdir(parents=True)
+        (self.dir / "link").symlink_to(self.dir / "d/db.example")
+        for given, right in ("a", "a/db.example"), ("b/db.example", "b"), ("c/db.example/.", "c"), ("link", "d"):
             self.exits(0, NODE, "restore", self.dir / "backup", "--id=db.example", f"--data-dir={self.dir / right}")
-            done = self.exits(3, NODE, "serve", "--id=db.example", f"--data-dir={self.dir / given}", "--bootstrap",
+            done = self.exits(3, NODE, "serve", "--id=db.example", f"--data-dir={self.dir}/{given}", "--bootstrap",
                               f"--cluster=db.example={self.node.peer}", f"--client-listen={self.node.client}")
             self.assertIn(f"give --data-dir {self.dir / right}. ", done.stderr)
 
