@@ -49,6 +49,9 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
   // The end of the node's text says why the change may still be made.
   if (error.reason == Reason::kNoQuorum && error.code == protocol::ErrorCode::kIndefinite)
     return "";
+  // A node of `serve` names the command itself, and knows whether its memory allows more data.
+  if (error.reason == Reason::kDataFull && error.text.find(" limit BYTES`") != std::string::npos)
+    return "";
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }

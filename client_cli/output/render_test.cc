@@ -198,6 +198,15 @@ TEST(Render, RefusalsOfASessionSayWhatToDo) {
             "error 22: no; `session reset` begins a new session (n2, 3 ms)");
 }
 
+TEST(Render, AServersAdviceOnFullDataIsKeptBecauseItKnowsTheMemory) {
+  const std::string error = R"({"type": "error", "code": 22, "reason": "data_full", "text": ")";
+  EXPECT_EQ(Shown(error + R"(nothing was done: `tidemark limit BYTES`, or more memory"})"),
+            "error 22: nothing was done: `tidemark limit BYTES`, or more memory (n2, 3 ms)");
+  EXPECT_EQ(Shown(error + R"(nothing was done: use set_limit"})"),
+            "error 22: nothing was done; delete keys, or raise the limit with the command `limit` "
+            "if the nodes have enough memory (n2, 3 ms)");
+}
+
 TEST(Render, Sessions) {
   EXPECT_EQ(RenderSession(Token{0x9f3a1c20, 12, 2, 0x5be1c09a}, 10),
             "9f3a1c20:12:2:5be1c09a   cluster 9f3a1c20 up to index 12, term 2");

@@ -330,9 +330,10 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
     ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
     if (memory_guard_) {
       const uint64_t capacity = memory_guard_->capacity();
-      const uint64_t limit = node_->server().machine().max_data_bytes();
+      const kv::StateMachine& state = node_->server().machine();
+      const uint64_t needed = std::max(state.max_data_bytes(), state.data_bytes());
       ConcatTo(&error->text, ". The memory of ", options_.id, " safely holds ", capacity,
-               capacity > limit + limit / 8
+               capacity > needed + needed / 8
                    ? " bytes; if the other nodes have as much, you can remove the limit with `"
                    : " bytes; for more, give all nodes more memory and then run `",
                NameOf(Program::kClient), " limit none`");

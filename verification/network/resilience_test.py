@@ -50,6 +50,13 @@ class Resilience(unittest.TestCase):
         self.assertIn("limit none", text)
         self.assertNotIn("more memory", text)
 
+    def test_removing_a_low_limit_is_not_advised_while_the_data_fills_the_memory(self):
+        [node] = self.cluster(1, "--memory-guard", 16 << 20)
+        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(120)][-1]
+        self.assertEqual(last.get("reason"), "data_full")
+        decided(node, type="set_limit", max_data_bytes=1000)
+        self.assertIn("give all nodes more memory", decided(node, type="write", key="more", value=1)["text"])
+
     def test_values_kept_for_vanished_clients_give_way_to_data(self):
         nodes = self.cluster(3, "--memory-guard", "64MiB")
         nodes.pop().kill()
