@@ -44,12 +44,14 @@ void EntryHolds::Release(Held* held, Time entries_at, Time answers_at) {
   for (Message& answer : held->answers) later_.emplace(answers_at, std::move(answer));
 }
 
-void EntryHolds::Asked(const std::string& node, std::string_view line, Time now) {
+void EntryHolds::Asked(const std::string& node, std::string_view line, Time now,
+                       bool in_real_time) {
   const auto held = held_.find(node);
   if (held == held_.end() || !held->second.until_read) return;
   const std::optional<Envelope> request = ParseEnvelope(line);
   if (!request || (request->type() != "ryw_read" && request->type() != "read")) return;
-  held->second.asked = held->second.read_is_open = true;
+  held->second.asked = true;
+  held->second.read_is_open = in_real_time;
   if (!held->second.whole.empty()) NoteReaction(node, now);  // such a node may wait silently
 }
 

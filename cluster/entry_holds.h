@@ -38,7 +38,7 @@ class EntryHolds {
   bool Affects(const std::string& node) const { return Has(node) || answers_at_.contains(node); }
 
   // A client has sent this node a line, which may be a read.
-  void Asked(const std::string& node, std::string_view line, Time now);
+  void Asked(const std::string& node, std::string_view line, Time now, bool in_real_time);
   // The node has said something to the client.
   void Answered(const std::string& node, Time now);
 
@@ -54,7 +54,7 @@ class EntryHolds {
   struct Held {
     bool until_read = false;
     bool asked = false;
-    bool read_is_open = false;
+    bool read_is_open = false;  // never in virtual time, which has no races
     Time ends = Time::Never();
     // By the index before their first entry, so that a repeated message needs no more memory.
     std::map<int64_t, Message> entries;

@@ -30,8 +30,8 @@ class EntryHoldsTest : public testing::Test {
   std::string Admitted(EntryHolds::Message message, int64_t ms = 0) {
     return holds_.Admit(&message, At(ms)) ? message.line : "";
   }
-  void Read(const std::string& node) {
-    holds_.Asked(node, Between("c1", node, "ryw_read").line, At(0));
+  void Read(const std::string& node, bool in_real_time = true) {
+    holds_.Asked(node, Between("c1", node, "ryw_read").line, At(0), in_real_time);
   }
   Lines Due(int64_t ms) {
     Lines lines;
@@ -97,6 +97,14 @@ TEST_F(EntryHoldsTest, NoAnswerWaitsIfTheReadWasServedDuringTheHold) {
   holds_.Answered("n2", At(0));
   Due(50);
   EXPECT_NE(Admitted(Between("n1", "n2", "read_served"), 51), "");
+}
+
+TEST_F(EntryHoldsTest, InVirtualTimeNothingIsDelayedAfterTheHold) {
+  holds_.Begin("n2", /*until_read=*/true);
+  Read("n2", /*in_real_time=*/false);
+  Admitted(Between("n2", "n1", "forward_read"));
+  Due(50);
+  EXPECT_NE(Admitted(Between("n1", "n2", "read_served"), 60), "");
 }
 
 TEST_F(EntryHoldsTest, AReadThatNeedsNoEntriesEndsItToo) {

@@ -171,7 +171,7 @@ TEST_F(NetworkTest, ANodeThatNeedsItsPeersToStartGetsTheirMessagesInTheEnd) {
 TEST_F(NetworkTest, AHoldThatAReadEndsIsLoggedAsEnded) {
   Apply(HoldEntries{"n2", /*until_read=*/true});
   network_.entry_holds().Asked("n2", R"({"src": "c1", "dest": "n2", "body": {"type": "read"}})",
-                               At(10));
+                               At(10), /*in_real_time=*/false);
   network_.entry_holds().Answered("n2", At(10));
   Arrived(59);
   EXPECT_EQ(network_.faults().periods().at(0).to, Time::Never());

@@ -48,7 +48,7 @@ absl::Status RealWorld::Send(const std::string& name, std::string_view line) {
   if (!node.ok()) return node.status();
   bytes.push_back('\n');
   (*node)->process->Write(bytes);
-  network_.entry_holds().Asked(name, line, Now());
+  network_.entry_holds().Asked(name, line, Now(), /*in_real_time=*/true);
   return absl::OkStatus();
 }
 

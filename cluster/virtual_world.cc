@@ -50,7 +50,7 @@ std::vector<std::string> VirtualWorld::ClockArguments(const Node& node) const {
 absl::Status VirtualWorld::Send(const std::string& name, std::string_view line) {
   absl::StatusOr<Node*> node = FindRunning(name);
   if (!node.ok()) return node.status();
-  network_.entry_holds().Asked(name, line, Now());
+  network_.entry_holds().Asked(name, line, Now(), /*in_real_time=*/false);
   return Deliver(**node, &line);
 }
 
