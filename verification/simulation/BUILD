@@ -174,6 +174,9 @@ bundled_library(
 bundled_library(
     name = "steady",
     srcs = [
+        "steady/applications.cc",
+        "steady/mix.cc",
+        "steady/mixed_run.cc",
         "steady/peer_connection.cc",
         "steady/regions.cc",
         "steady/scenario.cc",
@@ -181,9 +184,13 @@ bundled_library(
         "steady/steady_run.cc",
         "steady/users.cc",
         "steady/wire.cc",
+        "steady/world.cc",
     ],
     hdrs = [
         "steady/agenda.h",
+        "steady/applications.h",
+        "steady/mix.h",
+        "steady/mixed_run.h",
         "steady/peer_connection.h",
         "steady/regions.h",
         "steady/scenario.h",
@@ -191,6 +198,7 @@ bundled_library(
         "steady/steady_run.h",
         "steady/users.h",
         "steady/wire.h",
+        "steady/world.h",
     ],
     deps = [
         ":campaign",
@@ -210,7 +218,7 @@ bundled_library(
     ],
 )
 
-# Five seeds of each shape.
+# Five seeds of each shape, of which up to two have mixed applications.
 cc_test(
     name = "steady_seeds_test",
     size = "medium",

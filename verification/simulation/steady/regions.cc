@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "node/flags/node_flags.h"
+#include "node/flags/serve_options.h"
 #include "node/host/node_host.h"
 #include "node/kv/state_machine.h"
 #include "node/log_messages/server_notices.h"
@@ -19,26 +19,15 @@ namespace tidemark::simulation::steady {
 namespace {
 
 constexpr Duration kNearbyDelay{100};
-constexpr Duration kSyncTime{700};
 // What JSON adds to the texts of a request or a reply.
 constexpr int64_t kLineBytes = 150;
 // A replica's connection is a client with this letter and the connection's number.
 constexpr char kConnectionLetter = 'r';
 
-server::Options OptionsOfServe() {
-  flags::NodeFlags flags;
-  flags.data_dir = "disk";
-  server::Options options = flags::ServerOptionsOf(flags);
-  options.raft.fast_reads = true;
-  options.wait_from_reply = true;
-  options.keep_fresh = Duration::Millis(1'000);
-  options.applied_bytes_per_step = uint64_t{256} << 10;
-  return options;
-}
-
 const char* KindOfReply(const protocol::ReplyBody& body) {
   if (std::holds_alternative<protocol::FeedOk>(body)) return "feed";
   if (std::holds_alternative<protocol::RywReadOk>(body)) return "values";
+  if (std::holds_alternative<protocol::ScanOk>(body)) return "pages";
   return std::holds_alternative<protocol::ChangesOk>(body) ? "changes" : "other replies";
 }
 
@@ -53,7 +42,9 @@ class Regions::Process {
   virtual ~Process() = default;
 
   virtual void Start() = 0;
+  virtual void Stop() = 0;
   virtual bool IsUp() const = 0;
+  virtual protocol::LogIndex Applied() const = 0;
   virtual bool IsReady() const = 0;
   virtual void Ask(protocol::ClientRequest&& request) = 0;
   virtual void ClientLeft(server::ClientLeft&& left) = 0;
@@ -89,7 +80,8 @@ class Regions::Voter final : public Process, private host::Ports {
   using Process::Process;
 
   void Start() override {
-    server::Options options = OptionsOfServe();
+    server::Options options = flags::DefaultServeOptions();
+    if (regions_.scenario_.prefers_leader) options.raft.preferred_leaders = {"n1"};
     LimitHistory(&options.change_history_bytes);
     // The first voter founds the cluster, so that the leader is at home.
     if (number_ == 0) options.bootstrap_after = Duration();
@@ -105,14 +97,24 @@ class Regions::Voter final : public Process, private host::Ports {
     host_.emplace(options, parameters, std::move(recovered), now(), ports);
     Give(disk_.LookForRoom());
   }
+  void Stop() override {
+    host_.reset();
+    disk_.Crash(&regions_.random_);
+    ++stops_;
+    SetDeadline(Time::Never());
+  }
   bool IsUp() const override { return host_.has_value(); }
+  protocol::LogIndex Applied() const override { return host_->server().applied().value(); }
   bool IsReady() const override {
     const NodeId leader = host_->server().raft().leader();
     return !leader.empty() && !regions_.scenario_.Find(leader).is_far;
   }
   void Ask(protocol::ClientRequest&& request) override { Give(std::move(request)); }
   void ClientLeft(server::ClientLeft&& left) override { Give(std::move(left)); }
-  void Give(server::Input&& input) { Step(absl::MakeSpan(&input, 1)); }
+  void Give(server::Input&& input) {
+    if (IsUp()) Step(absl::MakeSpan(&input, 1));
+  }
+  void set_sync_time(Duration time) { sync_time_ = time; }
 
  private:
   void Step(absl::Span<server::Input> inputs) {
@@ -125,9 +127,14 @@ class Regions::Voter final : public Process, private host::Ports {
   void Sync() {
     if (disk_.idle() || disk_.syncing()) return;
     disk_.BeginSync();
-    regions_.agenda_.After(kSyncTime, [this] {
+    AfterSync([this] {
       StepWith(disk_.EndSync());
       Sync();
+    });
+  }
+  void AfterSync(Action&& action) {
+    regions_.agenda_.After(sync_time_, [this, stops = stops_, then = std::move(action)] {
+      if (stops == stops_) then();
     });
   }
 
@@ -139,8 +146,7 @@ class Regions::Voter final : public Process, private host::Ports {
     disk_.Write(out->sequence, std::move(out->records), out->log_first);
     disk_.NoteCommitted(out->committed);
     Sync();
-    if (disk_.BeginWork(*out))
-      regions_.agenda_.After(kSyncTime, [this] { StepWith(disk_.EndWork()); });
+    if (disk_.BeginWork(*out)) AfterSync([this] { StepWith(disk_.EndWork()); });
   }
   std::vector<server::Input> Settled() override { return {}; }
   void Send(server::PeerMessage message) override {
@@ -150,6 +156,8 @@ class Regions::Voter final : public Process, private host::Ports {
 
   SimulatedDisk disk_{storage::Options().segment_bytes};
   std::optional<host::NodeHost> host_;
+  Duration sync_time_ = kUsualSyncTime;
+  int stops_ = 0;
 };
 
 class Regions::Replica final : public Process {
@@ -168,12 +176,15 @@ class Regions::Replica final : public Process {
     core_.emplace(std::move(options), regions_.random_.Next(), now());
     Step({});
   }
-  void Stop() {
+  void Stop() override {
     core_.reset();
     SetDeadline(Time::Never());
     for (const auto& [id, number] : std::exchange(numbers_, {})) regions_.CloseAtReplica(number);
   }
   bool IsUp() const override { return core_.has_value(); }
+  protocol::LogIndex Applied() const override {
+    return core_->copy() != nullptr ? core_->copy()->position()->index : 0;
+  }
   bool IsReady() const override {
     return !core_->WhyNotReady({replica::Options().max_staleness}, now());
   }
@@ -239,13 +250,21 @@ Regions::~Regions() = default;
 void Regions::Start(int process) { At(process).Start(); }
 
 void Regions::Stop(int process) {
-  dynamic_cast<Replica&>(At(process)).Stop();
+  At(process).Stop();
   for (size_t number = 0; number < connections_.size(); ++number) {
     if (connections_[number].upstream == process) CloseAtUpstream(number);
   }
 }
 
 bool Regions::IsReady(int process) const { return At(process).IsUp() && At(process).IsReady(); }
+
+protocol::LogIndex Regions::Applied(int process) const {
+  return At(process).IsUp() ? At(process).Applied() : 0;
+}
+
+void Regions::SetSyncTime(int voter, Duration time) {
+  dynamic_cast<Voter&>(At(voter)).set_sync_time(time);
+}
 
 bool Regions::Ask(int process, protocol::ClientRequest&& request) {
   if (!At(process).IsUp()) return false;
@@ -260,7 +279,9 @@ Wire* Regions::WireBetween(int from, int to) {
 }
 
 void Regions::SendToPeer(int from, server::PeerMessage&& message) {
-  peer_connections_.at({from, message.header.to.id}).Send(std::move(message));
+  const ProcessPlan& to = scenario_.Find(message.header.to.id);
+  if (!At(static_cast<int>(&to - scenario_.processes.data())).IsUp()) return;
+  peer_connections_.at({from, to.name}).Send(std::move(message));
 }
 
 void Regions::SendReply(protocol::Reply&& reply) {

@@ -22,6 +22,8 @@
 
 namespace tidemark::simulation::steady {
 
+inline constexpr Duration kUsualSyncTime{700};
+
 // Processes are identified by their places in Scenario::processes.
 class Regions {
  public:
@@ -34,11 +36,13 @@ class Regions {
   Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listener listener);
   ~Regions();
 
-  // Only replicas can be stopped and started again.
   void Start(int process);
   void Stop(int process);
   // Whether a replica has a fresh copy, or a voter knows a leader at home.
   bool IsReady(int process) const;
+  // Zero while the process is down, or has no copy.
+  protocol::LogIndex Applied(int process) const;
+  void SetSyncTime(int voter, Duration time);
   // The client is beside the process. Returns false if that is down.
   bool Ask(int process, protocol::ClientRequest&& request);
 

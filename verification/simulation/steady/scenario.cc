@@ -71,6 +71,19 @@ void AddDisturbance(Scenario* scenario, Random* random) {
   scenario->slow_bytes_per_second = written * random->Between(40, 90) / 100;
 }
 
+// A frame of entries must cross the link in well under the three seconds that a read may take.
+void UseMix(Scenario* scenario, Random* random) {
+  const int64_t link = scenario->bytes_per_second = random->Between(500, 1'000) * 1'000;
+  const int64_t writes_percent =
+      ChancePercent(random, 75) ? random->Between(2, 33) : random->Between(34, 60);
+  scenario->keys = random->Between(1, 20);
+  scenario->written_bytes = std::max<int64_t>(
+      10, link * writes_percent / 100 / scenario->writes_per_second - kBytesAroundMessage);
+  scenario->reads_per_second = scenario->read_bytes = scenario->watchers = 0;
+  scenario->change_history_bytes = 0;
+  scenario->mix = DrawMix(link, writes_percent, scenario->shape.layout == Layout::kFollower, random);
+}
+
 std::string DescribeDisturbance(const Scenario& scenario) {
   switch (scenario.disturbance) {
     case Disturbance::kConnectionStalls:
@@ -91,6 +104,15 @@ const ProcessPlan& Scenario::Find(std::string_view name) const {
   return *std::ranges::find(processes, name, &ProcessPlan::name);
 }
 
+int Scenario::voters() const {
+  return static_cast<int>(std::ranges::count_if(processes, &ProcessPlan::is_voter));
+}
+
+int Scenario::first_far() const {
+  return static_cast<int>(std::ranges::find_if(processes, &ProcessPlan::is_far) -
+                          processes.begin());
+}
+
 Scenario DrawScenario(uint64_t seed) {
   Random random(Random(seed).Next());
   Scenario scenario{kShapes[ShapeOf(seed)]};
@@ -102,18 +124,23 @@ Scenario DrawScenario(uint64_t seed) {
   if (ChancePercent(&random, 15)) scenario.watchers = random.Between(2, 6);
   if (ChancePercent(&random, 15))
     scenario.change_history_bytes = static_cast<size_t>(scenario.bytes_per_second);
+  scenario.prefers_leader = ChancePercent(&random, 50);
+  if (IsMixed(seed)) UseMix(&scenario, &random);
   return scenario;
 }
 
 std::string Describe(const Scenario& scenario) {
-  const int64_t readers = std::ranges::count_if(scenario.processes, &ProcessPlan::has_readers);
+  const std::string_view name = scenario.shape.name;
   std::string text =
-      Concat(scenario.shape.name, ": a link of ", scenario.round_trip.ToMillis(), " ms and ",
-             scenario.bytes_per_second / 1'000, " kB/s; in a second, ", scenario.writes_per_second,
-             " writes of ", scenario.written_bytes, " bytes and ",
-             readers > 1 ? Concat(readers, " x ") : "", scenario.reads_per_second, " reads of ",
-             scenario.read_bytes, " bytes; ", DescribeDisturbance(scenario), " for ",
-             scenario.span.ToMillis(), " ms");
+      Concat(scenario.mix ? name.substr(0, name.find(',')) : name, ": a link of ",
+             scenario.round_trip.ToMillis(), " ms and ", scenario.bytes_per_second / 1'000,
+             " kB/s; in a second, ", scenario.writes_per_second, " writes of ",
+             scenario.written_bytes, " bytes");
+  if (scenario.mix) return Concat(text, "; ", Describe(*scenario.mix));
+  const int64_t readers = std::ranges::count_if(scenario.processes, &ProcessPlan::has_readers);
+  ConcatTo(&text, " and ", readers > 1 ? Concat(readers, " x ") : "", scenario.reads_per_second,
+           " reads of ", scenario.read_bytes, " bytes; ", DescribeDisturbance(scenario), " for ",
+           scenario.span.ToMillis(), " ms");
   if (scenario.watchers > 0) ConcatTo(&text, "; ", scenario.watchers, " watchers");
   if (scenario.change_history_bytes > 0)
     ConcatTo(&text, "; ", scenario.change_history_bytes / 1'000, " kB of changes are kept");

@@ -4,11 +4,13 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/base/time.h"
+#include "verification/simulation/steady/mix.h"
 
 namespace tidemark::simulation::steady {
 
@@ -44,6 +46,10 @@ inline constexpr std::array kShapes = {
     Shape{"hub and sidecars", Layout::kHub, Reads::kBounded},
 };
 inline size_t ShapeOf(uint64_t seed) { return seed % kShapes.size(); }
+// A third of the seeds have mixed applications, except those with two upstreams.
+inline bool IsMixed(uint64_t seed) {
+  return seed / kShapes.size() % 3 == 0 && kShapes[ShapeOf(seed)].layout != Layout::kTwoUpstreams;
+}
 
 enum class Disturbance {
   kConnectionStalls,  // the one that carries the log or the feed
@@ -81,8 +87,15 @@ struct Scenario {
   Duration span;                      // of the disturbance
   int64_t slow_bytes_per_second = 0;  // of kLinkIsSlow
 
+  bool prefers_leader = false;  // the first voter
+  // If set, these applications and their backlog replace the readers and the disturbance above.
+  std::optional<Mix> mix;
+
   // REQUIRES: there is a process with this name.
   const ProcessPlan& Find(std::string_view name) const;
+  int voters() const;
+  // The follower, the replica or the hub, whose log or feed crosses the link.
+  int first_far() const;
 };
 
 Scenario DrawScenario(uint64_t seed);

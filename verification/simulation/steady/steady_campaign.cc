@@ -1,6 +1,5 @@
 #include "verification/simulation/steady/steady_campaign.h"
 
-#include <array>
 #include <cstdio>
 #include <map>
 #include <optional>
@@ -36,18 +35,21 @@ Result SimulateSeed(uint64_t seed, bool prints_timeline) {
   return {.violation = outcome.violation, .ended_us = outcome.ended.us, .events = outcome.events};
 }
 
-std::string Table(const std::array<Tally, kShapes.size()>& tallies) {
+std::string RowOf(uint64_t seed) {
+  const std::string_view name = kShapes[ShapeOf(seed)].name;
+  return IsMixed(seed) ? Concat(name.substr(0, name.find(',')), ", mixed") : std::string(name);
+}
+
+std::string Table(const std::map<std::string, Tally>& tallies) {
   std::string text;
-  for (size_t shape = 0; shape < kShapes.size(); ++shape) {
-    if (tallies[shape].runs == 0) continue;
-    uint64_t passed = tallies[shape].runs;
+  for (const auto& [row, tally] : tallies) {
+    uint64_t passed = tally.runs;
     std::string failures;
-    for (const auto& [check, count] : tallies[shape].failed) {
+    for (const auto& [check, count] : tally.failed) {
       passed -= count;
       ConcatTo(&failures, failures.empty() ? "; failed: " : ", ", check, " ", count);
     }
-    absl::StrAppendFormat(&text, "%-30s %d of %d passed%s\n", std::string(kShapes[shape].name),
-                          passed, tallies[shape].runs, failures);
+    absl::StrAppendFormat(&text, "%-30s %d of %d passed%s\n", row, passed, tally.runs, failures);
   }
   return text;
 }
@@ -59,13 +61,13 @@ absl::StatusOr<uint64_t> RunCampaign(const Campaign& campaign) {
   batch.simulate = [&](const Settings& settings, ForkPolicy* /*fork_policy*/) {
     return SimulateSeed(settings.seed, /*prints_timeline=*/campaign.seeds == 1);
   };
-  std::array<Tally, kShapes.size()> tallies;
+  std::map<std::string, Tally> tallies;
   Result sums;
   uint64_t done = 0;
   uint64_t failed = 0;
   std::optional<uint64_t> first_failed;
   absl::Status status = RunBatch(batch, [&](const SeedRun& run) {
-    Tally& tally = tallies[ShapeOf(run.seed)];
+    Tally& tally = tallies[RowOf(run.seed)];
     ++tally.runs;
     sums.ended_us += run.result.ended_us;
     sums.events += run.result.events;

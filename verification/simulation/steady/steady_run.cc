@@ -1,26 +1,22 @@
 #include "verification/simulation/steady/steady_run.h"
 
 #include <algorithm>
-#include <map>
-#include <utility>
-#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "common/base/concat.h"
-#include "verification/simulation/steady/agenda.h"
-#include "verification/simulation/steady/regions.h"
-#include "verification/simulation/steady/users.h"
+#include "verification/simulation/steady/mixed_run.h"
+#include "verification/simulation/steady/world.h"
 #include "verification/simulation/units.h"
 
 namespace tidemark::simulation::steady {
 namespace {
 
 // All in seconds.
-constexpr int64_t kLongestStart = 60;
 constexpr int64_t kWarmUp = 3;
 constexpr int64_t kWindow = 5;
 // A run that is late goes on for so long, to tell a slow recovery from none.
 constexpr int64_t kOvertime = 60;
+constexpr int64_t kLoneReplicaRecovers = 30;
 
 constexpr int64_t kCreditBytes = 150;
 
@@ -37,11 +33,11 @@ Demands DemandsOf(const Shape& shape) {
   switch (shape.layout) {
     case Layout::kFollower:
     case Layout::kReplica:
-      return {shape.reads == Reads::kToken ? 10 : 30, 10, 0};
+      return {shape.reads == Reads::kToken ? 10 : kLoneReplicaRecovers, 10, 0};
     case Layout::kTwoUpstreams:
       return {45, 65, 3};
     case Layout::kHub:
-      return {100, 30, 3};
+      return {kLoneReplicaRecovers + kHubMayAdd, 30, 3};
   }
   return {};
 }
@@ -58,61 +54,17 @@ struct Period {
   }
 };
 
-std::string Largest(const Traffic& traffic) {
-  std::string text;
-  for (const auto& [kind, bytes] : traffic) {
-    if (bytes >= 5'000) ConcatTo(&text, text.empty() ? " " : ", ", kind, " ", bytes / 1'000);
-  }
-  return text;
-}
-
 class Runner {
  public:
-  Runner(const Scenario& scenario, uint64_t seed, bool logs)
-      : scenario_(scenario),
-        random_(seed),
-        regions_(&scenario, random_.Next(), &agenda_, ListenerFor(logs)),
-        users_(&scenario, random_.Next(), &agenda_, &regions_) {}
-
-  Outcome Run() {
-    std::optional<check::Violation> violation = Play();
-    if (users_.violation()) violation = users_.violation();
-    return {std::move(violation), agenda_.now(), agenda_.events()};
-  }
-
-  std::string Timeline() const {
-    std::string text = "second   reads   local    late  forwarded   kB out  kB back  most kB out\n";
-    for (int64_t second = 0; second < seconds(); ++second) {
-      if (const auto logged = log_.find(second); logged != log_.end()) text += logged->second;
-      const Period one = PeriodOf(second, 1);
-      absl::StrAppendFormat(&text, "%6d %7d %7d %7d %10d %8d %8d %s\n", second, one.reads.begun,
-                            one.reads.local, one.reads.late, one.reads.forwarded,
-                            one.outward_bytes / 1'000, one.homeward_bytes / 1'000,
-                            Largest(carried_[static_cast<size_t>(second) + 1].last_outward));
-    }
-    return text;
-  }
-
- private:
-  struct Carried {
-    int64_t outward = 0;
-    int64_t homeward = 0;
-    Traffic last_outward;  // in the second before
-  };
-
-  Regions::Listener ListenerFor(bool logs) {
-    Regions::Listener listener{[this](protocol::Reply&& reply) { users_.Take(reply); }};
-    if (logs) listener.log = [this](const std::string& text) { Log(text); };
-    return listener;
-  }
-
-  void Log(const std::string& text) {
-    absl::StrAppendFormat(&log_[agenda_.now().us / kSecondUs], "%10.3f %s\n",
-                          static_cast<double>(agenda_.now().us) / kSecondUs, text);
-  }
+  explicit Runner(World* world)
+      : world_(*world),
+        scenario_(world->scenario()),
+        agenda_(world->agenda()),
+        regions_(world->regions()),
+        users_(world->users()) {}
 
   std::optional<check::Violation> Play() {
-    if (!Start()) return check::Violation{"start", "not all processes have become ready"};
+    if (!world_.Start()) return check::Violation{"start", "not all processes have become ready"};
     users_.Begin();
     usual_ = Watch(seconds() + kWarmUp, kWindow);
     if (!usual_.IsLocal(0))
@@ -139,41 +91,22 @@ class Runner {
                "backlog, and ", demands.within_seconds, " s are allowed")};
   }
 
-  // Starts each replica when its upstreams are ready, as an operator would.
-  bool Start() {
-    const auto await = [this](const auto& is_done) {
-      while (!is_done() && seconds() < kLongestStart) PassSecond();
-      return is_done();
-    };
-    const auto await_ready = [&](int from, int to) {
-      for (; from < to; ++from) {
-        if (!await([&] { return regions_.IsReady(from); })) return false;
-      }
-      return true;
-    };
-    const int all = static_cast<int>(scenario_.processes.size());
-    for (int voter = 0; voter < voters(); ++voter) regions_.Start(voter);
-    if (!await_ready(0, voters())) return false;
-    users_.Fill();
-    if (!await([this] { return users_.is_filled(); })) return false;
-    for (int replica = voters(); replica < all; ++replica) {
-      regions_.Start(replica);
-      if (replica == voters() && !await_ready(replica, replica + 1)) return false;
-    }
-    // A far follower is ready before it has the keys.
-    return await_ready(voters(), all) && await([this] {
-             return PeriodOf(seconds() - 1, 1).outward_bytes < scenario_.bytes_per_second / 10 &&
-                    regions_.outward().carried() >= DataBytes();
-           });
+  std::string Timeline() const {
+    return world_.Timeline("  reads   local    late  forwarded", [this](int64_t second) {
+      const ReadCounts reads = users_.ReadsOf(second);
+      return absl::StrFormat("%7d %7d %7d %10d", reads.begun, reads.local, reads.late,
+                             reads.forwarded);
+    });
   }
 
+ private:
   // Returns when the fault ends.
   Time Disturb() {
-    const Time begins = agenda_.now() + Duration{random_.Between(0, kSecondUs)};
+    const Time begins = agenda_.now() + Duration{world_.random().Between(0, kSecondUs)};
     agenda_.At(begins, [this] {
-      Log("the fault begins");
+      world_.Log("the fault begins");
       BeginFault();
-      agenda_.After(scenario_.span, [this] { Log("the fault ends"); });
+      agenda_.After(scenario_.span, [this] { world_.Log("the fault ends"); });
     });
     return begins + scenario_.span;
   }
@@ -191,9 +124,9 @@ class Runner {
         return agenda_.After(
             span, [this] { regions_.outward().set_bytes_per_second(scenario_.bytes_per_second); });
       case Disturbance::kReplicaRestarts:
-        regions_.Stop(voters());
-        users_.Stopped(voters());
-        return agenda_.After(span, [this] { regions_.Start(voters()); });
+        regions_.Stop(scenario_.voters());
+        users_.Stopped(scenario_.voters());
+        return agenda_.After(span, [this] { regions_.Start(scenario_.voters()); });
     }
   }
 
@@ -206,7 +139,7 @@ class Runner {
     const int64_t missed = held_back * scenario_.span.us / kSecondUs;
     int64_t backlog = restarts ? 0 : missed;
     // A new copy has no earlier changes, so each watcher must get these across the link.
-    if (may_reload) backlog += DataBytes() + scenario_.watchers * (missed + DataBytes());
+    if (may_reload) backlog += world_.DataBytes() + scenario_.watchers * (missed + world_.DataBytes());
     const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
     return Duration{backlog * kSecondUs / spare};
   }
@@ -238,17 +171,12 @@ class Runner {
 
   // Lets time pass until the figures of that period are final.
   Period Watch(int64_t from, int64_t count) {
-    while (seconds() <= from + count) PassSecond();
+    while (seconds() <= from + count) world_.PassSecond();
     return PeriodOf(from, count);
   }
-  void PassSecond() {
-    agenda_.RunFor(Duration{kSecondUs});
-    carried_.push_back({regions_.outward().carried(), regions_.homeward().carried(),
-                        regions_.outward().TakeTraffic()});
-  }
   Period PeriodOf(int64_t from, int64_t count) const {
-    const Carried& before = carried_[static_cast<size_t>(from)];
-    const Carried& after = carried_[static_cast<size_t>(from + count)];
+    const World::Carried& before = world_.CarriedUntil(from);
+    const World::Carried& after = world_.CarriedUntil(from + count);
     Period period{count,
                   {},
                   (after.outward - before.outward) / count,
@@ -264,29 +192,23 @@ class Runner {
   }
 
   static int64_t SecondAfter(Time time) { return time.us / kSecondUs + 1; }
-  int64_t seconds() const { return std::ssize(carried_) - 1; }
-  int voters() const {
-    return static_cast<int>(std::ranges::count_if(scenario_.processes, &ProcessPlan::is_voter));
-  }
-  int64_t DataBytes() const {
-    return scenario_.keys * scenario_.written_bytes + scenario_.read_bytes;
-  }
+  int64_t seconds() const { return world_.seconds(); }
 
+  World& world_;
   const Scenario& scenario_;
-  Random random_;
-  Agenda agenda_;
-  Regions regions_;
-  Users users_;
-  std::vector<Carried> carried_{1};  // up to each whole second
+  Agenda& agenda_;
+  Regions& regions_;
+  Users& users_;
   Period usual_;
-  std::map<int64_t, std::string> log_;  // by second
 };
 
 }  // namespace
 
 Outcome Run(const Scenario& scenario, uint64_t seed, std::string* timeline) {
-  Runner runner(scenario, seed, /*logs=*/timeline != nullptr);
-  Outcome outcome = runner.Run();
+  if (scenario.mix) return RunMixed(scenario, seed, timeline);
+  World world(&scenario, seed, /*logs=*/timeline != nullptr);
+  Runner runner(&world);
+  Outcome outcome = world.OutcomeWith(runner.Play());
   if (timeline != nullptr) *timeline += runner.Timeline();
   return outcome;
 }

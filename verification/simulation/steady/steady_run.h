@@ -13,6 +13,9 @@
 
 namespace tidemark::simulation::steady {
 
+// The seconds by which a hub's region may recover later than a lone replica.
+inline constexpr int64_t kHubMayAdd = 15;
+
 struct Outcome {
   std::optional<check::Violation> violation;
   Time ended;

@@ -42,21 +42,21 @@ TEST_F(SharedWire, GivesTheShareOfAStalledStreamToTheOthers) {
 }
 
 TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
-  Scenario scenario = DrawScenario(5);
+  Scenario scenario = DrawScenario(13);
   scenario.keys = 1;
   scenario.written_bytes = 2 * scenario.bytes_per_second / scenario.writes_per_second;
-  const Outcome outcome = steady::Run(scenario, 5);
+  const Outcome outcome = steady::Run(scenario, 13);
   ASSERT_TRUE(outcome.violation);
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
 TEST(SteadyLoad, ASeedAlwaysGivesTheSameRun) {
-  for (const uint64_t seed : {0, 7}) {
+  for (const uint64_t seed : {0, 8, 15}) {
     std::string first;
     std::string second;
     steady::Run(DrawScenario(seed), seed, &first);
     steady::Run(DrawScenario(seed), seed, &second);
-    EXPECT_NE(first.find("the fault ends"), std::string::npos);
+    EXPECT_NE(first.find(IsMixed(seed) ? "has caught up" : "the fault ends"), std::string::npos);
     EXPECT_EQ(first, second);
   }
 }

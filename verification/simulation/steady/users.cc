@@ -34,6 +34,7 @@ void Users::Begin() {
   Repeat(scenario_.writes_per_second, [this] {
     Write(WrittenKey(random_.Between(0, scenario_.keys - 1)), scenario_.written_bytes);
   });
+  if (scenario_.mix) return;
   for (int process = 0; process < std::ssize(scenario_.processes); ++process) {
     if (!scenario_.processes[static_cast<size_t>(process)].has_readers) continue;
     Repeat(scenario_.reads_per_second, [this, process] { BeginRead(process); });
@@ -129,16 +130,20 @@ void Users::Take(const protocol::Reply& reply) {
   const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body);
   if (ok == nullptr) return;
   const Read& read = reads_[static_cast<size_t>(reply.to.request)];
-  const std::string& asked = scenario_.processes[static_cast<size_t>(read.process)].name;
-  if (reply.session->index < read.must_see && !violation_) {
-    violation_ = {"stale read", Concat(asked, " answered a read from index ", reply.session->index,
-                                       ", which needed ", read.must_see)};
-  }
-  const NodeId& server =
-      std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, ok->served);
+  const bool is_local = CheckServed(read.process, read.must_see, *reply.session, ok->served);
   const bool is_prompt = agenda_.now() <= read.at + kPrompt + scenario_.round_trip * 2;
   ReadCounts& counts = CountsAt(read.at);
-  ++(server != asked ? counts.forwarded : is_prompt ? counts.local : counts.late);
+  ++(!is_local ? counts.forwarded : is_prompt ? counts.local : counts.late);
+}
+
+bool Users::CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
+                        const protocol::Served& served) {
+  const std::string& asked = scenario_.processes[static_cast<size_t>(process)].name;
+  if (seen.index < must_see && !violation_) {
+    violation_ = {"stale read", Concat(asked, " answered a read from index ", seen.index,
+                                       ", which needed ", must_see)};
+  }
+  return std::visit([&](const auto& by) { return by.served_by == asked; }, served);
 }
 
 ReadCounts& Users::CountsAt(Time time) {

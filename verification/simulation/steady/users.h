@@ -33,10 +33,17 @@ class Users {
 
   // Writes each key once.
   void Fill();
-  bool is_filled() const { return std::ssize(acknowledged_) > scenario_.keys; }
-  // REQUIRES: is_filled().
+  void Write(std::string key, int64_t bytes);
+  int64_t writes() const { return writes_; }
+  int64_t acknowledged() const { return std::ssize(acknowledged_); }
+  // The token of the last write that was acknowledged at least `ago`, or else of the first.
+  const protocol::Session& TokenOf(Duration ago) const;
+  // REQUIRES: the writes of Fill are acknowledged.
   void Begin();
   void Take(const protocol::Reply& reply);
+  // Notes a violation if the answer is stale. Returns whether `process` has served it itself.
+  bool CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
+                   const protocol::Served& served);
   // Its clients lose their connections.
   void Stopped(int process);
 
@@ -64,13 +71,10 @@ class Users {
   };
 
   void Repeat(int64_t per_second, const Action& action);
-  void Write(std::string key, int64_t bytes);
   void BeginRead(int process);
   void Poll(Watcher* watcher);
   void PollAfter(Duration span, Watcher* watcher);
   void TakeChanges(const protocol::Reply& reply);
-  // The token of the last write that was acknowledged at least `ago`, or else of the first.
-  const protocol::Session& TokenOf(Duration ago) const;
   ReadCounts& CountsAt(Time time);
 
   const Scenario& scenario_;

@@ -1,0 +1,55 @@
+// The readers of a Mix. Like Users, they send whether or not their earlier reads are answered.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "verification/simulation/steady/users.h"
+
+namespace tidemark::simulation::steady {
+
+class Applications {
+ public:
+  struct Read {
+    size_t application = 0;  // its place in Mix::applications
+    int process = 0;
+    Time at;
+    protocol::LogIndex must_see = 0;
+    std::optional<Duration> served_after;
+    bool forwarded = false;
+  };
+
+  // The arguments must outlive this object. It does nothing unless the scenario has a Mix.
+  Applications(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions,
+               Users* users);
+
+  // Writes the keys of all applications.
+  void Fill();
+  void Begin(size_t application);
+  // Returns false if the reply is for another client.
+  bool Take(const protocol::Reply& reply);
+
+  // In the order of their beginning. Those for a process that was down are left out.
+  const std::vector<Read>& reads() const { return reads_; }
+
+ private:
+  const Application& At(size_t application) const {
+    return scenario_.mix->applications[application];
+  }
+  void ReadAfter(Duration span, size_t application);
+  void Send(size_t application);
+
+  const Scenario& scenario_;
+  Agenda& agenda_;
+  Regions& regions_;
+  Users& users_;
+  Random random_;
+  std::vector<Read> reads_;
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_

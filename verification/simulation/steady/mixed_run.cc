@@ -1,0 +1,262 @@
+#include "verification/simulation/steady/mixed_run.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_format.h"
+#include "common/base/concat.h"
+#include "verification/simulation/steady/world.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation::steady {
+namespace {
+
+using Finding = std::optional<check::Violation>;
+
+constexpr int64_t kCalmSeconds = 6;
+constexpr int64_t kSlowDiskSeconds = 10;
+constexpr int64_t kLongestCatchUpSeconds = 150;
+constexpr int64_t kTimeoutSeconds = 10;
+constexpr Duration kSlowSync = Duration::Millis(2'000);
+constexpr Duration kBetweenImports = Duration::Millis(2);
+constexpr Duration kServedWithin = Duration::Millis(3'000);
+// Beside the round trips and the time that the link needs for the answers.
+constexpr Duration kIdleMargin = Duration::Millis(500);
+// The size of a frame of entries or of a page of the feed.
+constexpr int64_t kFrameBytes = 256 << 10;
+constexpr int64_t kSmallAnswerBytes = 2'000;
+
+struct Span {
+  Time from;
+  Time to;
+};
+
+struct Served {
+  int64_t begun = 0;
+  int64_t in_time = 0;
+  int64_t forwarded = 0;
+};
+
+class MixedRunner {
+ public:
+  MixedRunner(const Scenario& scenario, uint64_t seed, bool logs)
+      : scenario_(scenario), mix_(*scenario.mix), world_(&scenario, seed, logs) {}
+
+  // Returns false if the processes do not start.
+  bool Play(bool with_reads) {
+    if (!world_.Start()) return false;
+    world_.users().Begin();
+    if (with_reads) BeginReads(/*overloading=*/false);
+    calm_.from = now();
+    Pass(kCalmSeconds);
+    calm_.to = now();
+    if (with_reads) Pass(kServedWithin.us / kSecondUs);
+    MakeBacklog();
+    if (with_reads) BeginReads(/*overloading=*/true);
+    backlog_.from = now();
+    const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
+    while (!HasCaughtUp() && world_.seconds() < limit) world_.PassSecond();
+    backlog_.to = now();
+    world_.Log(HasCaughtUp() ? "the far region has caught up" : "the far region is still behind");
+    if (with_reads) Pass(kTimeoutSeconds);
+    return true;
+  }
+
+  Duration catch_up_time() const { return backlog_.to - backlog_.from; }
+
+  // `alone`: how long the catch-up takes without reads. Reads whose clients chose the upstream may
+  // take half of the link, because TCP gives them that.
+  Finding CheckCatchUp(Duration alone) const {
+    const Application* const overload = Overload();
+    if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
+    // "About half as long again", and the answers that are under way at both ends.
+    Duration allowed{alone.us * 17 / 10 + 2 * kSecondUs + TimeFor(2 * LargestAnswer()).us};
+    // Only the share protects a catch-up from reads that fit, and some reads bypass the share.
+    if (mix_.writes_percent > 33) allowed.us += alone.us * ChosenPercent() / 10;
+    if (scenario_.shape.layout == Layout::kHub) allowed.us += kHubMayAdd * kSecondUs;
+    if (catch_up_time() <= allowed) return std::nullopt;
+    return check::Violation{
+        "catching up comes first",
+        Concat("the catch-up took ", catch_up_time().ToMillis(), " ms, against ", alone.ToMillis(),
+               " ms without reads; ", allowed.ToMillis(), " ms are allowed")};
+  }
+
+  Finding CheckApplications() const {
+    for (size_t number = 0; number < mix_.applications.size(); ++number) {
+      if (Finding finding = Check(number)) return finding;
+    }
+    return std::nullopt;
+  }
+
+  std::string Timeline() const {
+    std::string heading;
+    for (const Application& one : mix_.applications)
+      absl::StrAppendFormat(&heading, "%8s", one.name);
+    return "Of each application's reads, how many were served within three seconds:\n" +
+           world_.Timeline(heading, [this](int64_t second) {
+             const Span span{Time{second * kSecondUs}, Time{(second + 1) * kSecondUs}};
+             std::string text;
+             for (size_t number = 0; number < mix_.applications.size(); ++number) {
+               const Served served = Count(number, span, kServedWithin);
+               absl::StrAppendFormat(&text, "%8s", Concat(served.in_time, "/", served.begun));
+             }
+             return text;
+           });
+  }
+
+  const World& world() const { return world_; }
+
+ private:
+  void BeginReads(bool overloading) {
+    for (size_t number = 0; number < mix_.applications.size(); ++number) {
+      if (mix_.applications[number].overloads == overloading) world_.applications().Begin(number);
+    }
+  }
+
+  void MakeBacklog() {
+    const int far = scenario_.first_far();
+    if (mix_.backlog == Mix::Backlog::kSlowDisk) {
+      world_.Log("the disk becomes slow");
+      return world_.regions().SetSyncTime(far, kSlowSync);
+    }
+    if (mix_.backlog == Mix::Backlog::kRestart) world_.regions().Stop(far);
+    world_.Log("the import begins");
+    for (int64_t value = 0; value < mix_.imported_values; ++value) {
+      world_.agenda().After(kBetweenImports * value, [this, value] {
+        world_.users().Write(Concat("\"import/", value, "\""), mix_.imported_bytes);
+      });
+    }
+    imported_at_ = now() + kBetweenImports * mix_.imported_values + Duration::Millis(100);
+    if (mix_.backlog != Mix::Backlog::kRestart) return;
+    while (now() < imported_at_) world_.PassSecond();
+    world_.regions().Start(far);
+  }
+
+  bool HasCaughtUp() {
+    if (mix_.backlog == Mix::Backlog::kSlowDisk)
+      return now() >= backlog_.from + Duration{kSlowDiskSeconds * kSecondUs};
+    if (now() < imported_at_) return false;
+    const Duration ago = std::min(now() - imported_at_, Duration{kSecondUs} );
+    const protocol::LogIndex recent = world_.users().TokenOf(ago).index;
+    for (int far = scenario_.first_far(); far < std::ssize(scenario_.processes); ++far) {
+      if (world_.regions().Applied(far) < recent) return false;
+    }
+    return true;
+  }
+
+  Finding Check(size_t number) const {
+    const Application& one = mix_.applications[number];
+    if (one.forbids_upstream()) return CheckNotForwarded(number);
+    // Other applications' answers may be ahead of the read on the link.
+    const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 + TimeFor(2 * AllAnswers()).us};
+    constexpr char kIdle[] = "nothing is held back on an idle link";
+    if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
+    if (mix_.backlog == Mix::Backlog::kSlowDisk) return Expect(kIdle, number, backlog_, 99, idle);
+
+    // An answer that is larger than a frame has only half of the link, and others wait for it.
+    const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
+    const Duration within{kServedWithin.us + TimeFor(2 * large).us};
+    if (Overload() == nullptr && mix_.writes_percent <= 33)
+      return Expect("reads that fit are served", number, backlog_, 99, within);
+    return CheckNotShutOut(number, within);
+  }
+
+  Finding CheckNotShutOut(size_t number, Duration within) const {
+    constexpr char kCheck[] = "no class is shut out";
+    const Application& one = mix_.applications[number];
+    const int64_t share = scenario_.bytes_per_second * (100 - mix_.writes_percent) / 300;
+    // What is left for each application if the others take all that they can.
+    const int64_t part = share / 4 / std::ssize(mix_.applications);
+    const int64_t need = one.answer_bytes() * kSecondUs / one.interval.us;
+    if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
+      return Expect(kCheck, number, backlog_, 95, within);
+    if (one.answer_bytes() > part * kTimeoutSeconds) return std::nullopt;
+    // The reads of the last seconds may be served from the copy.
+    const Duration timeout{kTimeoutSeconds * kSecondUs};
+    const Served served = Count(number, {backlog_.from, backlog_.to - timeout}, timeout);
+    if (served.begun < 20 || served.in_time > 0) return std::nullopt;
+    return check::Violation{kCheck, Concat(Describe(one), ": none of ", served.begun,
+                                           " reads was served during the catch-up")};
+  }
+
+  Finding CheckNotForwarded(size_t number) const {
+    if (Count(number, {Time(), Time::Never()}, Duration()).forwarded == 0) return std::nullopt;
+    return check::Violation{"the client's choice holds",
+                            Concat(Describe(mix_.applications[number]), ": a read was forwarded")};
+  }
+
+  Finding Expect(const char* check, size_t number, Span span, int64_t percent,
+                 Duration within) const {
+    const Served served = Count(number, span, within);
+    if (served.in_time * 100 >= served.begun * percent) return std::nullopt;
+    return check::Violation{
+        check, Concat(Describe(mix_.applications[number]), ": from second ",
+                      span.from.us / kSecondUs, " to ", span.to.us / kSecondUs, ", ", served.in_time,
+                      " of ", served.begun, " reads were served within ", within.ToMillis(), " ms")};
+  }
+
+  Served Count(size_t number, Span span, Duration within) const {
+    Served served;
+    for (const Applications::Read& read : world_.applications().reads()) {
+      if (read.application != number || read.at < span.from || read.at >= span.to) continue;
+      ++served.begun;
+      served.in_time += read.served_after && *read.served_after <= within ? 1 : 0;
+      served.forwarded += read.forwarded ? 1 : 0;
+    }
+    return served;
+  }
+
+  const Application* Overload() const {
+    return mix_.applications.back().overloads ? &mix_.applications.back() : nullptr;
+  }
+  int64_t ChosenPercent() const {
+    int64_t bytes = 0;
+    for (const Application& one : mix_.applications)
+      bytes += one.chooses_upstream() ? one.answer_bytes() * kSecondUs / one.interval.us : 0;
+    return bytes * 100 / scenario_.bytes_per_second;
+  }
+  int64_t LargestAnswer() const {
+    return std::ranges::max(mix_.applications, {}, &Application::answer_bytes).answer_bytes();
+  }
+  int64_t AllAnswers() const {
+    int64_t bytes = 0;
+    for (const Application& one : mix_.applications)
+      bytes += one.overloads ? 0 : one.answer_bytes();
+    return bytes;
+  }
+  Duration TimeFor(int64_t bytes) const {
+    return Duration{bytes * kSecondUs / scenario_.bytes_per_second};
+  }
+  void Pass(int64_t seconds) {
+    for (; seconds > 0; --seconds) world_.PassSecond();
+  }
+  Time now() { return world_.agenda().now(); }
+
+  const Scenario& scenario_;
+  const Mix& mix_;
+  World world_;
+  Span calm_;
+  Span backlog_;
+  Time imported_at_;
+};
+
+}  // namespace
+
+Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline) {
+  MixedRunner runner(scenario, seed, /*logs=*/timeline != nullptr);
+  Finding finding = check::Violation{"start", "not all processes have become ready"};
+  if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
+  if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
+    // Without fallbacks too, so that what these cost the region counts.
+    Scenario plain = scenario;
+    for (ProcessPlan& process : plain.processes)
+      process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));
+    MixedRunner control(plain, seed, /*logs=*/false);
+    control.Play(/*with_reads=*/false);
+    finding = runner.CheckCatchUp(control.catch_up_time());
+  }
+  if (timeline != nullptr) *timeline += runner.Timeline();
+  return runner.world().OutcomeWith(finding);
+}
+
+}  // namespace tidemark::simulation::steady

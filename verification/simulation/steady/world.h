@@ -1,0 +1,72 @@
+// What every run under steady load has: the regions, their users, and a record of each second.
+#ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
+#define TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "verification/simulation/steady/applications.h"
+#include "verification/simulation/steady/regions.h"
+#include "verification/simulation/steady/steady_run.h"
+#include "verification/simulation/steady/users.h"
+
+namespace tidemark::simulation::steady {
+
+class World {
+ public:
+  // Bytes on the link since the start.
+  struct Carried {
+    int64_t outward = 0;
+    int64_t homeward = 0;
+    Traffic last_outward;  // in the second before
+  };
+
+  // `scenario` must outlive this object.
+  World(const Scenario* scenario, uint64_t seed, bool logs);
+
+  // Starts the processes and writes the keys. Returns false if a process does not become ready.
+  bool Start();
+  void PassSecond();
+  void Log(const std::string& text);
+  // A stale read takes the place of `violation`.
+  Outcome OutcomeWith(std::optional<check::Violation> violation) const;
+  // A table with the logs and a row for each second, in which `columns` gives those of `heading`.
+  std::string Timeline(std::string_view heading,
+                       const std::function<std::string(int64_t)>& columns) const;
+
+  int64_t seconds() const { return std::ssize(carried_) - 1; }
+  const Carried& CarriedUntil(int64_t second) const {
+    return carried_[static_cast<size_t>(second)];
+  }
+  // Of the values that Start writes.
+  int64_t DataBytes() const;
+
+  const Scenario& scenario() const { return scenario_; }
+  Random& random() { return random_; }
+  Agenda& agenda() { return agenda_; }
+  Regions& regions() { return regions_; }
+  Users& users() { return users_; }
+  Applications& applications() { return applications_; }
+  const Applications& applications() const { return applications_; }
+
+ private:
+  Regions::Listener ListenerFor(bool logs);
+
+  const Scenario& scenario_;
+  Random random_;
+  Agenda agenda_;
+  Regions regions_;
+  Users users_;
+  Applications applications_;
+  std::vector<Carried> carried_{1};     // up to each whole second
+  std::map<int64_t, std::string> log_;  // by second
+};
+
+}  // namespace tidemark::simulation::steady
+
+#endif  // TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
