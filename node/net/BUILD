@@ -107,7 +107,6 @@ bundled_library(
         "peers/incoming_connections.cc",
         "peers/outgoing_connection.cc",
         "peers/peer_port.cc",
-        "peers/waiting_frames.cc",
     ],
     hdrs = [
         "peers/incoming_connection.h",
@@ -116,12 +115,12 @@ bundled_library(
         "peers/outgoing_connection.h",
         "peers/peer_context.h",
         "peers/peer_port.h",
-        "peers/waiting_frames.h",
     ],
     deps = [
         ":clients",
         ":hello",
         ":mailbox",
+        ":waiting_frames",
         "//common/base",
         "//common/net:connection",
         "//common/net:sockets",
@@ -296,5 +295,17 @@ bundled_tests(
         "//node/wire/testing:sealed_frame",
         "//third_party:absl",
         "//third_party:gtest_main",
+    ],
+)
+
+# The order in which messages leave a full connection. The node and the simulator both run it.
+cc_library(
+    name = "waiting_frames",
+    hdrs = ["peers/waiting_frames.h"],
+    visibility = ["//verification/simulation:__pkg__"],
+    deps = [
+        "//common/base",
+        "//node/server:interface",
+        "//third_party:absl",
     ],
 )

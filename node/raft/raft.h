@@ -57,7 +57,10 @@ enum class Behavior : uint8_t {
   // A forwarded read keeps its place in the window until the leader has answered. A preferred
   // leader that fails is tried less and less often, and an operator's transfer holds for long.
   kRelease07,
-  kNewest = kRelease07,
+  // Forwarded reads share their link by LinkShare. A read with a bound does not fail as stale while
+  // the leader answers and its entries are late.
+  kRelease08,
+  kNewest = kRelease08,
 };
 
 struct Options {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 #include <variant>
 
 #include "common/base/concat.h"
@@ -20,6 +21,11 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
+// Both are strings as canonical JSON. The replica's rights cover any longer prefix.
+std::string PrefixOfTrial(const std::string& own) {
+  return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
+}
+
 }  // namespace
 
 Failback::Failback(const Options* options, Upstreams* upstreams, Subscription* subscription,
@@ -34,7 +40,7 @@ Failback::Failback(const Options* options, Upstreams* upstreams, Subscription* s
 void Failback::Advance() {
   const Lag& lag = subscription_.lag();
   Candidate* const preferred = FindPreferred();
-  bool is_better = subscription_.receives() && !subscription_.loads();
+  bool is_better = subscription_.follows();
   // With each second of a lasting lag one more is asked, so that the order of preference counts.
   size_t others = 0;
   bool has_trial = false;
@@ -57,10 +63,11 @@ void Failback::Advance() {
       has_trial = true;
       if (port_.IsDue(*probation.tried_at + kTrialTimeout)) candidate.Close(Lane::kFeed);
     } else if (is_wanted && upstreams_.Reach(&candidate, kBetweenQuestions)) {
-      Observe(&candidate);
+      Observe(&candidate, is_better);
     } else {
       probation.question = 0;
       probation.renewed_until = Time();
+      probation.is_ahead = false;
     }
   }
   if (preferred != nullptr && !has_trial && lag.lasting_seconds() > others + 1) ReturnTo(preferred);
@@ -90,7 +97,7 @@ void Failback::ReturnTo(Candidate* preferred) {
   upstreams_.MoveTo(preferred);
 }
 
-void Failback::Observe(Candidate* better) {
+void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
@@ -99,6 +106,9 @@ void Failback::Observe(Candidate* better) {
     upstreams_.Disconnect(better);
   } else if (now < probation.renewed_until && (lags() || port_.IsDue(probation.ends))) {
     BeginTrial(better);
+  } else if (is_preferred && Outruns(*better)) {
+    BeginTrial(better);
+    probation.outruns = true;
   } else if (probation.question == 0 && port_.IsDue(probation.next_question)) {
     probation.next_question = now + kBetweenQuestions;
     probation.question =
@@ -108,8 +118,13 @@ void Failback::Observe(Candidate* better) {
   }
 }
 
-// The trial is a subscription without further credits. Its page is not applied, because the present
-// feed goes on meanwhile.
+// If the fallback had a link of its own, the copy would soon be ahead of a hub that lags.
+bool Failback::Outruns(const Candidate& hub) const {
+  return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
+}
+
+// The trial is a subscription without further credits, which shows that the upstream has the
+// changes. Its prefix selects no keys, because a page of data would take the link from the feed.
 void Failback::BeginTrial(Candidate* better) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
@@ -118,7 +133,7 @@ void Failback::BeginTrial(Candidate* better) {
   if (lags()) probation.next_question = port_.now() + kBetweenQuestions;
   probation.trial =
       better->Send(Lane::kFeed, {.body = FeedRequest{.kind = FeedRequest::Kind::kSubscribe,
-                                                     .prefix = options_.prefix,
+                                                     .prefix = PrefixOfTrial(options_.prefix),
                                                      .since = subscription_.position(),
                                                      .resumes = true,
                                                      .deltas = true}});
@@ -136,8 +151,9 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   if (!is_wanted || !better->status() ||
       (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
     return better->Close(Lane::kFeed);
-  if (lags()) BlameFeeder();
   if (loads) subscription_.LoadAtNextUpstream();
+  if (better->probation.outruns) return ReturnTo(better);
+  if (lags()) BlameFeeder();
   upstreams_.MoveTo(better);
 }
 
@@ -170,6 +186,11 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const Time now = port_.now();
   const auto* const ok = std::get_if<protocol::FreshnessOk>(&answer);
   probation->question = 0;
+  const protocol::LogIndex index =
+      ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
+  const protocol::LogIndex before = std::exchange(probation->index, index);
+  probation->is_ahead = before != 0 && index > before && subscription_.follows() &&
+                        index > subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {
     probation->renewed_until = Time();
     ++probation->bad_answers;

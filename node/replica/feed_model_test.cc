@@ -54,7 +54,8 @@ class FeedModel {
     server::ChangeHistory changes{1 << 20};
     server::AnswerBudget budget{SIZE_MAX, true};
     std::vector<protocol::Reply> replies;
-    Freshness freshness{&options, &store, Incarnation(1)};
+    server::LinkShare share{&store};
+    Freshness freshness{&options, &store, Incarnation(1), &share};
     server::Feeds feeds{
         "", &store, &changes, {&budget, server::RequestClass::kFeed, &replies}, &freshness};
   };

@@ -117,13 +117,13 @@ bool Answers(const ReplyBody& reply, const protocol::RequestBody& request) {
 
 Forwards::Forwards(const Options* options, const server::StoreView* store,
                    const server::ReplyPort& clients, const Upstreams* upstreams, Polls* polls,
-                   Throttle* throttle)
+                   server::LinkShare* share)
     : options_(*options),
       store_(*store),
       clients_(clients),
       upstreams_(*upstreams),
       polls_(*polls),
-      throttle_(*throttle) {}
+      share_(*share) {}
 
 void Forwards::Add(OpenRequest&& open) {
   if (open.request.hops >= kMaxHops) {
@@ -144,11 +144,11 @@ void Forwards::Send(Forward* forward) {
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
   // A poll gets its position first. Otherwise "now" would be later at the next upstream. Nor does
-  // it wait while it has a place in the Throttle's window.
+  // it wait while it has a place in the LinkShare's window.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
-    if (forward->cost) poll->watch.limit = std::min(poll->watch.limit, throttle_.ChangesPerPage());
+    if (forward->cost) poll->watch.limit = std::min(poll->watch.limit, forward->cost->max_changes);
   }
   const std::optional<server::Read> read = server::ReadIn(onward.body);
   Lane lane = read && IsProbe(read->query) ? Lane::kControl : upstream.Usable(Lane::kReads);
@@ -169,7 +169,19 @@ void Forwards::Send(Forward* forward) {
   ++upstream.forwarded;
   forward->number = upstream.Send(lane, std::move(onward));
   forward->connection = upstream.connection(lane);
-  if (forward->cost) throttle_.Sent(forward->connection, forward->number, *forward->cost);
+  if (!forward->cost) return;
+  reads_connection_ = forward->connection;
+  share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
+}
+
+void Forwards::CheckConnection() {
+  const Upstream* const route = upstreams_.route();
+  if (route == nullptr || route->connection(route->Usable(Lane::kReads)) != reads_connection_)
+    share_.LoseAll();
+}
+
+void Forwards::Handle(const BytesArrived& bytes) {
+  if (bytes.connection == reads_connection_) share_.AnswerIsArriving();
 }
 
 void Forwards::Enter(Forward&& forward, Time wake_at) {
@@ -193,6 +205,8 @@ Forwards::Forward Forwards::Remove(const Forward* open) {
 
 // What was sent stays where it is, unless it is a read and only the new route reaches a leader.
 void Forwards::RouteChanged() {
+  const Upstream* const route = upstreams_.route();
+  if (route != nullptr && std::exchange(last_route_, route) != route) share_.LinkChanged();
   for (const Forward* const open : open_.All()) {
     if (open->connection == 0) {
       returned_.push_back(Remove(open));
@@ -229,7 +243,7 @@ void Forwards::EndWatchesOf(const std::string& client) {
 // The reply never changes the copy or its history, because a proof by token may be forged.
 void Forwards::Handle(UpstreamReply&& input) {
   protocol::Reply& reply = input.reply;
-  throttle_.Answered(reply);
+  share_.Answered(static_cast<uint64_t>(reply.to.request), server::SizeOnLink(reply.body));
   const Forward* const found = open_.Find(reply.to.request);
   if (found == nullptr || found->connection != input.connection) return;
   Forward forward = Remove(found);

@@ -18,7 +18,7 @@ class Forwards {
  public:
   // All must outlive this object.
   Forwards(const Options* options, const server::StoreView* store, const server::ReplyPort& clients,
-           const Upstreams* upstreams, Polls* polls, Throttle* throttle);
+           const Upstreams* upstreams, Polls* polls, server::LinkShare* share);
 
   // While there is no route, the request waits for one.
   void Add(OpenRequest&& open);
@@ -31,7 +31,10 @@ class Forwards {
   // Refuses the requests for changes of this client.
   void EndWatchesOf(const std::string& client);
   void Handle(UpstreamReply&& input);
+  void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
+  // Gives up the places in the LinkShare's windows if reads now take another connection.
+  void CheckConnection();
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
   void Expire(Time until, const std::string& problem);
   // Answers the requests that wait for a connection.
@@ -71,13 +74,15 @@ class Forwards {
   server::ReplyPort clients_;
   const Upstreams& upstreams_;
   Polls& polls_;
-  Throttle& throttle_;
+  server::LinkShare& share_;
 
   server::WaitingReads<Forward> open_;
   server::WaitingReads<Forward>::Queue<Time> by_time_{&open_};
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
+  const Upstream* last_route_ = nullptr;  // only to be compared
+  ConnectionId reads_connection_ = 0;     // of the last read that the LinkShare has admitted
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;

@@ -27,9 +27,11 @@ Duration IntervalFor(Duration bound) {
 
 }  // namespace
 
-Freshness::Freshness(const Options* options, const server::StoreView* store, Incarnation self)
+Freshness::Freshness(const Options* options, const server::StoreView* store, Incarnation self,
+                     server::LinkShare* share)
     : options_(*options),
       store_(*store),
+      share_(*share),
       unrenewed_since_(store->now()),
       late_after_(kAnswerIsLate) {
   AppendHex(self.value(), 16, &self_);
@@ -117,10 +119,12 @@ bool Freshness::IsCycle(const protocol::FreshnessOk& answer) const {
   return std::ranges::count(answer.chain, self_) > 0 || answer.chain.size() >= kLongestChain;
 }
 
-void Freshness::Measure(Duration took, Duration waited) {
-  const Duration sample{took.us - std::clamp(waited, Duration(), took).us};
-  upstream_->MeasureIdleRoundTrip(sample);
-  link_has_backlog_ = upstream_->HasQueued(sample);
+void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
+  const Duration took = store_.now() - asked_at;
+  const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
+  upstream_->idle_round_trip.Measure(store_.now(), sample);
+  share_.Probed(asked_at + Duration{took.us - sample.us}, sample, upstream_->idle_round_trip,
+                answer.position.index);
   last_waited_ = Duration{took.us - sample.us};
   shortest_round_trip_ = round_trip_ ? std::min(shortest_round_trip_, sample) : sample;
   round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
@@ -133,7 +137,7 @@ void Freshness::Measure(Duration took, Duration waited) {
 Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& answer) {
   const Question question = asked_.extract(request).mapped();
   if (IsCycle(answer)) return Finding::kCycle;
-  Measure(store_.now() - question.asked_at, answer.waited);
+  Measure(question.asked_at, answer);
   if (question.confirms != 0) confirms_ = answer.confirmed;
   chain_ = std::move(answer.chain);
   level_ = answer.level;
@@ -153,9 +157,9 @@ Freshness::Finding Freshness::Answered(int64_t request, protocol::FreshnessOk&& 
 }
 
 void Freshness::FeedArrived() {
-  if (asked_.empty() || link_has_backlog_) return;
+  if (asked_.empty()) return;
   const Time left_upstream = asked_.begin()->second.asked_at + last_waited_;
-  link_has_backlog_ = upstream_->HasQueued(store_.now() - left_upstream);
+  if (upstream_->idle_round_trip.HasQueued(store_.now() - left_upstream)) share_.ProbeIsLate();
 }
 
 void Freshness::TakeCovered(const Copy& copy) {

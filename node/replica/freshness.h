@@ -17,6 +17,7 @@
 #include "node/replica/options.h"
 #include "node/replica/upstream.h"
 #include "node/server/feeds/feeds.h"
+#include "node/server/reads/link_share.h"
 #include "node/server/store_view.h"
 
 namespace tidemark::replica {
@@ -28,7 +29,8 @@ inline constexpr Duration kFailoverTime = Duration::Millis(3'000);
 class Freshness final : public server::FreshnessSource {
  public:
   // All must outlive this object.
-  Freshness(const Options* options, const server::StoreView* store, Incarnation self);
+  Freshness(const Options* options, const server::StoreView* store, Incarnation self,
+            server::LinkShare* share);
 
   // Asks on the feed of this upstream from now on. Null: there is none.
   void Use(Upstream* upstream);
@@ -67,9 +69,6 @@ class Freshness final : public server::FreshnessSource {
   Duration round_trip() const { return round_trip_.value_or(Duration()); }
   // Without the time that answers have waited for pages.
   Duration shortest_round_trip() const { return shortest_round_trip_; }
-  // Whether answers wait for pages, or for other traffic on the link. The next upstream may be
-  // behind the same link, so this holds until that has answered.
-  bool link_has_backlog() const { return link_has_backlog_; }
   // What the upstream has last reported. The leader is empty unless freshness is renewed.
   uint32_t level() const { return level_; }
   NodeId leader() const { return store_.now() < outage_at() ? leader_ : NodeId(); }
@@ -99,10 +98,11 @@ class Freshness final : public server::FreshnessSource {
   Duration Interval() const;
   Time NextQuestionAt() const;
   void Ask();
-  void Measure(Duration took, Duration waited);
+  void Measure(Time asked_at, const protocol::FreshnessOk& answer);
 
   const Options& options_;
   const server::StoreView& store_;
+  server::LinkShare& share_;
   std::string self_;
 
   Upstream* upstream_ = nullptr;
@@ -128,7 +128,6 @@ class Freshness final : public server::FreshnessSource {
 
   std::optional<Duration> round_trip_;
   Duration shortest_round_trip_;
-  bool link_has_backlog_ = false;
   Duration last_waited_;  // at the upstream
   Duration last_answer_time_;
   raft::DecayingMax answer_time_;

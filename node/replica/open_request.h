@@ -5,7 +5,8 @@
 #include <memory>
 #include <optional>
 
-#include "node/replica/throttle.h"
+#include "node/replica/io.h"
+#include "node/server/reads/link_share.h"
 #include "node/server/reads/poll.h"
 #include "node/server/reads/staleness.h"
 
@@ -37,9 +38,9 @@ struct OpenRequest {
   int64_t number = 0;         // in the table where it waits
   uint64_t later_write = 0;   // its number among the LaterWrites, if it is one
   bool was_forwarded = false;
-  bool copy_may_catch_up = false;      // with the read, while that is forwarded
-  uint32_t repeats = 0;                // how often it has come back without an answer
-  std::optional<Throttle::Cost> cost;  // if the Throttle has admitted it
+  bool copy_may_catch_up = false;               // with the read, while that is forwarded
+  uint32_t repeats = 0;                         // how often it has come back without an answer
+  std::optional<server::LinkShare::Cost> cost;  // if the LinkShare has admitted it
   std::optional<protocol::Explanation> explanation;
   std::unique_ptr<Poll> poll;  // if it asks for changes
 

@@ -56,7 +56,8 @@ class FreshnessQuestions : public ::testing::Test {
   Output out_;
   OutputPort port_{&out_};
   Upstream upstream_{0, "", &port_};
-  Freshness freshness_{&options_, &store_, Incarnation(5)};
+  server::LinkShare share_{&store_};
+  Freshness freshness_{&options_, &store_, Incarnation(5), &share_};
 };
 
 TEST_F(FreshnessQuestions, ComeFourTimesWithinTheBoundAndAtMostEightAreOpen) {

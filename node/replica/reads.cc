@@ -32,7 +32,7 @@ constexpr Duration kRecallAfter = Duration::Millis(100);
 Reads::Reads(const Options* options, const server::StoreView* store,
              const server::ChangeHistory* changes, const server::ReplyPort& clients,
              const Upstreams* upstreams, Freshness* freshness, Subscription* subscription,
-             Polls* polls, Forwards* forwards, Throttle* throttle, LazyCopy* lazy)
+             Polls* polls, Forwards* forwards, server::LinkShare* share, LazyCopy* lazy)
     : options_(*options),
       store_(*store),
       changes_(*changes),
@@ -42,7 +42,7 @@ Reads::Reads(const Options* options, const server::StoreView* store,
       subscription_(*subscription),
       polls_(*polls),
       forwards_(*forwards),
-      throttle_(*throttle),
+      share_(*share),
       lazy_(lazy) {}
 
 void Reads::Add(OpenRequest&& open) {
@@ -300,13 +300,7 @@ void Reads::AwaitLaterWrites(OpenRequest* open) {
 }
 
 void Reads::Forward(OpenRequest* open, const Read& read, ForwardReason reason) {
-  open->cost.reset();
-  if (IsThrottled(*open, read, reason)) {
-    UpdateThrottle();
-    const Throttle::Cost cost = throttle_.CostOf(read.query);
-    if (!throttle_.Admits(cost)) return Hold(open, read, reason, cost);
-    open->cost = cost;
-  }
+  if (!Admit(open, read, reason)) return Hold(open, read, reason);
   if (open->poll) {
     const Duration left = std::max(polls_.WaitEnds(*open->poll) - store_.now(), Duration());
     // Whole milliseconds are sent. Less would end the wait early.
@@ -374,6 +368,7 @@ std::unique_ptr<OpenRequest> Reads::Remove(OpenRequest* open) {
     open->arrived = store_.now();
     if (store_.now() >= by_time_.KeyOf(open)) open->to_confirm = freshness_.Arrival();
   }
+  share_.Cancel(static_cast<uint64_t>(open->number));
   return waiting_.Remove(open);
 }
 
@@ -452,9 +447,7 @@ void Reads::Stop() {
 }
 
 Time Reads::deadline() const {
-  Time first = by_time_.deadline();
-  // The Throttle admits more as time passes.
-  if (!held_.empty()) first = std::min(first, store_.now() + kRecallAfter);
+  Time first = std::min(by_time_.deadline(), share_.deadline());
   if (postponed_.empty()) return first;
   for (const RequestClass kind : server::kRequestClasses) {
     if (postponed_.Find(kind) != nullptr) first = std::min(first, clients_.For(kind).next_step());

@@ -11,7 +11,6 @@
 #include "node/replica/forwards.h"
 #include "node/replica/lazy_copy.h"
 #include "node/replica/read_decision.h"
-#include "node/replica/throttle.h"
 #include "node/server/reads/read_counters.h"
 
 namespace tidemark::replica {
@@ -22,7 +21,7 @@ class Reads {
   Reads(const Options* options, const server::StoreView* store,
         const server::ChangeHistory* changes, const server::ReplyPort& clients,
         const Upstreams* upstreams, Freshness* freshness, Subscription* subscription, Polls* polls,
-        Forwards* forwards, Throttle* throttle, LazyCopy* lazy);
+        Forwards* forwards, server::LinkShare* share, LazyCopy* lazy);
 
   // Answers the request, lets it wait, or forwards it.
   void Add(OpenRequest&& open);
@@ -66,8 +65,9 @@ class Reads {
   void AwaitLaterWrites(OpenRequest* open);
   void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
   void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
-  // For a read that the Throttle does not admit.
-  void Hold(OpenRequest* open, const Read& read, ForwardReason reason, const Throttle::Cost& cost);
+  // Returns false if the LinkShare makes the read wait, which Hold then arranges.
+  bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
+  void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
   void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,
               std::optional<Index> need = {});
   // Moves it into the table. It is decided again at `until`, if not before.
@@ -85,8 +85,6 @@ class Reads {
   std::unique_ptr<OpenRequest> Remove(OpenRequest* open);
   void DecideAgain(OpenRequest* open) { Decide(Remove(open).get()); }
   void RecallForwarded();
-  bool IsThrottled(const OpenRequest& open, const Read& read, ForwardReason reason) const;
-  void UpdateThrottle();
   void ReleaseHeld();
 
   const Options& options_;
@@ -98,7 +96,7 @@ class Reads {
   Subscription& subscription_;
   Polls& polls_;
   Forwards& forwards_;
-  Throttle& throttle_;
+  server::LinkShare& share_;
   LazyCopy* const lazy_;
 
   int64_t next_number_ = 0;
@@ -110,8 +108,6 @@ class Reads {
   Queue<uint64_t> by_write_{&waiting_};               // PollStart::AwaitedWrite
   Queue<server::RequestClass> postponed_{&waiting_};  // until a step has room for their answer
   Queue<std::string> polls_by_client_{&waiting_};
-  // The cheapest first, and of those the newest, which the copy will be the last to serve.
-  Queue<std::pair<Throttle::Cost, int64_t>> held_{&waiting_};
   // The position up to which all that wait for a change have been told of the changes.
   server::Token watched_to_;
   Time next_recall_;

@@ -6,63 +6,65 @@
 namespace tidemark::replica {
 namespace {
 
+using Cause = server::LinkShare::Cause;
+
 // A replica below repeats the read. It would give up a connection that stays silent for longer.
 constexpr Duration kLongestHoldForReplica = Duration::Millis(2'000);
 
-// Whether such reads come in numbers just when the feed needs the link.
-bool FollowsLag(ForwardReason reason) {
+Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
   switch (reason) {
     case ForwardReason::kNoToken:
     case ForwardReason::kBehind:
     case ForwardReason::kStale:
     case ForwardReason::kNoCopy:
     case ForwardReason::kCompacted:
-      return true;
+      break;
     case ForwardReason::kOtherPrefix:
     case ForwardReason::kOtherHistory:
     case ForwardReason::kLeaderPreferred:
-      break;
+      return Cause::kOnlyUpstream;
   }
-  return false;
+  return CauseOfForward(demand);
 }
 
 }  // namespace
 
-// A poll must get its position in time, and that answer is short.
-bool Reads::IsThrottled(const OpenRequest& open, const Read& read, ForwardReason reason) const {
-  const server::Demand& demand = read.demand;
-  const bool client_chose = !demand.prefer_follower || demand.max_wait ||
-                            demand.bounds->if_behind == protocol::IfBehind::kRedirect;
-  return FollowsLag(reason) && !client_chose && !IsProbe(read.query) && !open.LacksPosition() &&
-         !(open.poll && open.poll->is_quiet);
+// A poll must get its position in time, and that answer is short. A poll that waits for a change at
+// the upstream would keep its place in a window for seconds.
+bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
+  open->cost.reset();
+  const Cause cause = CauseOf(read.demand, reason);
+  const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
+  if (IsProbe(read.query) || open->LacksPosition() || may_wait_upstream) return true;
+  forwards_.CheckConnection();
+  const server::LinkShare::Cost cost = share_.CostOf(read.query, cause);
+  if (!share_.Admit(static_cast<uint64_t>(open->number), cost, open->arrived)) return false;
+  open->cost = cost;
+  return true;
 }
 
-void Reads::UpdateThrottle() {
-  const Upstream* const route = upstreams_.route();
-  throttle_.Update({route != nullptr ? route->connection(route->Usable(Lane::kReads)) : 0,
-                    subscription_.bytes_received(), subscription_.bytes_loaded(),
-                    freshness_.link_has_backlog()});
-}
-
-void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason,
-                 const Throttle::Cost& cost) {
+void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
   const Time now = store_.now();
+  const auto number = static_cast<uint64_t>(open->number);
   const protocol::ReadBounds& bounds = *read.demand.bounds;
-  const Index need = reason == ForwardReason::kNoCopy ? server::SeenBy(open->request)
-                                                      : *NeedIn(store_, open->request, read);
+  const bool is_about_copy = reason == ForwardReason::kBehind || reason == ForwardReason::kStale;
+  const Index need =
+      is_about_copy ? *NeedIn(store_, open->request, read) : server::SeenBy(open->request);
   if (reason == ForwardReason::kStale && !open->poll && now >= freshness_.outage_at()) {
-    if (const auto stale = server::StaleBounds(bounds, freshness_.FreshAsOf(), now))
+    if (const auto stale = server::StaleBounds(bounds, freshness_.FreshAsOf(), now)) {
+      share_.Cancel(number);
       return Serve(open, read, need, *stale);
+    }
   }
   Time until = open->expires;
   if (open->request.hops > 0) until = std::min(until, open->arrived + kLongestHoldForReplica);
   if (now >= until) {
+    share_.Cancel(number);
     return Refuse(open, protocol::Reason::kTimedOut,
-                  "is behind, and the link to its upstream has no room for the read");
+                  "must forward the read, and the link to its upstream has no room for it");
   }
   if (read.demand.explain) Explain(protocol::Explanation::Decision::kWait, need, open);
   open = Enter(open, until);
-  held_.Set(open, {cost, -open->number});
   // It is served from the copy as soon as that can.
   if (reason == ForwardReason::kBehind && need > store_.applied()) by_index_.Set(open, need);
   if (reason == ForwardReason::kStale)
@@ -74,10 +76,9 @@ void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason,
 }
 
 void Reads::ReleaseHeld() {
-  if (held_.empty()) return;
-  UpdateThrottle();
-  const auto is_admitted = [this](const auto& key) { return throttle_.Admits(key.first); };
-  while (OpenRequest* const open = held_.TakeIf(is_admitted)) DecideAgain(open);
+  forwards_.CheckConnection();
+  while (const std::optional<uint64_t> next = share_.TakeNext())
+    DecideAgain(waiting_.Find(static_cast<int64_t>(*next)));
 }
 
 }  // namespace tidemark::replica

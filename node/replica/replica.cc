@@ -151,6 +151,7 @@ void Replica::Handle(ConnectionLost& lost) {
 void Replica::Handle(BytesArrived& bytes) {
   upstreams_.Handle(bytes);
   subscription_.Handle(bytes);
+  forwards_.Handle(bytes);
 }
 
 void Replica::Handle(Resolved& resolved) {

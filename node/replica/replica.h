@@ -24,7 +24,6 @@
 #include "node/replica/reads.h"
 #include "node/replica/reporter.h"
 #include "node/replica/subscription.h"
-#include "node/replica/throttle.h"
 #include "node/replica/upstreams.h"
 #include "node/server/answer_budget.h"
 #include "node/server/feeds/feeds.h"
@@ -124,13 +123,14 @@ class Replica final : private Subscription::Listener {
   const std::unique_ptr<LazyCopy> lazy_ =
       options_.lazy ? std::make_unique<LazyCopy>(options_.change_history_bytes) : nullptr;
   Upstreams upstreams_{&options_, &store_, self_, &random_, &port_};
-  Freshness freshness_{&options_, &store_, self_.incarnation};
-  Subscription subscription_{&options_, &store_, &changes_, &upstreams_, &freshness_, &port_, this};
+  server::LinkShare share_{&store_};
+  Freshness freshness_{&options_, &store_, self_.incarnation, &share_};
+  Subscription subscription_{&options_,   &store_, &changes_, &upstreams_,
+                             &freshness_, &share_, &port_,    this};
   Polls polls_{&options_, &store_, &changes_, &freshness_, &subscription_};
-  Throttle throttle_{&store_};
-  Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_, &throttle_};
-  Reads reads_{&options_,      &store_, &changes_,  clients_,   &upstreams_, &freshness_,
-               &subscription_, &polls_, &forwards_, &throttle_, lazy_.get()};
+  Forwards forwards_{&options_, &store_, clients_, &upstreams_, &polls_, &share_};
+  Reads reads_{&options_,      &store_, &changes_,  clients_, &upstreams_, &freshness_,
+               &subscription_, &polls_, &forwards_, &share_,  lazy_.get()};
   server::Feeds feeds_{options_.name, &store_, &changes_, clients_, &freshness_};
   Failback failback_{&options_, &upstreams_, &subscription_, &freshness_, &random_, &port_};
   Reporter reporter_{&feeds_.reports(), &port_};

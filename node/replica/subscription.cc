@@ -32,12 +32,14 @@ bool IsVerdict(const protocol::Error& error) {
 
 Subscription::Subscription(const Options* options, server::StoreView* store,
                            server::ChangeHistory* changes, Upstreams* upstreams,
-                           Freshness* freshness, OutputPort* port, Listener* listener)
+                           Freshness* freshness, server::LinkShare* share, OutputPort* port,
+                           Listener* listener)
     : options_(*options),
       store_(*store),
       changes_(*changes),
       upstreams_(*upstreams),
       freshness_(*freshness),
+      share_(*share),
       port_(*port),
       listener_(*listener),
       nothing_(store->keyspace()) {}
@@ -121,11 +123,7 @@ bool Subscription::Handle(UpstreamReply& input) {
   if (input.connection != feed_) return false;
   auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
-    const size_t bytes = server::AnswerBytes(reply.body);
-    bytes_received_ += bytes;
-    if (!page->keys.empty()) bytes_loaded_ += bytes;
-    freshness_.FeedArrived();
-    credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
+    Measure(*page, server::AnswerBytes(reply.body));
     Take(*page);
   } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
     Take(*error);
@@ -141,6 +139,17 @@ void Subscription::Handle(const BytesArrived& bytes) {
   if (bytes.connection != feed_) return;
   progress_at_ = store_.now();
   freshness_.FeedArrived();
+}
+
+void Subscription::Measure(const protocol::FeedOk& page, size_t bytes) {
+  freshness_.FeedArrived();
+  credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
+  size_t of_keys = 0;
+  for (const protocol::FeedChange& one : page.keys)
+    of_keys += server::ChangeBytes(one.key.size(), one.value.size(), /*meta=*/false);
+  share_.StateArrived(static_cast<int64_t>(of_keys));
+  share_.EntriesArrived(static_cast<int64_t>(bytes - of_keys), page.position.index,
+                        /*link_limits=*/true);
 }
 
 void Subscription::Take(const protocol::FeedOk& page) {
@@ -252,9 +261,12 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     lag_ = Lag();
     return;
   }
-  if (!receives()) return;
+  // On a link that a hub's sidecars have just filled, even the first page takes long.
+  if (!receives() && !(follows() && upstreams_.feeder()->entry() > 0)) return;
   Lag::Sample sample{.entries = upstream_index - std::min(upstream_index, position().index),
                      .upstream_lags = too_old_};
+  // Until the feed has begun, the upstream's index is not known. One entry would count as a gain.
+  if (!receives()) sample.entries = std::max<uint64_t>(sample.entries, 2);
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
   Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);

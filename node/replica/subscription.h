@@ -33,7 +33,8 @@ class Subscription {
 
   // All must outlive this object. It keeps `store` and `changes` those of the copy.
   Subscription(const Options* options, server::StoreView* store, server::ChangeHistory* changes,
-               Upstreams* upstreams, Freshness* freshness, OutputPort* port, Listener* listener);
+               Upstreams* upstreams, Freshness* freshness, server::LinkShare* share,
+               OutputPort* port, Listener* listener);
 
   // Upstreams::feeder() is another one.
   void UpstreamChanged();
@@ -59,14 +60,12 @@ class Subscription {
   bool may_reload() const { return loads() || compacted_at_; }
   // Whether pages come from the present upstream.
   bool receives() const { return credits_.received() > 0; }
+  // Whether the present upstream was asked for the changes to the copy that is served.
+  bool follows() const { return feed_ != 0 && !loads(); }
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
-  // That of the copy which the feed is for. REQUIRES: receives().
+  // That of the copy which the feed is for. REQUIRES: receives() or follows().
   const protocol::Session& position() const { return *Target()->position(); }
-  // Of all pages since the start.
-  uint64_t bytes_received() const { return bytes_received_; }
-  // The same for the pages with keys.
-  uint64_t bytes_loaded() const { return bytes_loaded_; }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
   void CheckInvariants() const;
@@ -77,6 +76,7 @@ class Subscription {
   void Probe();
   void Probed(const protocol::Reply& reply);
   void Subscribe(const std::optional<protocol::Session>& at_least);
+  void Measure(const protocol::FeedOk& page, size_t bytes);
   void Take(const protocol::FeedOk& page);
   void Take(int64_t request, protocol::FreshnessOk&& answer);
   void Take(const protocol::Error& error);
@@ -90,6 +90,7 @@ class Subscription {
   server::ChangeHistory& changes_;
   Upstreams& upstreams_;
   Freshness& freshness_;
+  server::LinkShare& share_;
   OutputPort& port_;
   Listener& listener_;
   const kv::Keyspace& nothing_;  // what `store` shows without a copy
@@ -102,8 +103,6 @@ class Subscription {
   std::optional<uint64_t> compacted_at_;
   bool must_load_ = false;
   uint64_t loads_completed_ = 0;
-  uint64_t bytes_received_ = 0;
-  uint64_t bytes_loaded_ = 0;
   Time urgent_until_;
 
   // Of the present upstream.

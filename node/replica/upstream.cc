@@ -20,9 +20,6 @@ constexpr Duration kQuietAfter = Duration::Millis(200);
 constexpr Duration kIdlePingAfter = Duration::Millis(2'000);
 constexpr Duration kBetweenChecks = Duration::Millis(250);
 constexpr Duration kLongestAllowance = Duration::Millis(2'000);
-constexpr Duration kJitter = Duration::Millis(50);
-// The idle round trip rises by a millisecond a second, because the route may have changed.
-constexpr int64_t kTimePerRise = 1'000;
 
 // A request may have to wait at a healthy upstream, and a ping does not.
 Duration PingAfter(Lane lane) { return Duration::Millis(lane == Lane::kControl ? 100 : 1'000); }
@@ -90,7 +87,8 @@ bool Upstream::Take(Lane lane, const protocol::Reply& reply) {
   if (connection.check.Take(reply, port_.now())) return true;
   if (lane != Lane::kControl) return is_ping;
   if (is_ping) timeouts_.RoundTripTook(port_.now(), port_.now() - connection.pinged_at);
-  if (reply.to.request == timed_request_) MeasureIdleRoundTrip(port_.now() - timed_since_);
+  if (reply.to.request == timed_request_)
+    idle_round_trip.Measure(port_.now(), port_.now() - timed_since_);
   if (const auto* const status = std::get_if<protocol::StatusOk>(&reply.body);
       status && IsStatus(reply)) {
     status_request_ = 0;
@@ -99,15 +97,6 @@ bool Upstream::Take(Lane lane, const protocol::Reply& reply) {
   if (reply.to.request != check_) return is_ping;
   TakeCheck(reply);
   return true;
-}
-
-void Upstream::MeasureIdleRoundTrip(Duration took) {
-  const int64_t rise = (port_.now() - std::exchange(measured_at_, port_.now())).us / kTimePerRise;
-  idle_round_trip_ = std::min(took, Duration{idle_round_trip_.value_or(took).us + rise});
-}
-
-bool Upstream::HasQueued(Duration took) const {
-  return idle_round_trip_ && took.us > idle_round_trip_->us * 5 / 4 + kJitter.us;
 }
 
 void Upstream::Ping(Lane lane, protocol::RequestBody request) {

@@ -15,6 +15,7 @@
 #include "node/raft/timeouts.h"
 #include "node/replica/connection_check.h"
 #include "node/replica/io.h"
+#include "node/server/reads/backlog.h"
 
 namespace tidemark::replica {
 
@@ -68,9 +69,6 @@ class Upstream {
   bool IsQuiet() const { return port_.now() >= QuietAt(); }
   bool Hangs();
   Duration round_trip() const { return timeouts_.round_trip(port_.now()); }
-  void MeasureIdleRoundTrip(Duration took);
-  // Whether a reply that takes this long must have waited in a queue.
-  bool HasQueued(Duration took) const;
 
   // Does nothing while a status is awaited.
   void AskStatus();
@@ -107,6 +105,7 @@ class Upstream {
 
   // The forwarded requests that are open here. They keep the connections open.
   size_t forwarded = 0;
+  server::IdleRoundTrip idle_round_trip;
 
  private:
   using Writes = std::map<int64_t, std::string>;  // the clients of open writes, by request
@@ -142,8 +141,6 @@ class Upstream {
   Time heard_at_;  // on any of them
   Time shares_until_;
   raft::Timeouts timeouts_;
-  std::optional<Duration> idle_round_trip_;
-  Time measured_at_;
   int64_t timed_request_ = 0;  // the last one for the status
   Time timed_since_;
 

@@ -210,6 +210,7 @@ bundled_library(
         "//node/host",
         "//node/kv",
         "//node/log_messages",
+        "//node/net:waiting_frames",
         "//node/replica",
         "//node/server",
         "//node/server:interface",

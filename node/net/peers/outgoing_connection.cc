@@ -7,38 +7,18 @@
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
-#include "common/base/overloaded.h"
 #include "common/net/endpoint.h"
 #include "common/text/one_line.h"
 
 namespace tidemark::net {
 namespace {
 
-// While a peer has so many bytes to read, questions and answers wait. Messages of consensus can
-// overtake these only until then.
-constexpr size_t kAhead = size_t{64} << 10;
-// What the system has accepted cannot be overtaken any more.
-constexpr size_t kAheadInSystem = size_t{256} << 10;
-
+constexpr size_t kMaxAheadOfNote = size_t{256} << 10;
 // Shorter frames gain little, and longer ones would hold up the other connections of this thread.
 constexpr size_t kMinCompressed = size_t{4} << 10;
 constexpr size_t kMaxCompressed = size_t{4} << 20;
 // So many frames are left alone after one that did not compress.
 constexpr int kFramesBetweenTries = 7;
-
-// Returns which question or answer this is; nullopt for messages that never wait.
-std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
-  using Id = std::optional<ExchangeId>;
-  return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
-                               [](const server::Question& question) {
-                                 return Id({false, question.boot_id, question.number});
-                               },
-                               [](const server::Answer& answer) {
-                                 return Id({true, answer.boot_id, answer.number});
-                               },
-                               [](const server::StateHash&) { return Id(); }},
-                    body);
-}
 
 }  // namespace
 
@@ -48,7 +28,7 @@ OutgoingConnection::OutgoingConnection(const IoContext& io, const PeerContext* c
                  std::move(remote_address)),
       context_(context),
       call_(std::move(call)),
-      waiting_(context->options.max_unsent_bytes / 2) {}
+      waiting_(context->options.max_unsent_bytes) {}
 
 void OutgoingConnection::OnBytes(std::string_view bytes) {
   if (answered_) return Close("it has sent a message on a connection for messages to it");
@@ -69,9 +49,11 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
   TM_ASSERT(answered_);
   bool all_taken = true;
   for (const server::PeerMessage& message : messages) {
-    const std::optional<ExchangeId> id = ExchangeOf(message.body);
-    const bool waits = id && (!waiting_.empty() || unsent_bytes() >= kAhead);
-    all_taken = (waits ? SendLater(*id, message, version) : SendNow(message, version)) && all_taken;
+    if (waiting_.empty() && unsent_bytes() < kAheadInProcess) {
+      AppendFrame(message, version, out());
+    } else {
+      all_taken = SendLater(message, version) && all_taken;
+    }
   }
   if (!all_taken) {
     context_->Log(logging::Level::kWarning,
@@ -91,50 +73,51 @@ void OutgoingConnection::Send(const std::vector<server::PeerMessage>& messages, 
 
 void OutgoingConnection::SendNote(std::string_view text, uint8_t version) {
   TM_ASSERT(answered_);
-  if (unsent_bytes() >= kAheadInSystem) return;
+  if (unsent_bytes() + waiting_.bytes() >= kMaxAheadOfNote) return;
   wire::AppendNote(text, version, out());
   Flush();
 }
 
-bool OutgoingConnection::SendNow(const server::PeerMessage& message, uint8_t version) {
-  if (unsent_bytes() > context_->options.max_unsent_bytes) return false;
-  const size_t begin = out()->size();
-  context_->frames.append(message, version, out());
+void OutgoingConnection::AppendFrame(const server::PeerMessage& message, uint8_t version,
+                                     std::string* to) {
+  const size_t begin = to->size();
+  context_->frames.append(message, version, to);
   const auto* const append =
       std::get_if<raft::AppendEntries>(std::get_if<raft::Body>(&message.body));
-  if (append == nullptr || out()->size() - begin < kMinCompressed) return true;
+  if (append == nullptr || to->size() - begin < kMinCompressed) return;
   // No write waits for entries that are committed already, so only these are worth the time.
   const Index last = append->prev.index.Plus(append->entries.size());
-  if (last <= append->commit_index) CompressCatchUp(begin, last, version);
-  return true;
+  if (last <= append->commit_index) CompressCatchUp(begin, last, version, to);
 }
 
-void OutgoingConnection::CompressCatchUp(size_t begin, Index last, uint8_t version) {
-  const size_t plain = out()->size() - begin;
+void OutgoingConnection::CompressCatchUp(size_t begin, Index last, uint8_t version,
+                                         std::string* to) {
+  const size_t plain = to->size() - begin;
   if (frames_until_compression_ > 0) {
     --frames_until_compression_;
   } else if (version >= wire::kFirstVersionWithCompression && plain <= kMaxCompressed &&
-             !wire::CompressFrame(begin, out())) {
+             !wire::CompressFrame(begin, to)) {
     frames_until_compression_ = kFramesBetweenTries;
   }
   if (!context_->on_catch_up) return;
-  context_->core->Put([context = context_, last, plain, sent = out()->size() - begin] {
+  context_->core->Put([context = context_, last, plain, sent = to->size() - begin] {
     context->on_catch_up(last, plain, sent);
   });
 }
 
 // A node repeats a question that is not answered in time. If its first copy still waits here, or
 // that of the answer, a second one would only delay the others.
-bool OutgoingConnection::SendLater(const ExchangeId& id, const server::PeerMessage& message,
-                                   uint8_t version) {
-  if (waiting_.Contains(id)) return true;
+bool OutgoingConnection::SendLater(const server::PeerMessage& message, uint8_t version) {
+  const std::optional<ExchangeId> id = ExchangeOf(message.body);
+  if (id && waiting_.Contains(*id)) return true;
   std::string frame;
-  context_->frames.append(message, version, &frame);
-  return waiting_.Add(id, std::move(frame));
+  AppendFrame(message, version, &frame);
+  const size_t bytes = frame.size();
+  return waiting_.Add(id, bytes, std::move(frame));
 }
 
 void OutgoingConnection::SendWaiting() {
-  while (!waiting_.empty() && unsent_bytes() < kAhead) waiting_.MoveNext(out());
+  while (!waiting_.empty() && unsent_bytes() < kAheadInProcess) out()->append(waiting_.TakeNext());
 }
 
 void OutgoingConnection::RecheckCertificate() {

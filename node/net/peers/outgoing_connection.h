@@ -23,8 +23,8 @@ class OutgoingConnection final : public Connection {
                      std::string remote_address);
 
   void RecheckCertificate();
-  // Messages of consensus are sent at once. Questions and answers wait while the peer has much to
-  // read. With a `delay`, all wait that long for the next call. REQUIRES: the peer has said hello.
+  // While the peer has much to read, messages take turns as WaitingFrames decides. With a `delay`,
+  // all wait that long for the next call. REQUIRES: the peer has said hello.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version, Duration delay);
   // Drops the note while the peer has much to read. REQUIRES the same.
   void SendNote(std::string_view text, uint8_t version);
@@ -38,11 +38,11 @@ class OutgoingConnection final : public Connection {
   void OnDrained() override { SendWaiting(); }
   bool MayRead() const override { return true; }
 
-  // These return false if the peer has too much to read, so that the message is dropped.
-  bool SendNow(const server::PeerMessage& message, uint8_t version);
-  bool SendLater(const ExchangeId& id, const server::PeerMessage& message, uint8_t version);
+  // Returns false if the peer has too much to read, so that the message is dropped.
+  bool SendLater(const server::PeerMessage& message, uint8_t version);
+  void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* to);
   // For the frame from `begin` on, whose entries up to `last` bring a peer up to date.
-  void CompressCatchUp(size_t begin, Index last, uint8_t version);
+  void CompressCatchUp(size_t begin, Index last, uint8_t version, std::string* to);
   // Sends what waits as long as the peer has little to read.
   void SendWaiting();
 
@@ -50,7 +50,7 @@ class OutgoingConnection final : public Connection {
   const Call call_;
   std::string received_;  // the beginning of the peer's hello
   bool answered_ = false;
-  WaitingFrames waiting_;
+  WaitingFrames<std::string> waiting_;
   int frames_until_compression_ = 0;
   uint64_t flushes_ = 0;  // by Send
 };

@@ -1,18 +1,29 @@
-// The questions and answers that wait because a peer has not read yet what was sent before them.
-// Messages of consensus never wait here, so they overtake these.
+// The messages that wait because a peer has not read yet what was sent before them. Messages of
+// consensus and four sizes of questions and answers have a queue each, and the queues take turns
+// by bytes (weighted fair queueing).
 #ifndef TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 #define TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <string>
-#include <tuple>
+#include <optional>
 #include <utility>
+#include <variant>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/base/assert.h"
+#include "common/base/overloaded.h"
+#include "node/server/peer_messages.h"
 
 namespace tidemark::net {
+
+// What a connection's own buffer and the system have accepted cannot be overtaken any more. So each
+// takes further bytes only while it has fewer than this.
+inline constexpr size_t kAheadInProcess = size_t{64} << 10;
+inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
 // Identifies a question, or the answer to one.
 struct ExchangeId {
@@ -26,31 +37,87 @@ struct ExchangeId {
   }
 };
 
+// Returns nullopt for the messages that keep their order among those of consensus.
+inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
+  using Id = std::optional<ExchangeId>;
+  return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
+                               [](const server::Question& question) {
+                                 return Id({false, question.boot_id, question.number});
+                               },
+                               [](const server::Answer& answer) {
+                                 return Id({true, answer.boot_id, answer.number});
+                               },
+                               [](const server::StateHash&) { return Id(); }},
+                    body);
+}
+
+template <typename Frame>
 class WaitingFrames {
  public:
-  // Short and long frames may each take `max_bytes`.
+  // Messages of consensus may take `max_bytes`, and each other queue half of that.
   explicit WaitingFrames(size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  bool empty() const { return short_.frames.empty() && long_.frames.empty(); }
-  size_t bytes() const { return short_.bytes + long_.bytes; }
+  bool empty() const { return count_ == 0; }
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const Queue& queue : queues_) sum += queue.bytes;
+    return sum;
+  }
   bool Contains(const ExchangeId& id) const { return ids_.contains(id); }
-  // Returns false if there is no room for the frame. REQUIRES: !Contains(id).
-  [[nodiscard]] bool Add(const ExchangeId& id, std::string frame);
-  // Removes the frame that is to be sent next, and appends it to `out`. REQUIRES: !empty().
-  void MoveNext(std::string* out);
+
+  // Returns false if there is no room for the frame. REQUIRES: !Contains(*id).
+  [[nodiscard]] bool Add(const std::optional<ExchangeId>& id, size_t bytes, Frame frame) {
+    const auto size_class = std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin();
+    Queue& queue = id ? queues_[1 + static_cast<size_t>(size_class)] : queues_.front();
+    if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
+    const bool is_new = !id || ids_.insert(*id).second;
+    TM_ASSERT(is_new);
+    // A queue gets no credit for the time in which it was empty, and owes nothing for bytes that
+    // nobody else has waited for.
+    queue.turn = empty() ? now_ : std::max(queue.turn, now_);
+    queue.bytes += bytes;
+    queue.frames.push_back({id, bytes, std::move(frame)});
+    ++count_;
+    return true;
+  }
+
+  // REQUIRES: !empty().
+  Frame TakeNext() {
+    TM_ASSERT(!empty());
+    Queue& queue = *std::ranges::min_element(
+        queues_, {}, [](const Queue& one) { return one.frames.empty() ? UINT64_MAX : one.turn; });
+    Waiting next = std::move(queue.frames.front());
+    queue.frames.pop_front();
+    queue.bytes -= next.bytes;
+    --count_;
+    if (next.id) ids_.erase(*next.id);
+    now_ = queue.turn;
+    queue.turn += next.id ? next.bytes * kWeightOfConsensus : next.bytes;
+    return std::move(next.frame);
+  }
 
  private:
-  struct Lane {
-    std::deque<std::pair<ExchangeId, std::string>> frames;
+  // The largest frames of all classes but the last. The first is for replies without a value, on
+  // which writes and linearizable reads wait.
+  static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
+  // So entries keep two thirds of a link that answers of one size would fill.
+  static constexpr uint64_t kWeightOfConsensus = 2;
+
+  struct Waiting {
+    std::optional<ExchangeId> id;
     size_t bytes = 0;
+    Frame frame;
+  };
+  struct Queue {
+    std::deque<Waiting> frames;
+    size_t bytes = 0;
+    uint64_t turn = 0;  // the virtual time at which its next frame is due
   };
 
-  Lane* NextLane();
-
   const size_t max_bytes_;
-  Lane short_;
-  Lane long_;
-  size_t overtaken_by_ = 0;  // the bytes of short frames since the last long one
+  std::array<Queue, kSizeClasses.size() + 2> queues_;  // that of consensus first
+  size_t count_ = 0;
+  uint64_t now_ = 0;  // the turn of the last frame that was taken
   absl::flat_hash_set<ExchangeId> ids_;
 };
 

@@ -164,7 +164,7 @@ UpstreamReply Fixture::UsualAnswer(const Sent& sent) {
     answer.body = page;
   } else if (sent.kind == kQuestion || sent.kind == kReport) {
     protocol::FreshnessOk ok = script.freshness;
-    ok.position = position;
+    if (ok.position.index == 0) ok.position = position;
     ok.confirmed = ok.confirmed && sent.feed().confirm;
     answer.body = ok;
   }

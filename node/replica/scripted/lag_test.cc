@@ -31,6 +31,8 @@ class LaggingFeed : public Fixture {
       }
       for (const std::string& upstream : lagging_)
         scripts_[upstream].freshness.age = Ms(2'000 + 250 * halves_);
+      if (hub_is_behind_)
+        scripts_["a"].freshness.position = At(10 + 2 * static_cast<uint64_t>(halves_));
       Advance(500);
       ++halves_;
     }
@@ -69,6 +71,7 @@ class LaggingFeed : public Fixture {
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
   bool sends_keys_ = false;
+  bool hub_is_behind_ = false;  // "a" has only what it feeds, and not all that is written
 
  private:
   std::map<std::string, std::pair<Sent, uint64_t>> feeds_;
@@ -135,6 +138,28 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
     EXPECT_LE(SecondsUntil("a"), 16) << "all fallbacks are avoided together";
   }
   EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackGainsSlowly) {
+  scripts_["a"].status.role = protocol::Role::kReplica;
+  Start();
+  lagging_ = {"a"};
+  rates_ = {{"a", 2}, {"b", 12}};
+  ASSERT_LE(SecondsUntil("b"), 15);
+  EXPECT_LE(SecondsUntil("a"), 5) << Log();
+  EXPECT_GE(SecondsUntil("b"), 13) << "the fallback is avoided";
+  EXPECT_EQ(statistics().loads, 1);
+}
+
+TEST_F(LaggingFeed, StaysAwayFromAHubWhoseLinkAloneIsSlow) {
+  scripts_["a"].status.role = protocol::Role::kReplica;
+  Start();
+  lagging_ = {"a"};
+  rates_ = {{"a", 2}, {"b", 12}};
+  hub_is_behind_ = true;
+  ASSERT_LE(SecondsUntil("b"), 15);
+  EXPECT_EQ(SecondsUntil("a", 90), 90) << Log();
+  EXPECT_EQ(WhyNotReady(), "");
 }
 
 TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {

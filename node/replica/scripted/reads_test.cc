@@ -307,9 +307,9 @@ TEST_F(ReadAtReplica, IsForwardedUnlessAllItsKeysHaveThePrefix) {
     const std::vector<RequestBody> reads = {
         Get(name),
         ReadRequest{key},
-        ScanRequest{Scan{.prefix = key}},
-        ScanRequest{Scan{.start = key, .end = Quoted("x2")}},
-        ScanRequest{Scan{.start = Quoted("x"), .end = key}},
+        ScanRequest{Scan{.prefix = key, .limit = 1}},
+        ScanRequest{Scan{.start = key, .end = Quoted("x2"), .limit = 1}},
+        ScanRequest{Scan{.start = Quoted("x"), .end = key, .limit = 1}},
         ScanRequest{BatchRead{{Quoted("x"), key, Quoted("x2")}}},
         ChangesRequest{{.key = key}},
         ChangesRequest{{.prefix = key}}};

@@ -38,11 +38,11 @@ class ThrottledReads : public Fixture {
 TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   SendMany(400, Get("long"));
   Advance(20);
-  for (const size_t expected : {25, 25, 50, 100}) EXPECT_EQ(AnswerForwarded(), expected);
+  for (const size_t expected : {52, 104, 208, 36}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
 TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
-  SendMany(25, Get("long"));
+  SendMany(52, Get("long"));
   Advance(200);
   Push("x");
   Advance(400);
@@ -50,47 +50,48 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   ++upstream_index_;
   SendMany(25, Get("long"), At(13));
   Advance(200);
-  EXPECT_EQ(AnswerForwarded(), 25);
+  EXPECT_EQ(AnswerForwarded(), 52);
   EXPECT_EQ(AnswerForwarded(), 25);
 }
 
-TEST_F(ThrottledReads, GetASmallShareDuringABacklogAndAreThenServedByTheCopy) {
+TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy) {
   upstream_index_ = 100;
   FillLink();
-  SendMany(50, Get("long"), At(14));
+  SendMany(100, Get("long"), At(14));
   Advance(110);
-  EXPECT_EQ(AnswerForwarded(), 1);
-  Push("y", Quoted(std::string(400'000, 'v')));
-  EXPECT_EQ(AnswerForwarded(), 3);
+  size_t forwarded = 0;
+  while (const size_t more = AnswerForwarded()) forwarded += more;
+  EXPECT_EQ(forwarded, 27) << "the allowance for bursts, and what its answers have earned";
+  Push("y", Quoted(std::string(100'000, 'v')));
+  EXPECT_EQ(AnswerForwarded(), 6);
   Push("y");
-  EXPECT_EQ(Result(1), long_) << "the first was forwarded";
-  EXPECT_EQ(Result(2), "open");
+  EXPECT_EQ(Result(1), long_) << "the oldest was forwarded";
+  EXPECT_EQ(Result(100), "open");
   Push("y");
-  EXPECT_EQ(Result(2), long_);
-  EXPECT_EQ(ForwardReasons(), "behind=4");
+  EXPECT_EQ(Result(100), long_);
 }
 
 TEST_F(ThrottledReads, AreForwardedWhenTheBacklogHasEnded) {
   FillLink();
-  SendMany(20, Get("long", {Ms(1'000)}), {});
+  SendMany(40, Get("long", {Ms(1'000)}), {});
   Advance(200);
-  EXPECT_EQ(AnswerForwarded(), 1);
+  EXPECT_EQ(All(kForward).size(), 13);
   scripts_["a"].round_trip = Ms(0);
   Advance(300);
-  EXPECT_EQ(AnswerForwarded(), 19);
+  EXPECT_EQ(All(kForward).size(), 40);
 }
 
-TEST_F(ThrottledReads, GetASmallShareAsSoonAsPagesHoldUpAnAnswer) {
+TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
   upstream_index_ = 100;
   scripts_["a"].ignores = {kQuestion};
   Advance(400);
   Push("y");
-  SendMany(20, Get("long"), At(100));
+  SendMany(40, Get("long"), At(100));
   Advance(110);
-  EXPECT_EQ(AnswerForwarded(), 1);
+  EXPECT_EQ(AnswerForwarded(), 13);
 }
 
-TEST_F(ThrottledReads, GetAsMuchAsALoadThatGainsKeysAndAreNotShutOutByOneLongValue) {
+TEST_F(ThrottledReads, AreNotShutOutByOneLongValueWhileTheReplicaLoads) {
   const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();
@@ -106,7 +107,7 @@ TEST_F(ThrottledReads, GetAsMuchAsALoadThatGainsKeysAndAreNotShutOutByOneLongVal
   EXPECT_EQ(Outcome(read), "forwarded after 0");
 }
 
-TEST_F(ThrottledReads, AreNotThoseThatAreShortOrWhoseClientChose) {
+TEST_F(ThrottledReads, ShortReadsAndExplicitRedirectsDoNotWaitForOtherReads) {
   FillLink();
   SendMany(20, Get("long"));
   Advance(200);
@@ -124,6 +125,8 @@ TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
   Push("huge", Quoted(std::string(300'000, 'v')));
   ++upstream_index_;
   FillLink();
+  EXPECT_TRUE(Has(Try(Get("huge"), At(13)), "forwarded")) << "on credit";
+  Answer(Last(kForward), protocol::RywReadOk{.value = Quoted(std::string(900'000, 'v'))}, At(13));
   EXPECT_EQ(Try(Get("huge"), At(13)), "timed_out after 10000");
   EXPECT_TRUE(Has(error().text, "the link to its upstream has no room"));
   Mark();
@@ -132,13 +135,13 @@ TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
 }
 
 TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {
-  SendMany(26, Get("long"));
+  SendMany(53, Get("long"));
   Advance(20);
   const Sent last = Last(kForward);
   Mark();
   Break(last);
   Advance(100);
-  EXPECT_EQ(All(kForward).size(), 25);
+  EXPECT_EQ(All(kForward).size(), 52);
 }
 
 TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
@@ -150,8 +153,9 @@ TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
   protocol::ChangesOk page = ChangesUpTo(7, {6, 7});
   for (protocol::Change& change : page.page.changes) change.value = long_;
   Answer(first[0], page, At(12));
-  ASSERT_EQ(All(kForward).size(), 1);
-  EXPECT_EQ(Last(kForward).poll().watch.limit, 25);
+  Advance(1);
+  ASSERT_EQ(All(kForward).size(), 6) << "the pages have turned out to be short";
+  EXPECT_EQ(Last(kForward).poll().watch.limit, 4);
 }
 
 TEST_F(ThrottledReads, WaitARoundTripLongerUnlessTheOperatorHasSetTheWait) {

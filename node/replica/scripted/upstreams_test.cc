@@ -381,15 +381,17 @@ TEST_F(GoingBack, FollowsAProbationAndATrial) {
   scripts_["a"].freshness.age = Ms(250);
   ExpectTrialAfter(9'000);
   const Sent trial = Last(kSubscribe);
-  EXPECT_TRUE(
-      (trial.feed() ==
-       FeedRequest{.prefix = Quoted("x"), .since = At(10), .resumes = true, .deltas = true}));
+  EXPECT_TRUE((trial.feed() == FeedRequest{.prefix = Quoted("x~trial of a feed~"),
+                                           .since = At(10),
+                                           .resumes = true,
+                                           .deltas = true}));
   Push("x");
   scripts_.clear();
   AnswerAsUsual(trial);
   EXPECT_EQ(statistics().upstream, "a");
   EXPECT_EQ(statistics().upstream_changes, 2);
   EXPECT_EQ(Last(kSubscribe).feed().since, At(11));
+  EXPECT_EQ(Last(kSubscribe).feed().prefix, Quoted("x"));
   EXPECT_EQ(Times(kProbe) + Times(kStatus, "a"), "");
   EXPECT_EQ(Route(), "a");
 }

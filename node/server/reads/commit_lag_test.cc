@@ -1,7 +1,5 @@
 // When a follower of `serve` redirects a read: after a reply of the leader has shown that it lags.
 #include "gtest/gtest.h"
-#include "node/server/reads/link_share.h"
-#include "node/server/reads/read_window.h"
 #include "node/server/testing/queries.h"
 
 namespace tidemark::server::testing {
@@ -76,11 +74,13 @@ TEST_F(WaitFromReply, AReplyThatWasGivenUpStillRefusesAMadeUpIndex) {
 }
 
 TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
+  cluster_.Write("n1", "x", std::string(3'896, '1'));  // 128 answers fill a window
+  cluster_.Advance(200);
   Delay<ReadServed>(600);
   for (int round = 0; round < 2; ++round) {
     StarveN2();
-    const protocol::RywReadRequest read =
-        GetWith({.if_behind = protocol::IfBehind::kRedirect}, WriteAtN1());
+    const protocol::RywReadRequest read = GetWith({.if_behind = protocol::IfBehind::kRedirect},
+                                                  IndexOf(cluster_.Write("n1", "y", "1")));
     int64_t last = 0;
     for (int i = 0; i < 128; ++i) last = cluster_.Send("n2", read);
     cluster_.lose = nullptr;
@@ -89,7 +89,7 @@ TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
   EXPECT_EQ(forwarded_, 128);
 }
 
-TEST_F(WaitFromReply, ForwardedReadsGetASmallShareOnlyWhileRepliesWaitInAQueue) {
+TEST_F(WaitFromReply, ForwardedReadsGetOnlyTheirShareWhileRepliesWaitInAQueue) {
   const uint64_t written = IndexOf(cluster_.Write("n1", "x", std::string(10'000, '1')));
   cluster_.Ask("n2", GetWith(Within(0), written));  // measures the idle link
   StarveN2();
@@ -97,10 +97,43 @@ TEST_F(WaitFromReply, ForwardedReadsGetASmallShareOnlyWhileRepliesWaitInAQueue) 
   Delay<CatchUpReply>(300);
   for (int i = 0; i < 50; ++i) cluster_.Send("n2", read);
   cluster_.Advance(600);
-  EXPECT_EQ(forwarded_, 1);
+  EXPECT_GE(forwarded_, 13);
+  EXPECT_LT(forwarded_, 40);
   cluster_.Ask("n2", GetWith(Within(0)));  // its question is answered promptly
   cluster_.Advance(3'000);
   EXPECT_EQ(forwarded_, 51);
+}
+
+TEST_F(WaitFromReply, LateAnswersToRedirectsDoNotHoldUpReadsThatPreferTheLeader) {
+  Delay<ReadServed>(600);
+  StarveN2();
+  const protocol::RywReadRequest read =
+      GetWith({.if_behind = protocol::IfBehind::kRedirect}, WriteAtN1());
+  for (int i = 0; i < 5'000; ++i) cluster_.Send("n2", read);
+  const int64_t began = cluster_.now_ms();
+  EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetOwn(0, /*prefer_follower=*/false)))), "1");
+  EXPECT_LE(cluster_.now_ms() - began, 700);
+}
+
+TEST_F(WaitFromReply, ABoundedReadWaitsForTheAnswerOfALeaderThatReplies) {
+  StarveN2();
+  WriteAtN1();
+  cluster_.Advance(1'500);
+  Delay<ReadServed>(4'000);
+  EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 5'000)), "1");
+}
+
+TEST_F(WaitFromReply, AForwardedPollAsksForAPageOfLimitedSize) {
+  const protocol::Session since =
+      std::get<protocol::ChangesOk>(cluster_.Ask("n1", protocol::ChangesRequest())).page.since;
+  StarveN2();
+  uint64_t last = 0;
+  for (int i = 0; i < 20; ++i) last = WriteAtN1();
+  const protocol::ReplyBody reply =
+      cluster_.Ask("n2", protocol::ChangesRequest{{.since = since}, Index(last)});
+  const protocol::ChangePage& page = std::get<protocol::ChangesOk>(reply).page;
+  EXPECT_EQ(page.changes.size(), 16);
+  EXPECT_FALSE(page.complete);
 }
 
 class WaitFromFarReply : public WaitFromReply {
@@ -112,55 +145,6 @@ TEST_F(WaitFromFarReply, ALinearizableReadIsNotRedirected) {
   WriteAtN1();
   EXPECT_EQ(ReadAtN2(GetWith(Within(0))), "n2 after 250");
   EXPECT_EQ(forwarded_, 0);
-}
-
-TEST(ShareOfALink, TakesNoConfirmationForAQueueAndGrowsWithASnapshot) {
-  LinkShare share;
-  for (const bool confirmed : {false, true}) {
-    share.Replied(Time(), Duration::Millis(confirmed ? 240 : 120), confirmed);
-    EXPECT_FALSE(share.is_full());
-  }
-  share.Replied(Time(), Duration::Millis(240), /*confirmed=*/false);
-  EXPECT_FALSE(share.Admits(Time(), 100'000));
-  share.SnapshotArrived(100'000);
-  EXPECT_TRUE(share.Admits(Time(), 100'000));
-}
-
-class ShrinkingWindow : public ::testing::Test {
- protected:
-  ShrinkingWindow() {
-    for (uint64_t read = 1; read <= 30; ++read) window_.Admit(read, 10);
-    for (uint64_t read = 1; read <= 10; ++read) window_.Abandon(read, At(500));
-  }
-  static Time At(int64_t ms) { return Time() + Duration::Millis(ms); }
-  std::vector<uint64_t> Admitted() {
-    std::vector<uint64_t> reads;
-    while (const std::optional<uint64_t> read = window_.TakeNext()) {
-      EXPECT_TRUE(window_.Admit(*read, 10));
-      reads.push_back(*read);
-    }
-    return reads;
-  }
-
-  ReadWindow window_;
-};
-
-TEST_F(ShrinkingWindow, TakesTheNewestReadsAfterLateAnswersAndGrowsWithUsefulOnes) {
-  EXPECT_TRUE(Admitted().empty());
-  for (uint64_t read = 1; read <= 10; ++read) window_.AnsweredLate(read, 8, At(100));
-  EXPECT_EQ(Admitted(), (std::vector<uint64_t>{30, 29, 28, 27}));
-  window_.Answered(8);
-  window_.Remove(30);
-  EXPECT_EQ(Admitted(), (std::vector<uint64_t>{26, 25}));
-}
-
-TEST_F(ShrinkingWindow, GivesUpLostAnswersAndRecovers) {
-  window_.Expire(At(499));
-  EXPECT_TRUE(Admitted().empty());
-  window_.Expire(At(500));
-  EXPECT_EQ(Admitted().size(), 4);
-  window_.Expire(At(1'500));
-  EXPECT_EQ(Admitted(), (std::vector<uint64_t>{11, 12, 13, 14, 15, 16}));
 }
 
 }  // namespace

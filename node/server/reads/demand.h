@@ -52,6 +52,20 @@ inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
   return std::visit(of, request);
 }
 
+// Why a read is forwarded. A backlog on the link holds back only the first kind.
+enum class ForwardCause {
+  kLag,
+  kClientsChoice,  // the copy lags, and the client has said how long to wait for it
+  kOnlyUpstream,   // no copy here could serve the read
+};
+
+// For a read whose keys are here.
+inline ForwardCause CauseOfForward(const Demand& demand) {
+  if (!demand.prefer_follower) return ForwardCause::kOnlyUpstream;
+  const bool chose = demand.max_wait || demand.bounds->if_behind == protocol::IfBehind::kRedirect;
+  return chose ? ForwardCause::kClientsChoice : ForwardCause::kLag;
+}
+
 // The three waits of a read that cannot be served yet.
 template <typename T>
 struct Waits {

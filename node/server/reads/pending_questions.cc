@@ -6,19 +6,6 @@
 
 namespace tidemark::server {
 
-namespace {
-
-constexpr size_t kInitialScans = 4;
-constexpr size_t kInitialReads = 128;
-// A question is repeated an election timeout later for each so many bytes that are on their way.
-// Otherwise the leader would build a large page again while it is still sending it.
-constexpr size_t kAnswerBytesPerInterval = size_t{128} << 10;
-// Guesses of an answer's size.
-constexpr size_t kBytesAroundValue = 128;
-constexpr size_t kLeastPageBytes = size_t{64} << 10;
-
-}  // namespace
-
 // The same question is repeated only when it is due. Another question is asked at once.
 bool PendingRywReads::MayAsk(const OpenRead* read, Asked what) const {
   TM_ASSERT(!node_.leads());
@@ -47,10 +34,9 @@ void PendingRywReads::AwaitEntries(OpenRead* read) {
 }
 
 void PendingRywReads::LeaderCommitted(Index committed) {
-  if (!node_.options().wait_from_reply) return;
   if (const auto took = freshness_.TakeRoundTrip())
-    link_share_.Replied(node_.now(), took, /*confirmed=*/true);
-  if (committed <= node_.applied()) return;
+    limit_->Replied(took, /*confirmed=*/true, committed);
+  if (!node_.options().wait_from_reply || committed <= node_.applied()) return;
   const Duration usual = node_.options().follower_wait;
   lag_.Named(committed, node_.now() + std::min(usual, LongestWaitForEntries().value_or(usual)));
   UpdateLag();
@@ -65,7 +51,7 @@ void PendingRywReads::CatchUpAnswered(uint64_t number, const NodeId& leader,
   if (!asked_at && !node_.options().wait_from_reply) return;
   std::optional<Duration> took;
   if (asked_at) took = node_.now() - *asked_at;
-  if (node_.options().wait_from_reply) link_share_.Replied(node_.now(), took, reply.confirmed);
+  limit_->Replied(took, reply.confirmed, reply.committed);
   // The leader has used another round trip to confirm its leadership.
   if (took) forecast_.RoundTrip(reply.confirmed ? Duration{took->us / 2} : *took);
   forecast_.NoteLeaderCommit(reply.committed);
@@ -91,48 +77,26 @@ void PendingRywReads::AwaitFreshness(OpenRead* read) {
   if (!by_retry_.Has(read)) by_retry_.Set(read, node_.NextRetry());
 }
 
-// A poll must get its position in time, and that answer is short.
-int64_t PendingRywReads::CostOf(const OpenRead& read, protocol::Reason reason,
-                                const ReadWindow& window) const {
-  const bool client_chose = reason != protocol::Reason::kFollowerBehind || read.demand.max_wait ||
-                            read.demand.bounds->if_behind == protocol::IfBehind::kRedirect;
-  if (!link_share_.is_full() || client_chose || (read.poll && read.poll->start)) return 0;
-  size_t bytes = kLeastPageBytes;
-  if (const KeyRead* const get = read.get()) {
-    const auto value = node_.keyspace().data().Get(*get->key);
-    if (value) return static_cast<int64_t>(kBytesAroundValue + value->size());
-    bytes = kBytesAroundValue;
-  }
-  return static_cast<int64_t>(std::max(bytes, window.answer_bytes()));
-}
-
 void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
+  using Action = ForwardLimit::Turn::Action;
   if (!MayAsk(read, Asked::kServe)) return;
-  const Options& options = node_.options();
-  const RequestClass kind = PortFor(*read).kind();
-  ReadWindow& window = windows_[kind];
-  const bool is_limited =
-      node_.Follows(raft::Behavior::kRelease05) && options.applied_bytes_per_step > 0;
-  const size_t initial = kind == RequestClass::kScan ? kInitialScans : kInitialReads;
-  read->asked = Asked::kNothing;
-  const int64_t cost = CostOf(*read, reason, window);
-  if (cost > 0 && !link_share_.Admits(node_.now(), cost))
-    return by_retry_.Set(read, node_.NextRetry());
-  if (is_limited && !window.Admit(read->number, initial)) return;
-  link_share_.Spend(cost);
-  const auto intervals = static_cast<int64_t>(window.bytes_in_flight() / kAnswerBytesPerInterval);
-  Duration later = options.raft.election_timeout_min * intervals;
+  const auto [action, retry_at, max_changes] = limit_->Forward(
+      {.number = read->number,
+       .query = read->query,
+       .kind = PortFor(*read).kind(),
+       .cause = reason == protocol::Reason::kFollowerBehind ? CauseOfForward(read->demand)
+                                                            : ForwardCause::kOnlyUpstream,
+       .lacks_position = read->poll && read->poll->start,
+       .arrived = read->arrived,
+       .first_forwarded = read->first_forwarded});
+  if (retry_at) by_retry_.Set(read, *retry_at);
+  read->asked = action == Action::kHold ? Asked::kNothing : Asked::kServe;
+  if (action != Action::kAsk) return;
   read->first_forwarded = std::min(read->first_forwarded, node_.now());
-  // Exponential backoff, because the window does not foresee a large answer among small ones.
-  if (is_limited && node_.Follows(raft::Behavior::kRelease06))
-    later = std::max(later, node_.now() - read->first_forwarded);
-  by_retry_.Set(read,
-                node_.NextRetry() + std::min(later, Duration{options.request_timeout.us / 3}));
-
-  read->asked = Asked::kServe;
   read->reason = reason;
   ForwardRead ask{.need = read->need, .session = read->token(), .max_staleness = read->bound()};
   SetQuery(read->query, &ask);
+  if (ask.watch) ask.watch->limit = std::min(ask.watch->limit, max_changes);
   // The bound of changes counts back from the reply. The other half is for the way there and back.
   if (ask.watch && ask.max_staleness) ask.max_staleness->us /= 2;
   peers_.Ask(node_.leader(), read->number, std::move(ask));
@@ -147,15 +111,12 @@ bool PendingRywReads::ForwardNext() {
     for (OpenRead* const read : by_write_.Between(write, write)) AwaitLaterWrites(read);
   }
   const Time late = node_.now() + Duration{node_.options().request_timeout.us / 8};
-  for (const RequestClass kind : kRequestClasses) {
-    windows_[kind].Expire(node_.now());
-    while (const std::optional<uint64_t> next = windows_[kind].TakeNext()) {
-      any = true;
-      if (OpenRead* const read = waiting_.Find(*next); ExpiryOf(*read) > late) {
-        DecideAgain(read);
-      } else {
-        Fail(Remove(read).get(), TooManyWaiting(node_, read->need, std::nullopt));
-      }
+  while (const std::optional<uint64_t> next = limit_->TakeNext()) {
+    any = true;
+    if (OpenRead* const read = waiting_.Find(*next); ExpiryOf(*read) > late) {
+      DecideAgain(read);
+    } else {
+      Fail(Remove(read).get(), TooManyWaiting(node_, read->need, std::nullopt));
     }
   }
   return any;
@@ -163,17 +124,11 @@ bool PendingRywReads::ForwardNext() {
 
 void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&& served) {
   OpenRead* const read = waiting_.Find(number);
-  if (read == nullptr) {
-    for (const RequestClass kind : kRequestClasses)
-      windows_[kind].AnsweredLate(number, AnswerBytes(served), node_.now());
-    return;
-  }
+  if (read == nullptr) return limit_->Served(number, std::nullopt, served);
   if (!Answers(served, read->query)) return;
   // That error names the limit, which this node must know first. The question is repeated.
   if (IsTooLarge(read->query, served) && node_.state().history().empty()) return;
-  ReadWindow& window = windows_[PortFor(*read).kind()];
-  window.Answered(AnswerBytes(served));
-  if (node_.Follows(raft::Behavior::kRelease07)) window.Remove(number);
+  limit_->Served(number, PortFor(*read).kind(), served);
   protocol::ServedByLeader by{leader, read->reason};
   if (read->poll) return LeaderServedPoll(read, &served, std::move(by));
   Count(RywDecision::kForwardBehind, *read);
@@ -184,7 +139,7 @@ void PendingRywReads::Served(uint64_t number, const NodeId& leader, ReadServed&&
 void PendingRywReads::Refused(uint64_t number, const NodeId& leader, const ReadRefused& refused) {
   OpenRead* const read = waiting_.Find(number);
   if (read == nullptr) return;
-  windows_[PortFor(*read).kind()].Remove(number);
+  limit_->Forget(number, PortFor(*read).kind());
   Refuse(Remove(read).get(), refused.verdict, leader, refused.committed);
 }
 

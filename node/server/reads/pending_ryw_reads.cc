@@ -85,9 +85,17 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
          !is_forwarded && !node_.leader().empty();
 }
 
+// The leader answers, so there is no outage. The answer only has to share the link with a backlog.
+bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
+  const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
+  return node_.Follows(raft::Behavior::kRelease08) && lag_.lags() && !read.demand.max_wait &&
+         (!if_behind || if_behind == IfBehind::kRedirect);
+}
+
 [[gnu::always_inline]] inline Waits<bool> PendingRywReads::EndedWaits(const OpenRead& read) const {
   Waits<bool> ended = EndedBy(node_.now(), read.ends);
   ended.before_redirect = ended.before_redirect && !AwaitsReply(read);
+  ended.for_freshness = ended.for_freshness && !AwaitsLeadersAnswer(read);
   return ended;
 }
 
@@ -268,11 +276,10 @@ PendingRywReads::OpenRead* PendingRywReads::Enter(OpenRead&& incoming) {
 }
 
 std::unique_ptr<PendingRywReads::OpenRead> PendingRywReads::Remove(OpenRead* read) {
-  ReadWindow& window = windows_[PortFor(*read).kind()];
-  // The answer to a read that has expired is given up with it.
-  if (node_.Follows(raft::Behavior::kRelease07) && node_.now() < ExpiryOf(*read))
-    window.Abandon(read->number, by_retry_.Has(read) ? by_retry_.KeyOf(read) : node_.now());
-  window.Remove(read->number);
+  std::optional<Time> retry_at;
+  if (node_.now() < ExpiryOf(*read))
+    retry_at = by_retry_.Has(read) ? by_retry_.KeyOf(read) : node_.now();
+  limit_->Ended(read->number, PortFor(*read).kind(), retry_at);
   if (by_read_id_.Has(read)) read_index_.Abandon(by_read_id_.KeyOf(read));
   need_cluster_ -= read->NeedsCluster() ? 1 : 0;
   return waiting_.Remove(read);
@@ -291,10 +298,9 @@ void PendingRywReads::LeaderChanged() {
   catch_up_requests_.LeaderChanged();
   forecast_.LeaderChanged();
   lag_.LeaderChanged();
-  link_share_.LeaderChanged(node_.leader());
-  for (const RequestClass kind : kRequestClasses) windows_[kind].ForgetAbandoned();
+  limit_->LeaderChanged();
   for (OpenRead* const read : waiting_.All()) {
-    windows_[PortFor(*read).kind()].Remove(read->number);
+    limit_->Forget(read->number, PortFor(*read).kind());
     read->asked = Asked::kNothing;
     DecideAgain(read);
   }
@@ -305,8 +311,7 @@ void PendingRywReads::LogChanged() {
   if (log.last() == log_seen_) return;
   // Replaced entries may now be those that a session names.
   const Index from = log.Matches(log_seen_) ? log_seen_.index : Index();
-  if (link_share_.is_full())
-    link_share_.EntriesArrived(log.BytesAfter(std::max(from, log.base().index)));
+  limit_->EntriesArrived(std::max(from, log.base().index));
   const bool was_empty = !log_seen_.index;
   log_seen_ = log.last();
   // Only now does the node know the level, and so whether these reads may go to the leader.
@@ -381,8 +386,8 @@ Time PendingRywReads::deadline() const {
   const Time others =
       std::min({catch_up_requests_.deadline(), watchers_.deadline(), lag_.deadline()});
   if (waiting_.size() == 0) return others;
-  return std::min(
-      {others, ExpiryOf(*waiting_.first()), by_deadline_.deadline(), by_retry_.deadline()});
+  return std::min({others, ExpiryOf(*waiting_.first()), by_deadline_.deadline(),
+                   by_retry_.deadline(), limit_->deadline()});
 }
 
 void PendingRywReads::CheckInvariants() const {

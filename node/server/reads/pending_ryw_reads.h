@@ -11,11 +11,10 @@
 #include "node/server/reads/catch_up_forecast.h"
 #include "node/server/reads/catch_up_requests.h"
 #include "node/server/reads/commit_lag.h"
+#include "node/server/reads/forward_limit.h"
 #include "node/server/reads/freshness.h"
-#include "node/server/reads/link_share.h"
 #include "node/server/reads/proof.h"
 #include "node/server/reads/read_counters.h"
-#include "node/server/reads/read_window.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/watchers.h"
 
@@ -47,7 +46,7 @@ class PendingRywReads {
   void CatchUpAnswered(uint64_t number, const NodeId& leader, const CatchUpReply& reply);
   // A reply of the leader has named its commit index.
   void LeaderCommitted(Index committed);
-  void SnapshotArrived(size_t bytes) { link_share_.SnapshotArrived(bytes); }
+  void SnapshotArrived(size_t bytes) { limit_->SnapshotArrived(bytes); }
   // The role, the term or the leader has changed: decides about every read again.
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
@@ -56,7 +55,7 @@ class PendingRywReads {
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
-  // Goes on with the reads that waited for their window or for writes. Returns whether there were
+  // Goes on with the reads that waited for their turn or for writes. Returns whether there were
   // any.
   bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
@@ -130,6 +129,8 @@ class PendingRywReads {
   bool WaitingHelps(const OpenRead& read) const;
   // Whether the read is not to be redirected before a reply of the leader shows that this helps.
   bool AwaitsReply(const OpenRead& read) const;
+  // Whether the leader's answer to a read with a bound is worth more time than freshness gets.
+  bool AwaitsLeadersAnswer(const OpenRead& read) const;
   void UpdateLag();
   // The token by which the read is judged.
   const Token& Judged(const OpenRead& read) const;
@@ -164,8 +165,6 @@ class PendingRywReads {
   std::optional<Duration> LongestWaitForEntries() const;
   void AwaitEntries(OpenRead* read);
   void AwaitFreshness(OpenRead* read);
-  // What forwarding the read takes of link_share_; zero if that does not limit it.
-  int64_t CostOf(const OpenRead& read, protocol::Reason reason, const ReadWindow& window) const;
   void Forward(OpenRead* read, protocol::Reason reason);
   bool MayAsk(const OpenRead* read, Asked what) const;
 
@@ -207,11 +206,10 @@ class PendingRywReads {
   Queue<uint64_t> by_write_{&waiting_};       // PollStart::AwaitedWrite
   Queue<RequestClass> postponed_{&waiting_};  // until a step has room for their answer
   size_t need_cluster_ = 0;
-  PerClass<ReadWindow> windows_;
 
   CatchUpForecast forecast_;
   CommitLag lag_;
-  LinkShare link_share_;
+  const std::unique_ptr<ForwardLimit> limit_ = NewForwardLimit(&node_);
   CatchUpRequests catch_up_requests_{&node_, &peers_};
   ProvedState proved_{&node_};
   raft::LogPosition log_seen_;

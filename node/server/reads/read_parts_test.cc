@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "node/server/reads/read_window.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/watchers.h"
 #include "node/server/testing/queries.h"
@@ -148,24 +147,6 @@ TEST(ReadDemand, TheWaitOfAPollLimitsCatchingUpOnlyWithIfBehindWait) {
   EXPECT_EQ(SeenBy({{}, GetOwn(3)}), Index(3));
   EXPECT_EQ(SeenBy({{}, GetOwn(3), protocol::Session{1, 4}}), Index(4));
   EXPECT_EQ(SeenBy({.body = Put("1"), .seen_index = Index(5)}), Index(5));
-}
-
-TEST(ForwardedReadsWindow, AdmitsInOrderAndGrowsWithSmallAnswers) {
-  ReadWindow window;
-  EXPECT_TRUE(window.Admit(1, 1));
-  EXPECT_TRUE(window.Admit(1, 1)) << "a repetition has its place";
-  EXPECT_FALSE(window.Admit(2, 1));
-  EXPECT_FALSE(window.TakeNext());
-  window.Answered(8);
-  EXPECT_FALSE(window.Admit(3, 1));
-  window.Remove(2);
-  EXPECT_EQ(window.TakeNext(), 3u);
-  window.Answered(8 << 20);
-  EXPECT_FALSE(window.Admit(3, 1));
-  window.Answered(8);
-  EXPECT_EQ(window.bytes_in_flight(), 7u << 20);
-  for (int i = 0; i < 100; ++i) window.Answered(8);
-  for (uint64_t read = 2; read < 20; ++read) EXPECT_EQ(window.Admit(read, 1), read <= 16);
 }
 
 }  // namespace

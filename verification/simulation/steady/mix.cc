@@ -19,7 +19,8 @@ constexpr Duration kShortestInterval = Duration::Millis(20);
 // Each power of ten from `low` on is as likely as the others.
 int64_t DrawMagnitude(Random* random, int64_t low, int64_t powers) {
   for (int64_t power = random->Between(1, powers); power > 1; --power) low *= 10;
-  return ChancePercent(random, 10) ? low * 10 : random->Between(low, random->Between(low, low * 10));
+  return ChancePercent(random, 10) ? low * 10
+                                   : random->Between(low, random->Between(low, low * 10));
 }
 
 Application DrawApplication(size_t number, int64_t answer_bytes, Option last, Random* random) {
@@ -123,8 +124,9 @@ std::string Describe(const Application& application) {
 }
 
 std::string Describe(const Mix& mix) {
-  std::string text = Concat("an import of ", mix.imported_values, " x ", mix.imported_bytes,
-                            " bytes", mix.backlog == Mix::Backlog::kRestart ? " and a restart" : "");
+  std::string text =
+      Concat("an import of ", mix.imported_values, " x ", mix.imported_bytes, " bytes",
+             mix.backlog == Mix::Backlog::kRestart ? " and a restart" : "");
   if (mix.backlog == Mix::Backlog::kSlowDisk) text = "a slow disk";
   for (const Application& one : mix.applications) ConcatTo(&text, "\n    ", Describe(one));
   return text;

@@ -53,7 +53,10 @@ class MixedRunner {
     if (with_reads) Pass(kServedWithin.us / kSecondUs);
     MakeBacklog();
     if (with_reads) BeginReads(/*overloading=*/true);
-    backlog_.from = now();
+    backlog_.from = began_at_ = now();
+    // No balancer sends reads to a follower that has not heard of its leader yet.
+    if (mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout == Layout::kFollower)
+      backlog_.from = now() + scenario_.round_trip * 2;
     const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
     while (!HasCaughtUp() && world_.seconds() < limit) world_.PassSecond();
     backlog_.to = now();
@@ -62,7 +65,7 @@ class MixedRunner {
     return true;
   }
 
-  Duration catch_up_time() const { return backlog_.to - backlog_.from; }
+  Duration catch_up_time() const { return backlog_.to - began_at_; }
 
   // `alone`: how long the catch-up takes without reads. Reads whose clients chose the upstream may
   // take half of the link, because TCP gives them that.
@@ -136,7 +139,7 @@ class MixedRunner {
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return now() >= backlog_.from + Duration{kSlowDiskSeconds * kSecondUs};
     if (now() < imported_at_) return false;
-    const Duration ago = std::min(now() - imported_at_, Duration{kSecondUs} );
+    const Duration ago = std::min(now() - imported_at_, Duration{kSecondUs});
     const protocol::LogIndex recent = world_.users().TokenOf(ago).index;
     for (int far = scenario_.first_far(); far < std::ssize(scenario_.processes); ++far) {
       if (world_.regions().Applied(far) < recent) return false;
@@ -146,9 +149,13 @@ class MixedRunner {
 
   Finding Check(size_t number) const {
     const Application& one = mix_.applications[number];
-    if (one.forbids_upstream()) return CheckNotForwarded(number);
+    // A replica that has no copy yet forwards every read.
+    const bool loads =
+        mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
+    if (one.forbids_upstream()) return loads ? std::nullopt : CheckNotForwarded(number);
     // Other applications' answers may be ahead of the read on the link.
-    const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 + TimeFor(2 * AllAnswers()).us};
+    const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 +
+                        TimeFor(2 * AllAnswers()).us};
     constexpr char kIdle[] = "nothing is held back on an idle link";
     if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
     if (mix_.backlog == Mix::Backlog::kSlowDisk) return Expect(kIdle, number, backlog_, 99, idle);
@@ -189,10 +196,10 @@ class MixedRunner {
                  Duration within) const {
     const Served served = Count(number, span, within);
     if (served.in_time * 100 >= served.begun * percent) return std::nullopt;
-    return check::Violation{
-        check, Concat(Describe(mix_.applications[number]), ": from second ",
-                      span.from.us / kSecondUs, " to ", span.to.us / kSecondUs, ", ", served.in_time,
-                      " of ", served.begun, " reads were served within ", within.ToMillis(), " ms")};
+    return check::Violation{check, Concat(Describe(mix_.applications[number]), ": from second ",
+                                          span.from.us / kSecondUs, " to ", span.to.us / kSecondUs,
+                                          ", ", served.in_time, " of ", served.begun,
+                                          " reads were served within ", within.ToMillis(), " ms")};
   }
 
   Served Count(size_t number, Span span, Duration within) const {
@@ -237,6 +244,7 @@ class MixedRunner {
   World world_;
   Span calm_;
   Span backlog_;
+  Time began_at_;  // the catch-up
   Time imported_at_;
 };
 

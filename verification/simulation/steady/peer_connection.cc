@@ -2,16 +2,16 @@
 
 #include <optional>
 #include <utility>
-#include <variant>
 
 #include "verification/simulation/message_kind.h"
 
 namespace tidemark::simulation::steady {
 namespace {
 
-// What the node and the system together have accepted, so that nothing can overtake it.
-constexpr int64_t kAcceptedBytes = (64 + 256) << 10;
-constexpr int64_t kShortBytes = 4 << 10;
+// The system asks for more when half of its limit is left, and the process then refills its own
+// buffer. So at least this much is ahead of any frame.
+constexpr auto kAcceptedBytes =
+    static_cast<int64_t>(net::kAheadInSystem / 2 + net::kAheadInProcess);
 
 }  // namespace
 
@@ -24,15 +24,10 @@ PeerConnection::PeerConnection(Wire* wire, Deliver deliver)
 void PeerConnection::Send(server::PeerMessage&& message) {
   if (!is_limited_) return SendNow({}, std::move(message));
   const Load load = LoadOf(message);
-  std::optional<Exchange> exchange;
-  if (const auto* question = std::get_if<server::Question>(&message.body))
-    exchange = {false, question->number};
-  if (const auto* answer = std::get_if<server::Answer>(&message.body))
-    exchange = {true, answer->number};
-  if (!exchange) return SendNow(load, std::move(message));
-  if (!waiting_.insert(*exchange).second) return;
-  (load.bytes <= kShortBytes ? short_ : long_).push_back({*exchange, load, std::move(message)});
-  SendWaiting();
+  if (load.lane != Lane::kRest) return SendNow(load, std::move(message));
+  const std::optional<net::ExchangeId> id = net::ExchangeOf(message.body);
+  if (id && waiting_.Contains(*id)) return;
+  if (waiting_.Add(id, static_cast<size_t>(load.bytes), {load, std::move(message)})) SendWaiting();
 }
 
 void PeerConnection::SendNow(Load load, server::PeerMessage&& message) {
@@ -43,10 +38,8 @@ void PeerConnection::SendNow(Load load, server::PeerMessage&& message) {
 
 void PeerConnection::SendWaiting() {
   while (!waiting_.empty() && StreamOf(Lane::kRest)->unsent() < kAcceptedBytes) {
-    std::deque<Waiting>& lane = short_.empty() ? long_ : short_;
-    waiting_.erase(lane.front().exchange);
-    SendNow(lane.front().load, std::move(lane.front().message));
-    lane.pop_front();
+    Frame frame = waiting_.TakeNext();
+    SendNow(frame.load, std::move(frame.message));
   }
 }
 

@@ -4,11 +4,9 @@
 
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <set>
-#include <tuple>
 
+#include "node/net/peers/waiting_frames.h"
 #include "node/server/peer_messages.h"
 #include "verification/simulation/machines/bandwidth.h"
 #include "verification/simulation/steady/wire.h"
@@ -26,10 +24,7 @@ class PeerConnection {
   void Send(server::PeerMessage&& message);
 
  private:
-  // Whether it is an answer, and the number of the question.
-  using Exchange = std::tuple<bool, uint64_t>;
-  struct Waiting {
-    Exchange exchange;
+  struct Frame {
     Load load;
     server::PeerMessage message;
   };
@@ -41,10 +36,7 @@ class PeerConnection {
   const Deliver deliver_;
   const bool is_limited_;
   std::array<Stream*, kLanes> streams_{};
-  // The questions and answers that wait for a full connection. Short ones overtake long ones.
-  std::deque<Waiting> short_;
-  std::deque<Waiting> long_;
-  std::set<Exchange> waiting_;
+  net::WaitingFrames<Frame> waiting_{size_t{64} << 20};
 };
 
 }  // namespace tidemark::simulation::steady

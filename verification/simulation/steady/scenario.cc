@@ -81,7 +81,8 @@ void UseMix(Scenario* scenario, Random* random) {
       10, link * writes_percent / 100 / scenario->writes_per_second - kBytesAroundMessage);
   scenario->reads_per_second = scenario->read_bytes = scenario->watchers = 0;
   scenario->change_history_bytes = 0;
-  scenario->mix = DrawMix(link, writes_percent, scenario->shape.layout == Layout::kFollower, random);
+  scenario->mix =
+      DrawMix(link, writes_percent, scenario->shape.layout == Layout::kFollower, random);
 }
 
 std::string DescribeDisturbance(const Scenario& scenario) {

@@ -139,7 +139,8 @@ class Runner {
     const int64_t missed = held_back * scenario_.span.us / kSecondUs;
     int64_t backlog = restarts ? 0 : missed;
     // A new copy has no earlier changes, so each watcher must get these across the link.
-    if (may_reload) backlog += world_.DataBytes() + scenario_.watchers * (missed + world_.DataBytes());
+    if (may_reload)
+      backlog += world_.DataBytes() + scenario_.watchers * (missed + world_.DataBytes());
     const int64_t spare = std::max<int64_t>(1, scenario_.bytes_per_second - usual_.outward_bytes);
     return Duration{backlog * kSecondUs / spare};
   }

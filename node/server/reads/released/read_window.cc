@@ -1,4 +1,4 @@
-#include "node/server/reads/read_window.h"
+#include "node/server/reads/released/read_window.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,7 +9,7 @@ namespace {
 constexpr size_t kReadWindowBytes = size_t{8} << 20;
 // Large answers may follow small ones at any time, so the window does not grow without bound.
 constexpr size_t kMaxWindowGrowth = 16;
-constexpr size_t kSmallestWindow = 4;
+constexpr size_t kFewestPlaces = 4;
 constexpr Duration kStaysShrunkFor = Duration::Millis(1'000);
 
 }  // namespace
@@ -62,7 +62,7 @@ void ReadWindow::NoteSize(size_t bytes) {
 
 // No other read gets the place that has become free.
 void ReadWindow::Shrink(Time now) {
-  shrunk_to_ = std::max(kSmallestWindow, std::min(places(), shrunk_to_.value_or(places())));
+  shrunk_to_ = std::max(kFewestPlaces, std::min(places(), shrunk_to_.value_or(places())));
   shrunk_until_ = std::max(shrunk_until_, now + kStaysShrunkFor);
 }
 

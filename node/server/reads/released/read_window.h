@@ -1,8 +1,8 @@
 // Limits the reads of one class that a follower has asked the leader to serve. The size of an
 // answer is not known in advance, so the window begins small, and then follows the size of recent
 // answers. It shrinks while answers come too late to be of use, because these only fill the link.
-#ifndef TIDEMARK_NODE_SERVER_READS_READ_WINDOW_H_
-#define TIDEMARK_NODE_SERVER_READS_READ_WINDOW_H_
+#ifndef TIDEMARK_NODE_SERVER_READS_RELEASED_READ_WINDOW_H_
+#define TIDEMARK_NODE_SERVER_READS_RELEASED_READ_WINDOW_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -53,4 +53,4 @@ class ReadWindow {
 
 }  // namespace tidemark::server
 
-#endif  // TIDEMARK_NODE_SERVER_READS_READ_WINDOW_H_
+#endif  // TIDEMARK_NODE_SERVER_READS_RELEASED_READ_WINDOW_H_

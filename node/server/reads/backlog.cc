@@ -1,0 +1,93 @@
+#include "node/server/reads/backlog.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace tidemark::server {
+namespace {
+
+// The idle round trip rises by a millisecond a second, because the route may have changed.
+constexpr int64_t kTimePerRise = 1'000;
+constexpr Duration kJitter = Duration::Millis(50);
+// On a slow link, one large frame can take seconds.
+constexpr Duration kEvidenceHoldsFor = Duration::Millis(3'000);
+constexpr Duration kBetweenMarks = Duration::Millis(1'000);
+constexpr size_t kMaxMarks = 1'024;
+constexpr size_t kRateSamples = 5;
+constexpr int64_t kMicrosPerSecond = 1'000'000;
+// Until the writes are measured, as after a restart, they are taken to need a fifth of the link.
+constexpr int64_t kLinkPerAssumedWrites = 5;
+
+}  // namespace
+
+void IdleRoundTrip::Measure(Time now, Duration took) {
+  const int64_t rise = (now - std::exchange(measured_at_, now)).us / kTimePerRise;
+  idle_ = std::min(took, Duration{idle_.value_or(took).us + rise});
+}
+
+bool IdleRoundTrip::HasQueued(Duration took) const {
+  return idle_ && took.us > idle_->us * 5 / 4 + kJitter.us;
+}
+
+void Backlog::NoteQueue(Time now, bool has_queued) {
+  queued_until_ = has_queued ? now + kEvidenceHoldsFor : Time();
+}
+
+void Backlog::NoteUpstream(Time now, Time asked_at, protocol::LogIndex index) {
+  // Another upstream may be less far, or have another history.
+  while (!marks_.empty() && marks_.back().index > index) marks_.pop_back();
+  if (asked_at < next_mark_ || marks_.size() == kMaxMarks) return;
+  next_mark_ = asked_at + kBetweenMarks;
+  marks_.push_back({asked_at, index});
+  while (!marks_.empty() && marks_.front().index <= reached_) PassFirstMark(now);
+}
+
+void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, bool link_limits) {
+  protocol::LogIndex from = std::exchange(reached_, index);
+  while (!marks_.empty() && marks_.front().index <= index) {
+    if (const protocol::LogIndex mark = marks_.front().index; mark > from) {
+      const auto part =
+          static_cast<int64_t>(static_cast<double>(bytes) * static_cast<double>(mark - from) /
+                               static_cast<double>(index - from));
+      bytes_since_mark_ += part;
+      bytes -= part;
+      from = mark;
+    }
+    PassFirstMark(now);
+  }
+  bytes_since_mark_ += bytes;
+  const bool is_overdue = link_limits && !marks_.empty() && marks_.front().at + kBetweenMarks < now;
+  overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
+}
+
+// What was written much faster than the link can carry it, such as an import, is the backlog and
+// not the rate of the writes. The median leaves out the seconds at the ends of such a burst.
+void Backlog::PassFirstMark(Time now) {
+  const Time at = marks_.front().at;
+  marks_.pop_front();
+  const std::optional<Time> last = std::exchange(last_mark_, at);
+  const Duration carried_in = now - std::exchange(last_mark_reached_, now);
+  const int64_t bytes = std::exchange(bytes_since_mark_, 0);
+  if (!last || carried_in * 2 > (at - *last) * 3) return;
+  rates_.push_back(bytes * 1'000 / (at - *last).ToMillis());
+  if (rates_.size() > kRateSamples) rates_.pop_front();
+  std::vector<int64_t> sorted(rates_.begin(), rates_.end());
+  std::ranges::sort(sorted);
+  write_rate_ = sorted[(sorted.size() - 1) / 2];
+}
+
+int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
+  // The next probe may be behind these bytes, so only a prompt reply or silence ends a queue.
+  if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
+  const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
+  if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
+  // What the link has not carried for longer than this has become a part of the backlog.
+  const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
+  owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
+  const int64_t paid = std::min(owed_to_writes_, bytes);
+  owed_to_writes_ -= paid;
+  return bytes - paid;
+}
+
+}  // namespace tidemark::server

@@ -1,0 +1,95 @@
+#include "node/server/reads/forward_limit.h"
+
+#include <algorithm>
+
+#include "node/server/reads/link_share.h"
+#include "node/server/reads/released/released_limit.h"
+
+namespace tidemark::server {
+namespace {
+
+// A question is repeated an election timeout later for each so many bytes that are on their way.
+// Otherwise the leader would build a large page again while it is still sending it.
+constexpr int64_t kBytesPerRetryInterval = 128 << 10;
+
+// Gives LinkShare what a follower knows of its link.
+class SharedLinkLimit final : public ForwardLimit {
+ public:
+  explicit SharedLinkLimit(const NodeView* node) : node_(*node), share_(node) {}
+
+  Turn Forward(const Read& read) override {
+    const Options& options = node_.options();
+    const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
+    // A second answer would only lengthen the queue. The probes come from keep_fresh.
+    if (options.keep_fresh && share_.MayBeQueued(read.number))
+      return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
+    uint64_t max_changes = UINT64_MAX;
+    if (!read.lacks_position && !IsProbe(read.query)) {
+      share_.Expired(read.number);
+      const LinkShare::Cost cost = share_.CostOf(read.query, read.cause);
+      if (!share_.Admit(read.number, cost, read.arrived)) return {};
+      share_.Sent(read.number, cost);
+      max_changes = cost.max_changes;
+    }
+    // The wait also doubles with each try, because a guess does not foresee every large answer.
+    const Duration for_bytes =
+        options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
+    const Duration longest{options.request_timeout.us / 3};
+    return {Turn::Action::kAsk, node_.NextRetry() + std::min(std::max(for_bytes, waited), longest),
+            max_changes};
+  }
+  std::optional<uint64_t> TakeNext() override { return share_.TakeNext(); }
+  void Served(uint64_t number, std::optional<RequestClass> /*kind*/,
+              const ReadServed& served) override {
+    share_.Answered(number, SizeOnLink(served));
+  }
+  void Forget(uint64_t number, RequestClass /*kind*/) override {
+    share_.Cancel(number);
+    share_.Lost(number);
+  }
+  void Ended(uint64_t number, RequestClass /*kind*/, std::optional<Time> retry_at) override {
+    share_.Cancel(number);
+    if (!retry_at) share_.Expired(number);
+  }
+
+  void Replied(std::optional<Duration> took, bool confirmed, Index committed) override {
+    if (!took) return share_.ProbeIsLate();
+    IdleRoundTrip& idle = confirmed ? idle_confirmed_ : idle_;
+    idle.Measure(node_.now(), *took);
+    share_.Probed(node_.now() - *took, *took, idle, committed.value());
+  }
+  // The leader sends only so much that is not acknowledged, and an acknowledgement needs a sync.
+  void EntriesArrived(Index from) override {
+    if (node_.leads()) return;
+    const raft::Log& log = node_.log();
+    share_.EntriesArrived(static_cast<int64_t>(log.BytesAfter(from)), log.last_index().value(),
+                          /*link_limits=*/node_.raft().durable_index() >= from);
+  }
+  void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
+  // After a stall, the same leader is heard again behind a queue, which is no idle link to measure.
+  void LeaderChanged() override {
+    share_.LoseAll();
+    if (node_.leader().empty() || node_.leader() == measured_leader_) return;
+    measured_leader_ = node_.leader();
+    idle_ = idle_confirmed_ = {};
+  }
+  Time deadline() const override { return share_.deadline(); }
+
+ private:
+  const NodeView& node_;
+  LinkShare share_;
+  NodeId measured_leader_;
+  IdleRoundTrip idle_;
+  IdleRoundTrip idle_confirmed_;
+};
+
+}  // namespace
+
+// A node on stdin has no link to share, and golden transcripts depend on its timing.
+std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
+  if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
+    return std::make_unique<SharedLinkLimit>(node);
+  return NewReleasedLimit(node);
+}
+
+}  // namespace tidemark::server
