@@ -142,7 +142,9 @@ void Failback::BeginTrial(Candidate* better) {
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
   // A copy that falls further and further behind will have to be loaded again anyway.
-  const bool loads = lags() && error != nullptr && error->reason == protocol::Reason::kCompacted;
+  // A load from a hub also spares the link, and the hub answers the reads meanwhile.
+  const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
+                     error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.
   const auto is_either = [&](const Candidate& one) {
     return &one == better || &one == upstreams_.feeder();

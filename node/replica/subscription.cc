@@ -273,7 +273,8 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   // The move itself has held up the feed.
   if (lag_.is_test()) bound.us += freshness_.shortest_round_trip().us * 2;
   if (sample.age && *sample.age <= bound) {
-    lag_.AddFresh();
+    // A feed that has not begun has shown no speed.
+    if (receives()) lag_.AddFresh();
   } else {
     lag_.AddBehind(sample);
   }

@@ -151,6 +151,20 @@ TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackGainsSlowly) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
+TEST_F(LaggingFeed, LoadsFromAHubThatIsAheadAndLacksTheChanges) {
+  scripts_["a"].status.role = protocol::Role::kReplica;
+  Start();
+  lagging_ = {"a"};
+  rates_ = {{"a", 2}, {"b", 12}};
+  ASSERT_LE(SecondsUntil("b"), 15);
+  scripts_["a"].ignores = {kSubscribe};
+  Write(5);
+  scripts_["a"].ignores.clear();
+  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  EXPECT_EQ(statistics().upstream, "a");
+  EXPECT_EQ(statistics().loads, 2);
+}
+
 TEST_F(LaggingFeed, StaysAwayFromAHubWhoseLinkAloneIsSlow) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();

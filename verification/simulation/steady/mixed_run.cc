@@ -162,7 +162,9 @@ class MixedRunner {
 
     // An answer that is larger than a frame has only half of the link, and others wait for it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
-    const Duration within{kServedWithin.us + TimeFor(2 * large).us};
+    // While sidecars try their fallback, TCP gives each of their feeds as much as an answer.
+    const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
+    const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
     if (Overload() == nullptr && mix_.writes_percent <= 33)
       return Expect("reads that fit are served", number, backlog_, 99, within);
     return CheckNotShutOut(number, within);
