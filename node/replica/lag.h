@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_NODE_REPLICA_LAG_H_
 #define TIDEMARK_NODE_REPLICA_LAG_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -14,9 +15,9 @@ namespace tidemark::replica {
 class Lag {
  public:
   struct Sample {
-    std::optional<Duration> age;  // of the copy, if that is known
-    uint64_t entries = 0;         // that the upstream has beyond the copy
-    bool upstream_lags = false;   // the upstream's own data is too old
+    std::optional<Duration> age;      // of the copy, if that is known
+    std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
+    bool upstream_lags = false;       // the upstream's own data is too old
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
@@ -40,7 +41,7 @@ class Lag {
     fresh_seconds_ = 0;
     behind_.push_back(now);
     if (behind_.size() <= seconds_) return;
-    gains_ = !is_test() && Gains(behind_.front(), now, std::ssize(behind_) - 1);
+    gains_ = !is_test() && Gains(now);
     lasting_seconds_ = gains_ ? 0 : lasting_seconds_ + 1;
     if (gains_) seconds_ = kSeconds;
     if (behind_.size() > kSeconds) behind_.pop_front();
@@ -65,12 +66,14 @@ class Lag {
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
   // large entry may take any time. A link must gain a hundredth in each second, because feeds that
   // only just fit into it would stay behind for many minutes.
-  static bool Gains(const Sample& before, const Sample& now, int64_t seconds) {
-    const int64_t percent = now.upstream_lags ? 100 : 100 - seconds;
-    if (now.age && before.age && *now.age * 100 < *before.age * percent) return true;
-    return !now.upstream_lags &&
-           (now.entries <= 1 ||
-            now.entries * 100 < before.entries * static_cast<uint64_t>(percent));
+  bool Gains(const Sample& now) const {
+    const int64_t percent = now.upstream_lags ? 100 : 100 - (std::ssize(behind_) - 1);
+    const std::optional<Duration>& age = behind_.front().age;
+    if (now.age && age && *now.age * 100 < *age * percent) return true;
+    if (now.upstream_lags || !now.entries) return false;
+    const auto is_counted = [](const Sample& one) { return one.entries.has_value(); };
+    const uint64_t before = std::ranges::find_if(behind_, is_counted)->entries.value_or(0);
+    return *now.entries <= 1 || *now.entries * 100 < before * static_cast<uint64_t>(percent);
   }
 
   size_t seconds_;

@@ -165,6 +165,7 @@ void Subscription::Take(const protocol::FeedOk& page) {
   // An upstream that is no further than the copy does not show that anybody has the changes.
   if (page.position.index > page.after || loads()) compacted_at_.reset();
   if (page.position.index > page.after) advanced_at_ = store_.now();
+  is_complete_ = page.complete;
   gains_keys_ = gains_keys_ || !page.keys.empty();
   // On a slow link, the answers about freshness wait for the pages before them.
   if (!page.complete || !too_old_) progress_at_ = store_.now();
@@ -226,6 +227,11 @@ void Subscription::Take(const protocol::Error& error) {
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
   if (compacted) then = Upstreams::Then::kNextAfterPause;
+  // A load from this upstream is better than the changes, or a load, across a link that was slow.
+  if (compacted && upstreams_.OnlyOthersAreSlow()) {
+    must_load_ = true;
+    then = Upstreams::Then::kSameAfterPause;
+  }
   upstreams_.Leave(needs_operator ? Event::Kind::kMisconfigured : Event::Kind::kUpstreamLost,
                    Concat("does not feed this replica: ", error.text), then);
 }
@@ -263,10 +269,10 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   }
   // On a link that a hub's sidecars have just filled, even the first page takes long.
   if (!receives() && !(follows() && upstreams_.feeder()->entry() > 0)) return;
-  Lag::Sample sample{.entries = upstream_index - std::min(upstream_index, position().index),
-                     .upstream_lags = too_old_};
-  // Until the feed has begun, the upstream's index is not known. One entry would count as a gain.
-  if (!receives()) sample.entries = std::max<uint64_t>(sample.entries, 2);
+  Lag::Sample sample{.upstream_lags = too_old_};
+  // A new feeder's first pages come before its first word on how many entries it has.
+  if (receives() && (upstream_index >= position().index || is_complete_))
+    sample.entries = upstream_index - std::min(upstream_index, position().index);
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
   Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);

@@ -125,6 +125,12 @@ void Upstreams::MarkFeederAsSlow() {
   at_->backoff_doublings = std::min(at_->backoff_doublings + 1, kMaxDoublingsOfBackoff);
 }
 
+bool Upstreams::OnlyOthersAreSlow() const {
+  return all_.size() > 1 && std::ranges::all_of(all_, [this](const Candidate& one) {
+           return one.slow == (&one != at_);
+         });
+}
+
 // A slow link is better than a feeder without a leader.
 bool Upstreams::Avoids(const Candidate& one) const {
   const bool feeder_fails = feeder() != nullptr && at_->IsSuspectFor(kStopsAvoidingIfSuspectFor);
@@ -200,7 +206,7 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
     at_->probation.question = 0;
     CloseRetired(at_);
   }
-  at_->tried = then != Then::kRetry || !has_worked_;
+  at_->tried = then != Then::kSameAfterPause && (then != Then::kRetry || !has_worked_);
   at_ = nullptr;
   phase_ = Phase::kPausing;
   has_worked_ = renews_ = awaits_repair_ = false;
@@ -211,7 +217,8 @@ void Upstreams::Leave(Event::Kind kind, const std::string& why, Then then) {
   Duration longest = kShortestPause;
   if (failures_ % all_.size() == 0)
     longest = longest * (1 << std::min(failures_ / all_.size(), kMaxDoublings));
-  if (then == Then::kNextAfterPause) longest = std::max(longest, kSpreadPause);
+  if (then == Then::kNextAfterPause || then == Then::kSameAfterPause)
+    longest = std::max(longest, kSpreadPause);
   phase_ends_ = store_.now() + Duration{random_.Between(longest.us / 4, longest.us)};
   port_.WakeAt(phase_ends_);
 }

@@ -62,7 +62,8 @@ class Upstreams {
   enum class Then {
     kNext,
     kNextAfterPause,  // many replicas may leave at once
-    kRetry,           // if it has worked until now, it gets a second chance
+    kSameAfterPause,
+    kRetry,  // if it has worked until now, it gets a second chance
   };
 
   // All must outlive this object.
@@ -104,6 +105,8 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
+  // Whether there are others than the feeder, and all of them are slow while the feeder is not.
+  bool OnlyOthersAreSlow() const;
 
   // For Failback. The best one is first.
   std::list<Candidate>& all() { return all_; }

@@ -208,7 +208,6 @@ TEST_F(LaggingFeed, WaitsForAHubThatLoadsAndThenLoadsFromIt) {
   scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kCompacted);
   scripts_["a"].replies.erase(kQuestion);
   Next(kSubscribe);
-  Next(kSubscribe);
   scripts_.clear();
   EXPECT_TRUE(Has(Next(kSubscribe), "a@"));
   EXPECT_EQ(statistics().loads, 2);
