@@ -205,8 +205,6 @@ Forwards::Forward Forwards::Remove(const Forward* open) {
 
 // What was sent stays where it is, unless it is a read and only the new route reaches a leader.
 void Forwards::RouteChanged() {
-  const Upstream* const route = upstreams_.route();
-  if (route != nullptr && std::exchange(last_route_, route) != route) share_.LinkChanged();
   for (const Forward* const open : open_.All()) {
     if (open->connection == 0) {
       returned_.push_back(Remove(open));

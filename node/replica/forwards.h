@@ -81,8 +81,7 @@ class Forwards {
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
-  const Upstream* last_route_ = nullptr;  // only to be compared
-  ConnectionId reads_connection_ = 0;     // of the last read that the LinkShare has admitted
+  ConnectionId reads_connection_ = 0;  // of the last read that the LinkShare has admitted
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;

@@ -33,9 +33,15 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 // the upstream would keep its place in a window for seconds.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
-  const Cause cause = CauseOf(read.demand, reason);
+  Cause cause = CauseOf(read.demand, reason);
   const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
   if (IsProbe(read.query) || open->LacksPosition() || may_wait_upstream) return true;
+  // A sidecar that waits for its hub to load has no feed to protect, and the hub has its own share.
+  const Upstream* const route = upstreams_.route();
+  if (!subscription_.receives() && route != nullptr && route->status() &&
+      route->status()->role == protocol::Role::kReplica) {
+    cause = Cause::kOnlyUpstream;
+  }
   forwards_.CheckConnection();
   const server::LinkShare::Cost cost = share_.CostOf(read.query, cause);
   if (!share_.Admit(static_cast<uint64_t>(open->number), cost, open->arrived)) return false;

@@ -165,7 +165,6 @@ void Subscription::Take(const protocol::FeedOk& page) {
   // An upstream that is no further than the copy does not show that anybody has the changes.
   if (page.position.index > page.after || loads()) compacted_at_.reset();
   if (page.position.index > page.after) advanced_at_ = store_.now();
-  is_complete_ = page.complete;
   gains_keys_ = gains_keys_ || !page.keys.empty();
   // On a slow link, the answers about freshness wait for the pages before them.
   if (!page.complete || !too_old_) progress_at_ = store_.now();
@@ -271,8 +270,8 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   if (!receives() && !(follows() && upstreams_.feeder()->entry() > 0)) return;
   Lag::Sample sample{.upstream_lags = too_old_};
   // A new feeder's first pages come before its first word on how many entries it has.
-  if (receives() && (upstream_index >= position().index || is_complete_))
-    sample.entries = upstream_index - std::min(upstream_index, position().index);
+  if (receives() && upstream_index >= position().index)
+    sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
   Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);

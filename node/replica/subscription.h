@@ -109,8 +109,7 @@ class Subscription {
   int64_t probe_ = 0;  // the request, while it is open
   ConnectionId feed_ = 0;
   Credits credits_;
-  bool is_complete_ = false;  // its last page was
-  bool too_old_ = false;      // its last answer about freshness was
+  bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time progress_at_;
   Time advanced_at_;         // the position

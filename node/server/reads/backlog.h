@@ -36,8 +36,6 @@ class Backlog {
   void EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, bool link_limits);
   // Returns how many of the `bytes` that have just arrived are beyond the rate of the writes.
   int64_t TakeSpare(Time now, int64_t bytes);
-  // Forgets the evidence for a backlog, but not the rate of the writes.
-  void Forget() { queued_until_ = overdue_until_ = Time(); }
 
   bool exists(Time now) const { return now < queued_until_ || now < overdue_until_; }
 

@@ -176,7 +176,11 @@ void LinkShare::Expired(uint64_t request) {
   if (!backlog_.exists(now())) Lost(request);
 }
 
+// The answers may still take the link, so changing between two upstreams must not earn anything.
 void LinkShare::LoseAll() {
+  for (auto& [id, flow] : flows_) {
+    if (id.cause == Cause::kLag && backlog_.exists(now())) flow.debt += flow.in_flight;
+  }
   while (!flights_.empty()) Lost(flights_.begin()->first);
 }
 

@@ -50,7 +50,7 @@ class LinkShare {
   // A request keeps its place in the window until its answer, even if the copy has served its read.
   void Sent(uint64_t request, const Cost& cost);
   void Answered(uint64_t request, const AnswerSize& size);
-  // No answer to the request will come, or none to any request.
+  // No answer to the request is expected any more, or none to any request.
   void Lost(uint64_t request);
   void LoseAll();
   // The request has timed out. Its answer is still expected if the link has a backlog.
@@ -65,8 +65,6 @@ class LinkShare {
   void Probed(Time asked_at, Duration took, const IdleRoundTrip& idle, protocol::LogIndex index);
   // The reply to such a question is late, because other bytes are ahead of it.
   void ProbeIsLate() { backlog_.NoteQueue(now(), true); }
-  // Reads go to another upstream, whose link may have no backlog.
-  void LinkChanged() { backlog_.Forget(); }
   // As in Backlog.
   void EntriesArrived(int64_t bytes, protocol::LogIndex index, bool link_limits);
   // A piece of a snapshot has arrived, or keys of a load.

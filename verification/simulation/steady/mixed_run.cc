@@ -158,7 +158,9 @@ class MixedRunner {
                         TimeFor(2 * AllAnswers()).us};
     constexpr char kIdle[] = "nothing is held back on an idle link";
     if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
-    if (mix_.backlog == Mix::Backlog::kSlowDisk) return Expect(kIdle, number, backlog_, 99, idle);
+    // After each sync the leader sends a burst of entries, of which a frame may be ahead too.
+    if (mix_.backlog == Mix::Backlog::kSlowDisk)
+      return Expect(kIdle, number, backlog_, 99, Duration{idle.us + TimeFor(2 * kFrameBytes).us});
 
     // An answer that is larger than a frame has only half of the link, and others wait for it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
