@@ -25,11 +25,13 @@ bundled_library(
     name = "flags",
     srcs = [
         "node_flags.cc",
+        "serve_options.cc",
         "settings.cc",
         "timestamp.cc",
     ],
     hdrs = [
         "node_flags.h",
+        "serve_options.h",
         "settings.h",
         "timestamp.h",
     ],

@@ -14,6 +14,7 @@
 #include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "node/flags/serve_options.h"
 #include "node/flags/timestamp.h"
 #include "node/host/node_start.h"
 #include "node/net/dev/dev_directory.h"
@@ -25,11 +26,6 @@ namespace {
 
 // A leader gives up a peer that has written no further piece of a snapshot for some seconds.
 constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
-// This takes a few milliseconds, and the shortest election timeout is 150 ms.
-constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
-// Each node confirms its freshness four times within this. Otherwise the quiet node to which a
-// client fails over would not know its age, and stale_if_error_ms could not help there.
-constexpr Duration kAlwaysKeptFresh = Duration::Millis(4'000);
 constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
 constexpr uint64_t kThreadsBesideIo = 6;
 
@@ -294,15 +290,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->clients.ports.peers = options->peer_listen.port;
   options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
-  options->server = flags::ServerOptionsOf(flags.node);
-  options->server.raft.fast_reads = true;
-  options->server.wait_from_reply = flags.node.follower_wait->count() == 0;
-  options->server.keep_fresh = kAlwaysKeptFresh;
-  // Otherwise the first token read after a quiet time would wait for the leader.
-  if (options->http.max_staleness > Duration()) {
-    options->server.keep_fresh = std::min(kAlwaysKeptFresh, options->http.max_staleness);
-  }
-  options->server.applied_bytes_per_step = kAppliedBytesPerStep;
+  options->server = flags::ServeOptionsOf(flags.node, options->http.max_staleness);
   options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap =

@@ -1,0 +1,22 @@
+// The options that `serve` gives to the core. The simulators take them from here too, so that they
+// run what users run.
+#ifndef TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
+#define TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
+
+#include "common/base/time.h"
+#include "node/server/options.h"
+
+namespace tidemark::flags {
+
+struct NodeFlags;
+
+// `max_staleness` is the value of --http-max-staleness-ms. The caller adds the node's addresses,
+// and decides whether the node may bootstrap.
+server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness);
+
+// The same for a node with --data-dir and no other flag.
+server::Options DefaultServeOptions();
+
+}  // namespace tidemark::flags
+
+#endif  // TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
