@@ -17,6 +17,10 @@ constexpr Duration kDefaultMaxStaleness = Duration::Millis(1'000);
 
 }  // namespace
 
+// Three heartbeats fit into the shortest election timeout, and at this rate entries can replace
+// every second one.
+NodeFlags DefaultServeFlags() { return {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}}; }
+
 server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
   server::Options options = ServerOptionsOf(flags);
   options.raft.fast_reads = true;
@@ -29,7 +33,7 @@ server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
 }
 
 server::Options DefaultServeOptions() {
-  NodeFlags flags;
+  NodeFlags flags = DefaultServeFlags();
   flags.data_dir = "data";
   return ServeOptionsOf(flags, kDefaultMaxStaleness);
 }

@@ -10,6 +10,9 @@ namespace tidemark::flags {
 
 struct NodeFlags;
 
+// `serve` has shorter timeouts than a node on stdin.
+NodeFlags DefaultServeFlags();
+
 // `max_staleness` is the value of --http-max-staleness-ms. The caller adds the node's addresses,
 // and decides whether the node may bootstrap.
 server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness);

@@ -9,6 +9,7 @@
 
 #include "common/process/cli_app.h"
 #include "node/flags/node_flags.h"
+#include "node/flags/serve_options.h"
 #include "node/net/command/client_flags.h"
 #include "node/net/command/usage.h"
 #include "node/net/network_driver.h"
@@ -16,9 +17,7 @@
 namespace tidemark::net {
 
 struct ServeFlags {
-  // Three heartbeats fit into the shortest election timeout, and at this rate entries can replace
-  // every second one.
-  flags::NodeFlags node = {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}};
+  flags::NodeFlags node = flags::DefaultServeFlags();
   ClientFlags clients;
   bool dev = false;
   size_t nodes = 0;  // of --dev; zero if the flag is not given
