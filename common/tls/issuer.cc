@@ -77,6 +77,10 @@ Key ReadKey(const std::string& text) {
   return Key(PEM_read_bio_PrivateKey(Reading(text).get(), nullptr, no_password, nullptr));
 }
 
+Certificate ReadCertificate(const std::string& text) {
+  return Certificate(PEM_read_bio_X509(Reading(text).get(), nullptr, nullptr, nullptr));
+}
+
 // If `issuer` is null, the certificate is its own.
 absl::StatusOr<std::string> Sign(const std::string& name, EVP_PKEY* key, int64_t days,
                                  const Extensions& extensions, X509* issuer, EVP_PKEY* issuer_key) {
@@ -132,17 +136,28 @@ absl::StatusOr<std::string> NewAuthority(const std::string& name, const std::str
               nullptr, own.get());
 }
 
+absl::StatusOr<Period> PeriodOf(const Authority& authority) {
+  const Certificate certificate = ReadCertificate(authority.certificate);
+  std::tm begin = {};
+  std::tm end = {};
+  if (certificate == nullptr ||
+      ASN1_TIME_to_tm(X509_get0_notBefore(certificate.get()), &begin) != 1 ||
+      ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &end) != 1) {
+    return Failure("the certificate of the CA is damaged");
+  }
+  return Period{timegm(&begin), timegm(&end)};
+}
+
 absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject) {
   const Key own = ReadKey(subject.key);
   if (own == nullptr) return Failure("its key is damaged or encrypted");
   const Key issuer_key = ReadKey(authority.key);
   if (issuer_key == nullptr) return Failure("the key of its CA is damaged or encrypted");
-  const Certificate issuer(
-      PEM_read_bio_X509(Reading(authority.certificate).get(), nullptr, nullptr, nullptr));
+  const Certificate issuer = ReadCertificate(authority.certificate);
   if (issuer == nullptr || X509_check_private_key(issuer.get(), issuer_key.get()) <= 0) {
     return Failure("the certificate of its CA is damaged, or belongs to another key");
   }
-  return Sign(subject.name, own.get(), 365,
+  return Sign(subject.name, own.get(), kDaysOfCertificate,
               {{NID_ext_key_usage, subject.usages},
                {NID_subject_alt_name, subject.alternative_names},
                {NID_subject_key_identifier, "hash"},

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_COMMON_TLS_ISSUER_H_
 #define TIDEMARK_COMMON_TLS_ISSUER_H_
 
+#include <ctime>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -27,7 +28,17 @@ absl::StatusOr<std::string> NewKey();
 // Returns the certificate of a new CA, which is valid for ten years.
 absl::StatusOr<std::string> NewAuthority(const std::string& name, const std::string& key);
 
-// Returns a certificate that is valid for a year.
+struct Period {
+  std::time_t begin = 0;
+  std::time_t end = 0;
+};
+
+// Returns when the certificate of `authority` is valid.
+absl::StatusOr<Period> PeriodOf(const Authority& authority);
+
+inline constexpr int kDaysOfCertificate = 365;
+
+// Returns a certificate that is valid for kDaysOfCertificate, but only while its CA is valid.
 absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject);
 
 }  // namespace tidemark::net

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Tries `node certs` and `node token`. The program openssl judges the certificates."""
 import concurrent.futures
+import datetime
 import hashlib
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -11,6 +13,7 @@ import unittest
 TOP = pathlib.Path.cwd()
 OLD = "a" * 64
 TOKEN_COMMANDS = [TOP / "node/node", "token"], [TOP / "tools/token"]
+CERTS_COMMANDS = [TOP / "node/node", "certs"], [TOP / "tools/certs"]
 
 
 def hash_of(token):
@@ -59,6 +62,40 @@ class Credentials(unittest.TestCase):
         self.verify("n4", "peer-ca")
         changed = {name for name, text in self.files().items() if before.get(name, text) != text}
         self.assertEqual(changed, {f"c/{name}.pem" for name in ("n1", "n1-client", "read", "write", "admin")})
+
+    def certify_with_a_ca_that_ends(self, command, ca, days):
+        shutil.rmtree(self.dir / "c", ignore_errors=True)
+        self.run_here(*command, "c", "n1", "n2")
+        self.run_here("openssl", "x509", "-in", f"c/{ca}.pem", "-signkey", f"c/{ca}.key", "-days", str(days), "-out", "short.pem")
+        (self.dir / "short.pem").replace(self.dir / f"c/{ca}.pem")
+
+    def test_an_expired_ca_issues_nothing_and_the_advice_revives_its_certificates(self):
+        for command in CERTS_COMMANDS:
+            for ca, untouched in ("peer-ca", "n2"), ("client-ca", "n2-client"):
+                with self.subTest(command=command, ca=ca):
+                    self.certify_with_a_ca_that_ends(command, ca, days=0)
+                    before = self.files()
+                    complaint = self.run_here(*command, "c", "n1", "n3", status=2)
+                    for part in "has expired", f"c/{ca}.pem", "keep its key":
+                        self.assertIn(part, complaint)
+                    self.assertEqual(self.files(), before)
+                    (self.dir / f"c/{ca}.pem").unlink()
+                    self.assertNotIn("until", self.run_here(*command, "c", "n1"))
+                    self.verify(untouched, ca)
+
+    def test_a_ca_that_expires_within_a_year_is_named_with_its_end(self):
+        for command, form in zip(CERTS_COMMANDS, ("%Y-%m-%d %H:%M:%S", "%H:%M:%S %Y"), strict=True):
+            self.certify_with_a_ca_that_ends(command, "client-ca", days=300)
+            end = self.run_here("openssl", "x509", "-noout", "-enddate", "-in", "c/client-ca.pem")
+            said = self.run_here(*command, "c", "n3")
+            self.assertIn(datetime.datetime.strptime(end.strip() + " +0000", "notAfter=%b %d %H:%M:%S %Y GMT %z").strftime(form), said)
+            self.assertRegex(said, "valid only until .*c/client-ca.pem")
+            self.assertNotRegex(said, "a year|peer-ca")
+            self.verify("n3-client", "client-ca")
+
+    def test_the_script_takes_an_ipv6_address_in_brackets_too(self):
+        self.run_here(TOP / "tools/certs", "c", "n1=[fd00::2],db1")
+        self.verify("n1-client", "client-ca", "-verify_ip", "fd00::2")
 
     def test_wrong_arguments_write_nothing(self):
         (self.dir / "other").mkdir()

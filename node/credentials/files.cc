@@ -20,6 +20,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/atomic_file.h"
@@ -103,6 +105,42 @@ absl::StatusOr<net::Authority> AuthorityIn(const std::string& directory, const s
   const absl::StatusOr<std::string> certificate = ReadWholeFile(path);
   if (!certificate.ok()) return certificate.status();
   return net::Authority{*certificate, *key};
+}
+
+std::string DateOf(absl::Time time) {
+  return absl::FormatTime("%F %T UTC", time, absl::UTCTimeZone());
+}
+
+// No certificate works for longer than its CA. Returns the end of a sentence that says how long new
+// certificates work, or an error if they would not work now.
+absl::StatusOr<std::string> Lifetime(const std::string& directory, const net::Authority& peers,
+                                     const net::Authority& clients) {
+  const absl::Time now = absl::Now();
+  const absl::Time in_a_year = now + absl::Hours(24) * net::kDaysOfCertificate;
+  absl::Time end = in_a_year;
+  std::string expiring;
+  for (const auto& [name, authority] : {std::pair("peer", &peers), std::pair("client", &clients)}) {
+    const std::string path = Concat(directory, "/", name, "-ca.pem");
+    const absl::StatusOr<net::Period> period = net::PeriodOf(*authority);
+    if (!period.ok()) {
+      return absl::InvalidArgumentError(Concat(path, ": ", MessageOf(period.status())));
+    }
+    if (const absl::Time begin = absl::FromTimeT(period->begin); begin > now) {
+      return absl::InvalidArgumentError(Concat("the CA in ", path, " is not valid before ",
+                                               DateOf(begin), ": check this machine's clock"));
+    }
+    if (absl::FromTimeT(period->end) >= in_a_year) continue;
+    end = std::min(end, absl::FromTimeT(period->end));
+    ConcatTo(&expiring, expiring.empty() ? "" : " and ", path);
+  }
+  if (expiring.empty()) return "for a year";
+  const std::string advice = Concat(
+      ". To renew a CA, move its certificate (", expiring,
+      ") away, keep its key, and repeat this command. Then copy the new file to all nodes and "
+      "clients that have the old one");
+  if (end > now) return Concat("only until ", DateOf(end), ", when a CA expires", advice);
+  return absl::InvalidArgumentError(
+      Concat("a CA has expired at ", DateOf(end), ", so its certificates would not work", advice));
 }
 
 absl::StatusOr<std::string> AlternativeNames(const std::string& hosts) {
@@ -232,6 +270,8 @@ absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
   if (!peers.ok()) return peers.status();
   const absl::StatusOr<net::Authority> clients = AuthorityIn(directory, "client-ca");
   if (!clients.ok()) return clients.status();
+  absl::StatusOr<std::string> lifetime = Lifetime(directory, *peers, *clients);
+  if (!lifetime.ok()) return lifetime;
   for (auto& [for_peers, subject] : *plan) {
     const std::string stem = Concat(directory, "/", subject.name);
     absl::StatusOr<std::string> key = KeyOf(stem);
@@ -240,8 +280,8 @@ absl::StatusOr<std::string> WriteCertificates(const std::string& directory,
     absl::Status status = Save(stem + ".pem", net::Issue(for_peers ? *peers : *clients, subject));
     if (!status.ok()) return status;
   }
-  return Concat("wrote ", plan->size(), " certificates to ", directory,
-                "; they are valid for a year");
+  return Concat("wrote ", plan->size(), " certificates to ", directory, "; they are valid ",
+                *lifetime);
 }
 
 absl::StatusOr<std::string> AddToken(const std::string& file, const std::string& id,
