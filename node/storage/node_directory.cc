@@ -26,6 +26,10 @@ constexpr std::string_view kNames[] = {
     "identity", kIdentityDraftName, "lock",         "reserve",
     "spare",    kTakingName,        kReceivingName, kRestoredName};
 
+// How far from a --data-dir a node's data is looked for, and in how many directories at most.
+constexpr size_t kLevelsOff = 3;
+constexpr size_t kMostSearched = 10'000;
+
 bool IsOnlyVoter(const Member& self, const raft::Configuration& configuration) {
   const std::vector<raft::ConfiguredMember>& members = configuration.members;
   if (members.empty() || configuration.former) return false;
@@ -148,21 +152,86 @@ absl::StatusOr<bool> HoldsData(FileSystem* file_system, const std::string& dir) 
   return has_entries.ok() || MayHideData(has_entries.status()) ? has_entries : true;
 }
 
-// Returns where, apart from `data_dir` itself, the directory of `node` is after a mistake of one
-// level. Operators type the id for that level, also if the directory has an escaped name.
-std::vector<std::string> PlacesOneLevelOff(std::string data_dir, const NodeId& node) {
+// Returns the directories above `dir`, the nearest first. `dir` need not exist.
+std::vector<std::filesystem::path> DirectoriesAbove(const std::filesystem::path& dir) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(dir, error);
+  path = std::filesystem::weakly_canonical(path, error);
+  if (path.filename().empty()) path = path.parent_path();
+  std::vector<std::filesystem::path> above;
+  while (path.has_relative_path()) above.push_back(path = path.parent_path());
+  return above;
+}
+
+// Returns where, apart from `data_dir` itself, the directory of `node` is if the path has the id
+// too often or too seldom. Operators type the id, also if the directory has an escaped name.
+std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId& node) {
   while (data_dir.size() > 1 && data_dir.ends_with('/')) data_dir.pop_back();
   const std::filesystem::path dir = data_dir;
   const std::string name = DirectoryName(node);
-  std::vector<std::string> places = {dir / name / name};
-  if (node == name || node == "." || node == ".." || node.find('/') != node.npos) return places;
-  places.push_back(dir / node / name);
+  const bool is_escaped =
+      node != name && node != "." && node != ".." && node.find('/') == node.npos;
+  std::vector<std::string> places;
+  std::filesystem::path by_name = dir;
+  std::filesystem::path by_id = dir;
+  for (size_t level = 0; level < kLevelsOff; ++level) {
+    places.push_back((by_name /= name) / name);
+    if (is_escaped) places.push_back((by_id /= node) / name);
+  }
   // The path may also reach a folder of that name through a link or a dot.
   std::error_code error;
   const std::filesystem::path folder =
       dir.filename() == node ? dir : std::filesystem::canonical(dir, error);
-  if (folder.filename() == node) places.push_back(folder.parent_path() / name);
+  if (is_escaped && folder.filename() == node) places.push_back(folder.parent_path() / name);
+  for (const std::filesystem::path& above : DirectoriesAbove(dir)) {
+    if (above.filename() == name || above.filename() == node) {
+      places.push_back(above.parent_path() / name);
+    }
+  }
   return places;
+}
+
+// A directory such as /tmp has the data of unrelated clusters.
+bool IsShared(const std::filesystem::path& dir) {
+  using std::filesystem::perms;
+  constexpr perms kShared = perms::sticky_bit | perms::others_write;
+  std::error_code error;
+  const std::filesystem::file_status status = std::filesystem::status(dir, error);
+  return !error && (status.permissions() & kShared) == kShared;
+}
+
+// Returns the directories that the operator may have meant by `data_dir`, the nearest first. Hidden
+// ones are left out, because file systems keep their snapshots there.
+std::vector<std::filesystem::path> DirectoriesNear(const std::string& data_dir) {
+  std::vector<std::filesystem::path> near = {data_dir};
+  size_t listed = 0;
+  for (size_t level = 0; level < kLevelsOff && !IsShared(data_dir); ++level) {
+    for (const size_t end = near.size(); listed < end; ++listed) {
+      std::error_code error;
+      for (std::filesystem::directory_iterator next(near[listed], error), none;
+           !error && next != none && near.size() < kMostSearched; next.increment(error)) {
+        std::error_code ignored;
+        const bool is_hidden = next->path().filename().string().starts_with('.');
+        if (!is_hidden && next->is_directory(ignored) && !IsShared(*next)) near.push_back(*next);
+      }
+    }
+  }
+  near.erase(near.begin());
+  const std::vector<std::filesystem::path> above = DirectoriesAbove(data_dir);
+  for (size_t level = 0; level < std::min(kLevelsOff, above.size()); ++level) {
+    if (IsShared(above[level])) break;
+    near.push_back(above[level]);
+  }
+  return near;
+}
+
+std::string OwnDirectory(const std::string& data_dir, const NodeId& node) {
+  return Concat(data_dir, data_dir.ends_with('/') ? "" : "/", DirectoryName(node));
+}
+
+std::string DataElsewhere(const std::string& other, const std::string& own, const NodeId& node) {
+  return Concat(other, " has the data of a node, but with this --data-dir, ", node,
+                " keeps its data in ", own);
 }
 
 // Says how the node with the directory `name` gets to use the data in `node_dir`.
@@ -291,10 +360,10 @@ absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
 absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
                                               const NodeId& node) {
   const std::string name = DirectoryName(node);
-  const std::string own = Concat(data_dir, data_dir.ends_with('/') ? "" : "/", name);
+  const std::string own = OwnDirectory(data_dir, node);
   std::string other = data_dir;
   absl::StatusOr<bool> found = HoldsData(file_system, other);
-  for (const std::string& place : PlacesOneLevelOff(data_dir, node)) {
+  for (const std::string& place : PlacesWithRepeatedId(data_dir, node)) {
     if (!found.ok() || *found) break;
     other = place;
     found = HoldsData(file_system, other);
@@ -307,12 +376,29 @@ absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std
   const absl::StatusOr<bool> has_own = HoldsData(file_system, own);
   if (!has_own.ok()) return has_own.status();
   if (!found.ok()) return *has_own ? absl::StatusOr<std::string>("") : found.status();
-  const std::string problem = Concat(other, " has the data of a node, but with this --data-dir, ",
-                                     node, " keeps its data in ", own);
+  const std::string problem = DataElsewhere(other, own, node);
   const std::string advice = AdviceOnUsing(other, name);
   if (*has_own) return Concat(problem, ", and ignores the other data. ", advice);
   return absl::FailedPreconditionError(
       Concat(problem, ", which has none. ", advice, ". If nobody needs that data, move it away"));
+}
+
+absl::Status CheckNoDataNearby(FileSystem* file_system, const std::string& data_dir,
+                               const NodeId& node) {
+  const std::string own = OwnDirectory(data_dir, node);
+  const absl::StatusOr<bool> has_own = HoldsData(file_system, own);
+  if (!has_own.ok() || *has_own) return has_own.status();
+  for (const std::filesystem::path& dir : DirectoriesNear(data_dir)) {
+    const std::string other = OwnDirectory(dir, node);
+    const absl::StatusOr<bool> found = HoldsData(file_system, other);
+    if (!found.ok()) return found.status();
+    if (!*found || IsRunning(file_system, dir, node)) continue;
+    return absl::FailedPreconditionError(
+        Concat(DataElsewhere(other, own, node), ", which has none. ",
+               AdviceOnUsing(other, DirectoryName(node)),
+               ". If nobody needs that data, rename its directory"));
+  }
+  return absl::OkStatus();
 }
 
 bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node) {

@@ -50,11 +50,17 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir);
 
-// Looks for data where `node` would have it if `data_dir` were one level higher or lower. Changes
-// nothing. If the node has data of its own, returns a warning or an empty string. Otherwise it
-// would begin empty, so the other data is a FailedPrecondition that names the right --data-dir.
+// Looks for data where `node` would have it if `data_dir` had the id too often or too seldom.
+// Changes nothing. If the node has data of its own, returns a warning or an empty string. Otherwise
+// it would begin empty, so the other data is a FailedPrecondition that names the right --data-dir.
 absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
                                               const NodeId& node);
+
+// For a node that would bootstrap a cluster: searches the directories above and below `data_dir`
+// for a stopped node of this name. Changes nothing. If `node` has no data of its own, that other
+// data is a FailedPrecondition that names the right --data-dir.
+absl::Status CheckNoDataNearby(FileSystem* file_system, const std::string& data_dir,
+                               const NodeId& node);
 
 // Whether a process uses the directory of `node` in `data_dir`.
 bool IsRunning(FileSystem* file_system, const std::string& data_dir, const NodeId& node);

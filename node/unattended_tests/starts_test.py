@@ -54,7 +54,7 @@ class BootstrapUntil(Case):
         self.assertIn("contradict", self.exits(2, *serve, until(HOUR), TIDEMARK_BOOTSTRAP="true").stderr)
 
 
-class DataDirOneLevelOff(Case):
+class DataDirAtTheWrongLevel(Case):
     def setUp(self):
         super().setUp()
         (self.node,) = self.cluster(1)
@@ -84,6 +84,41 @@ class DataDirOneLevelOff(Case):
         for volume in "", "n1/n1", "n1/n1//", "n1/n1/.", "link":
             self.assert_refused(volume, "n1")
         self.assert_serves("n1")
+
+    def test_data_is_found_if_the_path_has_the_id_twice_too_often_or_too_seldom(self):
+        for volume in "n1/n1/n1", "n1/n1/n1/n1/", "n1/n1/data":
+            self.assert_refused(volume, "n1")
+        self.restore("a/n1/n1")
+        self.assert_refused("a", "a/n1/n1")
+
+    def test_no_cluster_is_bootstrapped_above_or_below_the_data(self):
+        self.restore("var/lib/tidemark/data")
+        for volume in "var", "var/lib", "var/lib/tidemark/", "var/lib/tidemark/data/a", "var/lib/tidemark/data/a/b/c":
+            before = sorted(self.dir.rglob("*"))
+            for flag in "--bootstrap", until(HOUR):
+                done = self.exits(3, NODE, "serve", "--id=n1", f"--data-dir={self.dir}/{volume}", flag,
+                                  f"--cluster=n1={self.node.peer}", f"--client-listen={self.node.client}")
+                self.assertIn(f"give --data-dir {self.dir}/var/lib/tidemark/data. ", done.stderr)
+            self.assertEqual(sorted(self.dir.rglob("*")), before)
+
+    def test_data_nearby_stops_neither_a_node_that_would_join_nor_one_that_has_data(self):
+        self.restore("a/old")
+        self.serve(self.node, [self.node], until(-1), volume="a")
+        await_log(self.node, "waits for the leader")
+        self.node.kill()
+        self.restore("a")
+        self.assert_serves("a")
+
+    def test_data_nearby_is_no_mistake_if_it_is_hidden_shared_or_in_use(self):
+        self.restore("a/.snapshot")
+        self.restore("tmp")
+        (self.dir / "tmp").chmod(0o1777)
+        self.serve(self.node, [self.node])
+        await_members(self.node)
+        for volume in "a", "tmp/new", "n1/new":
+            (new,) = self.nodes(1)
+            self.serve(new, [new], "--bootstrap", volume=volume)
+            await_members(new)
 
     def test_an_id_whose_directory_has_an_escaped_name_is_found_too(self):
         for folder in "c", "d":

@@ -94,12 +94,22 @@ absl::Status CheckForChangedId(NetworkOptions* options, logging::Log* log) {
   return absl::OkStatus();
 }
 
+// Only a bootstrap is refused. A node that joins may well have its former data nearby.
+absl::Status CheckForWrongDataDir(const NetworkOptions& options) {
+  const bool bootstraps = options.server.raft.may_bootstrap &&
+                          (!options.bootstrap_until || *options.bootstrap_until > absl::Now());
+  if (!bootstraps || options.start.directory.empty()) return absl::OkStatus();
+  return storage::CheckNoDataNearby(storage::PosixFileSystem(), options.start.directory,
+                                    options.id);
+}
+
 }  // namespace
 
 absl::Status CheckBootstrap(NetworkOptions* options, logging::Log* log) {
   CheckBootstrapTime(options, log);
   absl::Status status = ForbidSecondBootstrap(options, log);
   if (status.ok()) status = CheckForChangedId(options, log);
+  if (status.ok()) status = CheckForWrongDataDir(*options);
   WarnOfEvenVoters(*options, log);
   return status;
 }
