@@ -6,12 +6,24 @@ load("//:tools/python_test.bzl", "python_test")
 
 package(default_visibility = ["//:node_users"])
 
+cc_library(
+    name = "typed_lists",
+    srcs = ["typed_lists.cc"],
+    hdrs = ["typed_lists.h"],
+    deps = [
+        "//common/base",
+        "//common/process",
+        "//third_party:absl",
+    ],
+)
+
 # By itself, because toml++ takes the compiler several seconds.
 cc_library(
     name = "config_file",
     srcs = ["config_file.cc"],
     hdrs = ["config_file.h"],
     deps = [
+        ":typed_lists",
         "//common/base",
         "//common/process",
         "//common/text",
@@ -37,6 +49,7 @@ bundled_library(
     ],
     deps = [
         ":config_file",
+        ":typed_lists",
         "//common/base",
         "//common/process",
         "//common/text",

@@ -16,6 +16,7 @@
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
+#include "node/flags/typed_lists.h"
 
 namespace tidemark::flags {
 namespace {
@@ -86,6 +87,7 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
     const char c = rest.front();
     std::string_view piece = rest.substr(0, 1);
     bool bare = false;
+    const size_t address = LengthOfBracketedAddress(rest);  // is no list
     std::string wrong;
     if (c == '#') {
       piece = rest.substr(0, rest.find('\n'));
@@ -95,10 +97,10 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
       value_follows = false;
     } else if (c == '\n' && !in_list && value_follows) {
       wrong = "a value is missing";
-    } else if (in_list ? c == ',' || c == ']' : c == '[' && value_follows) {
+    } else if (in_list ? c == ',' || c == ']' : c == '[' && value_follows && address == 0) {
       in_list = value_follows = c != ']';
     } else if (value_follows && c != ' ' && c != '\t' && c != '\n') {
-      piece = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n")));
+      piece = Trimmed(rest.substr(0, rest.find_first_of(in_list ? ",]#\n" : "#\n", address)));
       bare = std::exchange(value_follows, false);
     } else if (c == '=' && !in_list) {
       const std::string_view before = text.substr(0, text.size() - rest.size());

@@ -20,6 +20,7 @@
 #include "common/process/command_line.h"
 #include "common/text/one_line.h"
 #include "node/flags/config_file.h"
+#include "node/flags/typed_lists.h"
 #include "node/logging/journal.h"
 #include "node/logging/line.h"
 #include "protocol/environment.h"
@@ -52,6 +53,30 @@ bool Gives(const std::vector<std::string>& arguments, const std::string& name) {
   });
 }
 
+bool IsList(const CLI::Option* option) {
+  return option != nullptr && option->get_delimiter() == ',';
+}
+
+bool IsRangeOfDurations(const CLI::Option* option) {
+  return option != nullptr && option->get_items_expected_max() == 2 &&
+         UnitOfFlag(NameOf(*option)) == BaseUnit::kMilliseconds;
+}
+
+// A list takes all arguments up to the next flag.
+void ProtectLists(const CLI::App& app, std::vector<std::string>* arguments) {
+  bool in_list = false;
+  for (std::string& argument : *arguments) {
+    size_t value_at = 0;
+    if (argument.starts_with('-')) {
+      const size_t equals = argument.find('=');
+      in_list = IsList(app.get_option_no_throw(argument.substr(0, equals)));
+      value_at = equals == argument.npos ? argument.size() : equals + 1;
+    }
+    if (!in_list) continue;
+    argument = argument.substr(0, value_at) + ProtectBrackets(argument.substr(value_at));
+  }
+}
+
 // Gives the option the value that it has in the environment; if it has several, they are words.
 // CLI11 does not look for its value among the arguments then.
 void Set(const std::string& name, const std::string& value, CLI::Option* option) {
@@ -59,9 +84,13 @@ void Set(const std::string& name, const std::string& value, CLI::Option* option)
     option->add_result(option->get_flag_value(name, value));
   } else if (option->get_items_expected_max() == 1) {
     option->add_result(value);
+  } else if (IsRangeOfDurations(option)) {
+    option->add_result(SplitDurations(value));
   } else {
-    std::istringstream words(value);
-    for (std::string word; words >> word;) option->add_result(word);
+    std::istringstream words(IsList(option) ? ProtectBrackets(value) : value);
+    for (std::string word; words >> word;) {
+      option->add_result(IsList(option) ? ProtectBrackets(word) : word);
+    }
   }
 }
 
@@ -113,7 +142,13 @@ class ConfigFile final : public CLI::ConfigTOML {
     }
     std::vector<CLI::ConfigItem> read;
     for (ConfigEntry& entry : *entries) {
-      if (entry.values.empty() && TakesList(entry.name)) continue;
+      const CLI::Option* const option = app_->get_option_no_throw("--" + entry.name);
+      if (IsList(option)) {
+        if (entry.values.empty()) continue;
+        for (std::string& value : entry.values) value = ProtectBrackets(value);
+      } else if (IsRangeOfDurations(option) && entry.values.size() == 1) {
+        entry.values = SplitDurations(entry.values.front());
+      }
       CLI::ConfigItem& item = read.emplace_back();
       item.name = std::move(entry.name);
       item.inputs = std::move(entry.values);
@@ -130,11 +165,6 @@ class ConfigFile final : public CLI::ConfigTOML {
   }
 
  private:
-  bool TakesList(const std::string& name) const {
-    const CLI::Option* const option = app_->get_option_no_throw("--" + name);
-    return option != nullptr && option->get_delimiter() == ',';
-  }
-
   const CLI::App* const app_;
   std::vector<std::string>* const warnings_;
 };
@@ -173,6 +203,7 @@ void Settings::Parse(std::vector<std::string> arguments) {
     Set(name, value, option);
     if (option->count() > 0) sources_[option] = VariableOf(name);
   }
+  ProtectLists(*app_, &arguments);
   std::reverse(arguments.begin(), arguments.end());  // the order that CLI11 expects
   try {
     ParseInOurWords(std::move(arguments));

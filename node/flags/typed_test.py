@@ -116,6 +116,16 @@ class Units(InAFolder):
                 values = ["1s", "2s"] if is_range else [{"ms": "0.1s", "bytes": "2MiB", "guard": "2GiB"}[kind]]
                 self.assertEqual(run(NODE, command, "--print-config", "--http-listen=127.0.0.1", flag, *values)[::2], (0, ""))
 
+    def test_the_two_election_timeouts_may_have_spaces_in_a_variable_or_a_file(self):
+        for typed, least, most in [("300 600", 300, 600), ("300 ms 600 ms", 300, 600), ("1s 1500ms", 1000, 1500),
+                                   ("1s 500ms 2s", 1500, 2000), ("500ms 1s 500ms", 500, 1500), ("300 1 s 5 ms", 300, 1005),
+                                   ("1s 500ms 1600", 1500, 1600), ("'1min 30s' \"2 min\"", 90_000, 120_000)]:
+            config = put("config", f"election-timeout-ms = {json.dumps(typed)}")
+            for _, out, said in run(*PRINT, TIDEMARK_ELECTION_TIMEOUT_MS=typed), run(*PRINT, "--config", config):
+                self.assertIn(f'election-timeout-ms = ["{least}", "{most}"]', out, (typed, said))
+        for typed in "300 ms", "300ms 600ms 100ms", "1 2 3", "1,5s 2s", "1s 500ms":
+            self.assertEqual(run(*PRINT, TIDEMARK_ELECTION_TIMEOUT_MS=typed)[0], 2, typed)
+
     def test_a_wrong_or_inexact_one_is_refused(self):
         for typed in "5s", "10Mb", "2G", "GiB", "-1GiB", "1.2.3MB", "1,5GiB", "0.5B", "0.0001kB", "99999999TiB":
             self.assert_refused(run(*PRINT, f"--snapshot-send-bytes-per-s={typed}"), "such as 65536, 500MB or 2GiB")
@@ -140,6 +150,37 @@ class Units(InAFolder):
         self.assertEqual(run(*PRINT, "--config", put("config", "bootstrap-until = 2020-01-31 12:00:00+01:00"))[::2], (0, ""))
         self.assertEqual(run(*PRINT, "--bootstrap-until=2020-01-31 12:00:00 +0100")[::2], (0, ""))
         self.assert_refused(run(*PRINT, "--bootstrap-until=2020-01-31 12:00:00"), "a zone")
+
+
+class Addresses(InAFolder):
+    def printed(self, command, name, typed):
+        """Yields the printed value of a setting as a flag, a variable, and a line of a file with and without quotes."""
+        base = NODE, command, "--print-config", *(["--http-listen=127.0.0.1"] if name == "http-hosts" else [])
+        for status, out, said in (run(*base, f"--{name}", typed), run(*base, f"--{name}={typed}"),
+                                  run(*base, **{"TIDEMARK_" + name.upper().replace("-", "_"): typed}),
+                                  run(*base, "--config", put("config", f'{name} = "{typed}"')),
+                                  run(*base, "--config", put("config", f"{name} = {typed}"))):
+            self.assertEqual(status, 0, (name, typed, said))
+            yield json.loads(re.search(rf"^{name} = (.*)  #", out, re.MULTILINE)[1])
+
+    def test_every_address_of_the_servers_may_be_ipv6_with_or_without_a_port(self):
+        for command in "serve", "replica":
+            names = re.findall(r"^  --(\S+) HOST", run(NODE, command, "--help")[1], re.MULTILINE)
+            self.assertGreater(len(names), 3)
+            for name in {*names, "http-hosts"}:
+                for typed in "[::1]", "[::1]:7500":
+                    self.assertEqual(list(self.printed(command, name, typed)), [typed] * 5, name)
+
+    def test_a_list_keeps_the_brackets_of_its_addresses_and_loses_its_own(self):
+        for typed, meant in [("[::1],[::2]", ["[::1]", "[::2]"]), ("[::1]:1,[fe80::2%lo]", ["[::1]:1", "[fe80::2%lo]"]),
+                             ("[[::1],[::2]]", ["[::1]", "[::2]"]), ("[a:1,b:2]", ["a:1", "b:2"]), ("[a:1]", "a:1")]:
+            self.assertEqual(list(self.printed("replica", "from", typed)), [meant] * 5)
+        replica = NODE, "replica", "--print-config"
+        for _, out, _ in run(*replica, "--from", "[::1]", "[::2]"), run(*replica, TIDEMARK_FROM="[::1] [::2]"):
+            self.assertIn('from = ["[::1]", "[::2]"]', out)
+            self.assertIn('from = ["[::1]", "[::2]"]', run(*replica, "--config", put("config", out))[1])
+        self.assertIn('prefix = "[::1]"', run(*replica, "--from", "[::1]", "--prefix", "[::1]")[1])
+        self.assert_refused(run(*replica, "--from", "::1"), "must be in brackets")
 
 
 class PrintConfig(InAFolder):

@@ -1,0 +1,73 @@
+#include "node/flags/typed_lists.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <sstream>
+
+#include "absl/strings/ascii.h"
+#include "common/base/concat.h"
+#include "common/process/units.h"
+
+namespace tidemark::flags {
+namespace {
+
+constexpr std::string_view kNumberCharacters = "0123456789._ ";
+
+std::optional<uint64_t> MicrosecondsIn(std::string_view unit) {
+  if (unit.empty()) return std::nullopt;
+  return ParseWithUnit(Concat("1", unit), BaseUnit::kMicroseconds);
+}
+
+// Whether the first unit of `next` is smaller than the last unit of `duration`.
+bool Continues(std::string_view duration, std::string_view next) {
+  next.remove_prefix(std::min(next.size(), next.find_first_not_of(kNumberCharacters)));
+  const auto last = MicrosecondsIn(duration.substr(duration.find_last_of(kNumberCharacters) + 1));
+  const auto first = MicrosecondsIn(next.substr(0, next.find_first_of(kNumberCharacters)));
+  return last && first && *first < *last;
+}
+
+// Splits at white space, except before a unit.
+std::vector<std::string> NumbersWithUnits(std::string text) {
+  std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
+  std::vector<std::string> parts;
+  std::istringstream words(text);
+  for (std::string word; words >> word;) {
+    if (parts.empty() || !absl::ascii_isalpha(word.front())) {
+      parts.push_back(word);
+    } else {
+      ConcatTo(&parts.back(), " ", word);
+    }
+  }
+  return parts;
+}
+
+}  // namespace
+
+size_t LengthOfBracketedAddress(std::string_view text) {
+  const size_t end = text.find_first_of("[],\"'\n", 1);
+  if (!text.starts_with('[') || end == text.npos || text[end] != ']') return 0;
+  return std::ranges::count(text.substr(0, end), ':') >= 2 ? end + 1 : 0;
+}
+
+std::string ProtectBrackets(std::string_view list) {
+  if (!list.starts_with('[') || !list.ends_with(']')) return std::string(list);
+  if (LengthOfBracketedAddress(list) == 0) list = list.substr(1, list.size() - 2);
+  return Concat(list, ",");  // CLI11 drops the empty value after the comma
+}
+
+std::vector<std::string> SplitDurations(std::string_view text) {
+  std::vector<std::string> parts = NumbersWithUnits(std::string(text));
+  if (parts.size() <= 2) return parts;
+  std::vector<std::string> durations;
+  for (const std::string& part : parts) {
+    if (!durations.empty() && Continues(durations.back(), part)) {
+      ConcatTo(&durations.back(), " ", part);
+    } else {
+      durations.push_back(part);
+    }
+  }
+  return durations;
+}
+
+}  // namespace tidemark::flags
