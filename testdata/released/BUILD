@@ -5,7 +5,10 @@ load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["nodes.py"],
-    visibility = ["//testdata/protocol:__pkg__"],
+    visibility = [
+        "//testdata/protocol:__pkg__",
+        "//verification/network:__pkg__",
+    ],
 )
 
 exports_files(
@@ -17,6 +20,13 @@ cc_binary(
     name = "example",
     testonly = True,
     srcs = ["3293cd5b/example.cc"],
+    deps = ["//client"],
+)
+
+cc_binary(
+    name = "route_example",
+    testonly = True,
+    srcs = ["fbbc2ba5/route_example.cc"],
     deps = ["//client"],
 )
 
@@ -44,9 +54,12 @@ python_test(
         "426d0031/transcripts/*.jsonl",
         "ab4b5c65/*.tar.xz",
         "b30c5f9d/*.tar.xz",
+        "fbbc2ba5/*.tar.xz",
+        "fbbc2ba5/transcripts/*.jsonl",
     ]) + [
         "offered.py",
         ":example",
+        ":route_example",
         "//client_cli",
         "//harness",
     ],
@@ -81,7 +94,7 @@ python_test(
     size = "small",
     data = SHARED + glob([
         "*/*.yaml",
-        "*/chart.txt",
+        "*/*chart.txt",
         "*/secrets.json",
     ]) + [
         "chart.py",
@@ -103,6 +116,7 @@ python_test(
             "426d0031/*",
             "ab4b5c65/*",
             "b30c5f9d/*",
+            "fbbc2ba5/*",
             "*_lock.*",
             "*_names.*",
             "*_site.*",
@@ -144,5 +158,6 @@ python_test(
         ("rolling_ab4b5c65_test", "ab4b5c65"),
         ("rolling_b30c5f9d_test", "b30c5f9d"),
         ("rolling_426d0031_test", "426d0031"),
+        ("rolling_fbbc2ba5_test", "fbbc2ba5"),
     ]
 ]

@@ -18,14 +18,14 @@ IMMUTABLE = {"StatefulSet": ("selector", "serviceName", "podManagementPolicy", "
              "Deployment": ("selector",), "Service": ("clusterIP",)}
 
 
-def objects(release: str, folder: Path, reuse_values: bool = False) -> Facts:
-    """The immutable fields of each object, and the words of the release's values.yaml that it contains.
+def objects(release: str, folder: Path, reuse_values: bool = False, values_file: str = "values.yaml") -> Facts:
+    """The immutable fields of each object, and the words of the release's `values_file` that it contains.
 
     With `reuse_values` the chart has only the release's defaults, as in `helm upgrade --reuse-values`."""
     chart = shutil.copytree(HERE.parents[1] / helm.CHART, folder / "chart")
     if reuse_values:
         shutil.copy(HERE / release / "default_values.yaml", chart / "values.yaml")
-    values = HERE / release / "values.yaml"
+    values = HERE / release / values_file
     rendered = helm.helm("template", "tidemark", chart, "--namespace=tidemark", f"--values={values}")
     if rendered.returncode:
         raise RuntimeError(rendered.stderr)

@@ -11,9 +11,9 @@ from samples import HERE, InFolder
 class Chart(InFolder):
     release = "b30c5f9d"
 
-    def expect_objects(self, **options):
-        released = offered.load(HERE / self.release / "chart.txt")
-        self.assertGreater(len(released), 5)
+    def expect_objects(self, listing="chart.txt", **options):
+        released = offered.load(HERE / self.release / listing)
+        self.assertGreater(len(released), 2)
         self.assertEqual(offered.dropped(released, chart.objects(self.release, self.folder, **options)), {})
 
     def test_the_values_of_the_release_give_the_same_objects(self):
@@ -32,6 +32,13 @@ class ChartOf06(Chart):
         self.assertEqual(len(secrets), 4)
         for name, secret in secrets.items():
             self.assertEqual({key: today[name]["data"].get(key) for key in secret["data"]}, secret["data"], name)
+
+
+class ChartOf07(Chart):
+    release = "fbbc2ba5"
+
+    def test_a_release_without_voters_has_the_same_objects(self):
+        self.expect_objects("replicas_chart.txt", values_file="replicas_values.yaml", reuse_values=True)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ its `token`. From 1d17fce3 on, the packages in this tree must be those of the re
 `clients/testing/run` stands in place of `python3 -B`.
 """
 
+import concurrent.futures
 import functools
 import json
 import shutil
@@ -356,10 +357,72 @@ def dumped_backup(programs: Path, folder: Path) -> Body:
     return known
 
 
-def chart_objects(release: str, folder: Path) -> offered.Facts:
+def limited_reads(programs: Path, folder: Path) -> Body:
+    """The memory guard has limited the values that are kept for retries, both in the snapshot and in the log."""
+    def limits() -> int:
+        return cluster.log("n1").count("is short of memory")
+
+    def read() -> None:
+        opened = cluster.call("n1", type="open")
+        sent.append({"type": "txn", "txn": [["r", "large", None], ["add", "count", 1]],
+                     "once": {"client": opened["client"], "key": opened["key"], "seq": 1}})
+        cluster.call("n1", **sent[-1])
+
+    sent: list[Body] = []
+    with Served(programs / "node", folder, ["n1"], "--memory-guard", "64MiB", "--record", "recording",
+                "--record-bytes", "1GiB") as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", type="write", key="large", value="v" * 500_000)
+        for _ in range(30):
+            read()
+        assert limits() == 1
+        client_of(programs, cluster, "backup", "backup")  # which takes a snapshot
+        for key in range(20):  # More data leaves less room for the kept values.
+            cluster.call("n1", type="write", key=key, value="v" * 500_000)
+        read()
+        assert limits() > 1
+        kept = [cluster.ask("n1", **request)["type"] == "txn_ok" for request in sent]
+        cluster.stop("n1")
+    return {"requests": sent, "kept": kept}
+
+
+def far_follower(programs: Path, folder: Path) -> Body:
+    """The recordings of a cluster whose leader hands over to the preferred voter, and whose follower n3 then forwards
+    reads while it catches up over a slow link."""
+    (folder / "recordings").mkdir()
+    with Served(programs / "node", folder, THREE, "--prefer-leader", "n2", "--record", "recordings/",
+                "--election-timeout-ms", "2000", "3000", "--heartbeat-ms", "200", relayed=True) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.leader(["n2"])
+        link = cluster.relay("n3")
+        link.delay, link.bytes_per_s = 0.04, 200_000
+        with concurrent.futures.ThreadPoolExecutor(40) as pool:
+            reads = []
+            for key in range(40):
+                session = cluster.call("n2", type="write", key=key, value="v" * 10_000, session={})["session"]
+                options = [{}, {"max_wait_ms": 1}, {"if_behind": "redirect"}, {"prefer_follower": False}][key % 4]
+                reads.append(pool.submit(cluster.call, "n3", type="ryw_read", key=key, session=session, **options))
+            served_by = [read.result()["served_by"] for read in reads]
+        assert {"n2", "n3"} <= set(served_by), served_by
+        for name in "n3", "n1", "n2":
+            cluster.stop(name)
+    shutil.rmtree(folder / "data")
+    return {"served_by": served_by}
+
+
+def saved_configurations(programs: Path, folder: Path) -> Body:
+    """The output of --print-config, which operators save as their configuration."""
+    for command, flags in {"serve": "--id n1 --cluster n1=127.0.0.1,n2=db2,n3=db3 --data-dir data --prefer-leader n1,n2",
+                           "replica": "--id r1 --from 127.0.0.1:1,127.0.0.1:2 --prefix flags/"}.items():
+        printed = subprocess.check_output([programs / "node", command, *flags.split(), "--print-config"], cwd=folder)
+        (folder / f"{command}.toml").write_bytes(printed)
+    return {}
+
+
+def chart_objects(release: str, folder: Path, values: str = "values.yaml") -> offered.Facts:
     import chart  # Only releases with a chart need helm.
 
-    return chart.objects(release, folder)
+    return chart.objects(release, folder, values_file=values)
 
 
 Listings = dict[str, Callable[[Path, Path], offered.Facts]]
@@ -378,6 +441,10 @@ def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings
 
 
 LISTINGS: dict[str, Listings] = {
+    "fbbc2ba5": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_7),
+                 "phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
+                 "chart": lambda _, folder: chart_objects("fbbc2ba5", folder),
+                 "replicas_chart": lambda _, folder: chart_objects("fbbc2ba5", folder, "replicas_values.yaml")},
     "426d0031": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_6),
                  "chart": lambda _, folder: chart_objects("426d0031", folder)},
     "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
@@ -394,9 +461,11 @@ LISTINGS: dict[str, Listings] = {
 }
 SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "restored": restored_single,
                   "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions}
+SAMPLES_OF_0_6 = {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_folder,
+                  "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "426d0031": {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_folder,
-                 "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))},
+    "fbbc2ba5": {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_follower, "configurations": saved_configurations},
+    "426d0031": SAMPLES_OF_0_6,
     "b30c5f9d": {**SAMPLES_OF_0_4, "backups": backup_folder},
     "ab4b5c65": SAMPLES_OF_0_4,
     "1d17fce3": {"single": versioned_single, "cluster": versioned_cluster,

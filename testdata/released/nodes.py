@@ -150,11 +150,11 @@ class Served(Cluster):
     """Nodes of `node serve` on the loopback interface. Clients show `token`, if there is one."""
 
     def __init__(self, program: Path, folder: Path, names: Iterable[str], *flags: str,
-                 http: bool = False) -> None:
+                 http: bool = False, relayed: bool = False) -> None:
         super().__init__(program, folder, names, *flags)
         self.token = ""
         self._stack = loopback.Stack()
-        self._nodes = {name: loopback.Node(self._stack, name, http=http) for name in self.names}
+        self._nodes = {name: loopback.Node(self._stack, name, http=http, relayed=relayed) for name in self.names}
 
     def __exit__(self, *_: object) -> None:
         with self._stack:
@@ -165,6 +165,13 @@ class Served(Cluster):
     def address(self, name: str, use: str = "clients") -> str:
         node = self._nodes[name]
         return {"clients": node.client, "peers": node.peer, "http": node.http}[use]
+
+    def relay(self, name: str) -> loopback.Relay:
+        """The link over which the peers of a `relayed` cluster reach this node."""
+        return self._nodes[name].relay
+
+    def log(self, name: str) -> str:
+        return self._nodes[name].log()
 
     def start(self, name: str, *flags: str) -> None:
         node = self._nodes[name]

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from nodes import TIMEOUT_S, Served
+from nodes import TIMEOUT_S, Served, wait_for
 
 Facts = dict[str, list[str]]
 
@@ -86,6 +86,14 @@ COMMANDS_OF_0_6 = [
     *COMMANDS_OF_0_5, "limit 2GiB", "limit 1.5GB", "write e 1 --ttl 1h30m", "get e --max-wait 1.5s", "delete --help",
     "lock job --ttl 1h --conflict-exit-code 9 -- true", "backup s3://bucket/file", "quit",
 ]
+COMMANDS_OF_0_7 = [
+    *COMMANDS_OF_0_6, "import exported --if-missing", "write e 1 --ttl 1w", "write e 1 --ttl '1h 30min'",
+    "--route nearest get e", "--route ordered get e",
+]
+
+# The client and the read replica of the releases search the texts of errors for these.
+PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may have happened:", "may have been before:",
+           "was not executed:", "never will;", "(--change-history-bytes):", " limit BYTES`", "without --tokens"]
 
 
 def save(facts: Facts, path: Path) -> None:
@@ -184,6 +192,54 @@ def rights(node: Path, folder: Path, tokens: Iterable[str]) -> Facts:
                 with cluster.http("n1", method, f"/v1/keys/{key}", {"Authorization": f"Bearer {token}"}, "1") as reply:
                     if reply.status not in (401, 403):
                         facts[token].append(f"{method} {key}")
+    return facts
+
+
+def phrases(node: Path, folder: Path) -> Facts:
+    """The PHRASES in some errors, with _ for a space. A $ follows one that ends the text."""
+    facts: Facts = {}
+
+    def provoke(case: str, name: str = "n1", **request: Any) -> None:
+        text = cluster.ask(name, **request).get("text", "")
+        found = [one for one in PHRASES if one in text] + [one + "$" for one in PHRASES if text.endswith(one)]
+        facts[case] = [one.replace(" ", "_") for one in found]
+
+    def once(seq: int, first_unanswered: int = 1) -> dict[str, Any]:
+        return {"client": opened["client"], "key": opened["key"], "seq": seq, "first_unanswered": first_unanswered}
+
+    write: dict[str, Any] = {"type": "write", "key": "k", "value": 1}
+    with Served(node, folder, ["n1", "n2"], "--learners", "n2", "--change-history-bytes", "1024", "--max-value-bytes", "2000",
+                "--request-timeout-ms", "3000") as cluster:
+        cluster.start_all("--bootstrap")
+        opened = cluster.call("n1", type="open")
+        since = cluster.call("n1", type="scan")["since"]
+        provoke("an access token", type="auth", token="a.b")
+        provoke("too large", **write | {"value": "v" * 3000})
+        provoke("too large, with an id", **write | {"value": "v" * 3000}, once=once(1))
+        provoke("another cluster's session", **write, session=since | {"cluster": "00000001"})
+        cluster.call("n1", **write, once=once(1))
+        provoke("a reused seq", **write | {"value": 2}, once=once(1))
+        cluster.call("n1", type="fate", write_id={"writer": opened["client"], "key": opened["key"], "seq": 2})
+        provoke("cancelled", **write, once=once(2))
+        cluster.call("n1", **write, once=once(3, first_unanswered=3))
+        provoke("forgotten", **write, once=once(1))
+        for _ in range(5):
+            cluster.call("n1", **write | {"value": "v" * 1000})
+        provoke("compacted", type="changes", since=since)
+        cluster.call("n1", type="set_limit", max_data_bytes=1)
+        provoke("data full", **write | {"key": "new"})
+        cluster.call("n2", **write)
+        cluster.kill("n1")
+        provoke("an open outcome", "n2", **write)
+    (folder / "three").mkdir()
+    with Served(node, folder / "three", ["n1", "n2", "n3"]) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", **write)
+        cluster.kill("n3")
+        # While n3 still counts as answering, the wrong changed_at keeps n2 from being removed.
+        removal: dict[str, Any] = {"type": "remove_member", "node": "n2", "changed_at": 1 << 40}
+        wait_for(lambda: cluster.ask(cluster.leader(["n1", "n2"]), **removal).get("reason") == "no_quorum", "no_quorum")
+        provoke("no quorum", cluster.leader(["n1", "n2"]), **removal)
     return facts
 
 

@@ -12,7 +12,7 @@ from samples import HERE, NODE, InFolder
 class Package(InFolder):
     def expect_names(self, listing, script):
         today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031":
+        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5":
             released = offered.load(HERE / release / listing)
             self.assertGreater(len(released), 10)
             self.assertEqual(offered.dropped(released, today), {})
@@ -69,6 +69,12 @@ class Python(Package):
     def test_a_lock_excludes_one_of_0_6(self):
         self.expect_same_lock_keys("426d0031", "python_lock.py")
 
+    def test_django_sessions_of_0_7(self):
+        self.expect_sessions("fbbc2ba5", "django")
+
+    def test_a_lock_excludes_one_of_0_7(self):
+        self.expect_same_lock_keys("fbbc2ba5", "python_lock.py")
+
 
 class JavaScript(Package):
     def test_names(self):
@@ -102,10 +108,19 @@ class JavaScript(Package):
     def test_a_lock_excludes_one_of_0_6(self):
         self.expect_same_lock_keys("426d0031", "javascript_lock.js")
 
+    def test_express_sessions_of_0_7(self):
+        self.expect_sessions("fbbc2ba5", "express")
+
+    def test_a_lock_excludes_one_of_0_7(self):
+        self.expect_same_lock_keys("fbbc2ba5", "javascript_lock.js")
+
 
 class Fastify(Package):
     def test_sessions_of_0_6(self):
         self.expect_sessions("426d0031", "fastify")
+
+    def test_sessions_of_0_7(self):
+        self.expect_sessions("fbbc2ba5", "fastify")
 
 
 if __name__ == "__main__":

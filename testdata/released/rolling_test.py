@@ -16,7 +16,8 @@ from samples import NODE, THREE, InFolder
 
 RELEASE = sys.argv.pop(1)
 HAS_VERSIONS = RELEASE != "3293cd5b"
-HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031")  # and level 3
+HAS_REPLICAS = RELEASE in ("ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5")  # and level 3
+HAS_TODAYS_LEVEL = RELEASE == "fbbc2ba5"
 # Bazel gives the test a link to this file in the repository.
 REPOSITORY = Path(__file__).resolve().parents[2]
 APPENDS_IN_EACH_PHASE = 100
@@ -233,10 +234,22 @@ class RollingUpgrade(InFolder):
                 self.assertIsNone(client.failure)
             self.expect_all_after_a_crash(cluster, clients)
             self.expect_copies(cluster, replicas)
-            self.assertEqual(cluster.stop("n1"), 0)
-            self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
+            if HAS_TODAYS_LEVEL:
+                self.roll_back(cluster, clients, released)
+                self.expect_copies(cluster, replicas)
+            else:
+                self.assertEqual(cluster.stop("n1"), 0)
+                self.assertIn("cannot be used", self.run_program(released, "check", "data/n1", status=3))
         print(sum(client.acknowledged for client in clients), "appends,",
               sum(client.retries for client in clients), "retries")
+
+    def roll_back(self, cluster, clients, released):
+        cluster.program = released
+        for name in THREE:
+            self.assertEqual(cluster.stop(name), 0)
+            cluster.start(name)
+            self.await_applied(cluster, name)
+        self.expect_all_after_a_crash(cluster, clients)
 
     def expect_all_after_a_crash(self, cluster, clients):
         for name in THREE:

@@ -16,6 +16,7 @@ NODE = Path("node/node").absolute()
 CLIENT = Path("client_cli/client_cli").absolute()
 HARNESS = Path("harness/harness").absolute()
 EXAMPLE = Path("testdata/released/example").absolute()
+ROUTE_EXAMPLE = Path("testdata/released/route_example").absolute()
 THREE = ["n1", "n2", "n3"]
 
 

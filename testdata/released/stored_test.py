@@ -5,7 +5,7 @@ import unittest
 
 import offered
 from nodes import Piped, Served, wait_for
-from samples import CLIENT, EXAMPLE, HARNESS, HERE, NODE, THREE, InFolder
+from samples import CLIENT, EXAMPLE, HARNESS, HERE, NODE, ROUTE_EXAMPLE, THREE, InFolder
 
 
 def expect_items(test, cluster, name, known, fields=("key", "value", "mod_index", "mod_stamp")):
@@ -99,6 +99,23 @@ class Directories(InFolder):
     def test_of_a_cluster_of_0_6(self):
         self.expect_versions_and_lifetimes("426d0031/cluster", THREE)
 
+    def test_of_a_single_node_at_level_4(self):
+        self.expect_versions_and_lifetimes("fbbc2ba5/single", ["n1"])
+
+    def test_of_a_cluster_at_level_4(self):
+        self.expect_versions_and_lifetimes("fbbc2ba5/cluster", THREE)
+
+    def test_the_same_retries_get_their_values_after_a_limit_for_kept_reads(self):
+        known = self.unpack("fbbc2ba5/kept_reads")
+        self.assertEqual(set(known["kept"]), {False, True})
+        self.assertIn("limit_kept_reads", self.run_program(NODE, "dump", "data"))
+        self.run_program(NODE, "check-backup", "backup")
+        with Piped(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all()
+            self.assertEqual(cluster.read("n1", ["count"]), [["count", len(known["requests"])]])
+            self.assertEqual([cluster.ask("n1", **request)["type"] == "txn_ok" for request in known["requests"]], known["kept"])
+            self.assertEqual(cluster.read("n1", ["count"]), [["count", len(known["requests"])]])
+
     def test_of_a_single_node_with_versions_and_lifetimes(self):
         self.expect_versions_and_lifetimes("1d17fce3/single", ["n1"])
 
@@ -182,13 +199,55 @@ class BackupsOf06(BackupsWithFolders):
         self.expect_imported("dump.jsonl")
 
 
+class BackupsAtLevel4(BackupsOf06):
+    release = "fbbc2ba5"
+
+
+class Configurations(InFolder):
+    def test_the_saved_output_of_print_config_sets_the_same_values(self):
+        def settings(text):
+            return {line.partition("  #")[0] for line in text.splitlines() if not line.startswith("#")}
+
+        self.unpack("fbbc2ba5/configurations")
+        for command in "serve", "replica":
+            saved = settings((self.folder / f"{command}.toml").read_text())
+            self.assertGreater(len(saved), 10)
+            today = settings(self.run_program(NODE, command, "--config", f"{command}.toml", "--print-config"))
+            self.assertEqual({line.replace('"', "").replace(" ", "") for line in saved}
+                             - {line.replace('"', "").replace(" ", "") for line in today}, set())
+
+
 class Transcripts(InFolder):
+    def test_of_the_scenarios_that_0_7_has_added(self):
+        transcripts = sorted(HERE.glob("fbbc2ba5/transcripts/*.jsonl"))
+        self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+
     def test_with_roles_checks_and_held_messages(self):
         transcripts = sorted(HERE.glob("426d0031/transcripts/*.jsonl"))
         self.assertIn("9 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
 
 
 class Recordings(InFolder):
+    def expect_single(self, sample):
+        self.unpack(sample)
+        self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
+
+    def test_of_a_single_node_of_0_7(self):
+        self.expect_single("fbbc2ba5/single")
+
+    def test_of_a_node_of_0_7_that_feeds_a_replica(self):
+        self.expect_single("fbbc2ba5/feeding")
+
+    def test_of_a_node_whose_memory_guard_limits_the_kept_reads(self):
+        self.expect_single("fbbc2ba5/kept_reads")
+
+    def test_of_a_cluster_of_0_7(self):
+        self.expect_cluster("fbbc2ba5/cluster")
+
+    def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self):
+        self.unpack("fbbc2ba5/far")
+        self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
+
     def test_of_a_single_node_of_0_6(self):
         self.unpack("426d0031/single")
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
@@ -269,6 +328,12 @@ class Clients(InFolder):
             said = self.run_program(EXAMPLE, cluster.address("n1"), cluster.address("n2"))
         self.assertRegex(said, r'^session \S+\n"hello"\n$')
 
+    def test_a_program_that_chooses_and_follows_its_route(self):
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all("--bootstrap")
+            cluster.call("n1", type="write", key="first", value=1)
+            self.assertEqual(self.run_program(ROUTE_EXAMPLE, cluster.address("n1")).split()[0], cluster.address("n1"))
+
 
 class RightsAndLocks(InFolder):
     release = "ab4b5c65"
@@ -297,6 +362,10 @@ class RightsAndLocksOf05(RightsAndLocks):
 
 class RightsAndLocksOf06(RightsAndLocks):
     release = "426d0031"
+
+
+class RightsAndLocksOf07(RightsAndLocks):
+    release = "fbbc2ba5"
 
 
 if __name__ == "__main__":
