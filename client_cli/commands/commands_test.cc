@@ -151,6 +151,9 @@ TEST(Commands, ChangesOfTheMembers) {
   EXPECT_EQ(Asks("members add n4 db4 db4"),
             R"({"type": "add_member", "node": "n4", "peer": "db4:7412", "client": "db4:7411", )"
             R"("session": {}})");
+  EXPECT_EQ(Asks("members add n4 [fd00::4]:1 [fd00::4]"),
+            R"({"type": "add_member", "node": "n4", "peer": "[fd00::4]:1", )"
+            R"("client": "[fd00::4]:7411", "session": {}})");
   EXPECT_EQ(Asks("members replace n3 n4 db4:1"),
             R"({"type": "replace_member", "node": "n3", "by": "n4", "peer": "db4:1", )"
             R"("session": {}})");

@@ -63,8 +63,12 @@ size_t EndOfWord(std::string_view line, size_t at) {
     case '"':
       return EndOfString(line, at);
     case '{':
-    case '[':
       return EndOfBrackets(line, at);
+    case '[': {
+      const size_t end = EndOfBrackets(line, at);
+      const bool has_port = end < line.size() && line[end] == ':';  // as in [::1]:7412
+      return has_port ? std::min(line.find_first_not_of("0123456789", end + 1), line.size()) : end;
+    }
     case '\'': {
       const size_t close = line.find('\'', at + 1);
       return close == std::string_view::npos ? close : close + 1;
