@@ -339,6 +339,14 @@ void AddWhatIsSimulated(CLI::App* simulate, SimulateArguments* arguments) {
                      "Let the load go on after one short fault, and check that far nodes and "
                      "replicas serve their reads again. Takes only --seed, --seeds, --jobs and "
                      "--keep-going");
+  simulate->add_flag_callback(
+      "--serve-options", [settings] { settings->serve_options = true; },
+      "In every seed, give the nodes the options of `serve` [in a third of the seeds]");
+  simulate
+      ->add_flag_callback(
+          "--no-serve-options", [settings] { settings->serve_options = false; },
+          "In every seed, draw the nodes' options")
+      ->excludes("--serve-options");
   simulate->add_flag("--storm", settings->storm,
                      "In every seed, let short faults follow each other closely");
   simulate->add_flag(

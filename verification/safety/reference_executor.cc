@@ -37,7 +37,8 @@ const ReferenceExecutor::Entry& ReferenceExecutor::Commit(const raft::EntryRef& 
   entries_.emplace_back().clock_ms = clock_ms;
   if (const auto* configuration = ConfigurationIn(*entry)) {
     sizes_ = configuration->configuration.limits;
-    const bool has_versions = configuration->configuration.level > raft::kFirstLevel;
+    level_ = configuration->configuration.level;
+    const bool has_versions = level_ > raft::kFirstLevel;
     if (has_versions && versions_from_ == 0) versions_from_ = entries_.size();
     wanted_members_.Configure(entries_.size(), *configuration);
   }
@@ -160,8 +161,8 @@ protocol::Fated::Refusal ReferenceExecutor::Do(const protocol::Operation& operat
                    TM_ASSERT(false && "no simulated client asks for one");
                    return Refusal::kNone;
                  },
-                 [](const protocol::LimitKeptReads&) {
-                   TM_ASSERT(false && "simulated nodes have no memory guard");
+                 [&](const protocol::LimitKeptReads&) {
+                   TM_ASSERT(level_.value() >= kv::LevelOf(operation));
                    return Refusal::kNone;
                  },
                  [](const protocol::Tick&) {

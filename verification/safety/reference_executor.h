@@ -133,7 +133,8 @@ class ReferenceExecutor {
   void Put(const std::string& key, Version version);
 
   kv::WriterLimits limits_;
-  Limits sizes_;  // from the last configuration
+  Limits sizes_;       // from the last configuration
+  raft::Level level_;  // likewise
   std::vector<Entry> entries_;
   Past past_;
   WantedMembers wanted_members_;

@@ -8,6 +8,7 @@
 #include "verification/simulation/faults/mix.h"
 #include "verification/simulation/faults/profiles.h"
 #include "verification/simulation/replicas/replicas.h"
+#include "verification/simulation/serve_plan.h"
 
 namespace tidemark::simulation {
 namespace {
@@ -222,6 +223,7 @@ Plan DrawPlan(const Settings& settings) {
   // `serve` has it unless --follower-wait-ms is given.
   Random of_waits = Chance(settings.seed, 60, 0);
   plan.options.wait_from_reply = plan.options.request_catch_up && ChancePercent(&of_waits, 50);
+  DrawServe(settings, &plan);
   plan.options.raft.limits.line = storage::MaxLineBytesFor({plan.segment_bytes});
   return plan;
 }

@@ -156,8 +156,10 @@ struct Plan {
   std::optional<StorePlan> store;
   std::optional<GreedyPlan> greedy;
   std::vector<ReplicaPlan> replicas;
-  int replica_percent = 0;     // of the clients' requests go to one
-  bool feeds_as_json = false;  // their messages are also converted to JSON and back
+  int replica_percent = 0;         // of the clients' requests go to one
+  bool feeds_as_json = false;      // their messages are also converted to JSON and back
+  bool as_serve = false;           // the options are those of `serve` (serve_plan.h)
+  bool limits_kept_reads = false;  // leaders have a memory guard
 
   bool Has(InjectionKind kind) const {
     return std::find(injections.begin(), injections.end(), kind) != injections.end();

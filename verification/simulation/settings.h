@@ -5,6 +5,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -88,6 +89,8 @@ struct Settings {
   // Ordered by time. They turn a run into a future of its seed (futures.h).
   std::vector<Reseed> reseeds;
   Workload workload = Workload::kDrawn;
+  // Whether the nodes have the options of `serve`. If this is unset, a third of the seeds have.
+  std::optional<bool> serve_options;
 };
 
 }  // namespace tidemark::simulation

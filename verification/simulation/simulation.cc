@@ -37,7 +37,7 @@ Simulation::Simulation(const Settings& settings, Recorder* recorder, ForkPolicy*
       network_(plan_.network, plan_.nodes + plan_.spares, settings_.seed),
       reference_(plan_.writers),
       clients_(settings_, plan_, &reference_, &safety_checker_, &true_time_),
-      coverage_observer_({machines_, events_, post_, network_, clients_, now_us_}),
+      coverage_observer_({machines_, events_, post_, network_, clients_, now_us_, plan_}),
       histories_(plan_.writers) {
   TM_ASSERT(plan_.nodes + plan_.spares <= kMaxNodes);
   machines_.reserve(kMaxNodes);
@@ -74,6 +74,7 @@ Result Simulation::Run() {
     events_.Push(*plan_.store->upgrade_us, EventKind::kUpgrade, 0, 0);
   }
   if (plan_.greedy) PlanGreedyReaders();
+  if (plan_.limits_kept_reads) events_.Push(0, EventKind::kGuard, 0, 0);
   if (settings_.operations == 0) events_.Push(FaultsEndUs(), EventKind::kPhase, 0, kFaultsEnd);
   while (!Over()) {
     if (events_.next_us() > now_us_) EndMoment();
@@ -214,6 +215,8 @@ void Simulation::Dispatch(const Event& event) {
       return SendGreedyScans(event.what);
     case EventKind::kReplica:
       return replicas_->Pass(event);
+    case EventKind::kGuard:
+      return LimitKeptReads(event.what);
     case EventKind::kPhase:
       if (phase_ == Phase::kFaults) return EndFaults();
       if (event.what == kFaultsEnd) return;

@@ -320,6 +320,10 @@ class Simulation {
   void TakeGreedyAnswer(Machine* machine);
   void CheckProgress(const Machine& machine);
 
+  // kept_reads.cc: the memory guard's limit for the values that are kept for retries
+  void LimitKeptReads(uint32_t ordinal);
+  void CheckGuardsAnswer(const Machine& machine, const protocol::Reply& reply);
+
   // second_cluster.cc: a new cluster is forced on one disk, and the other members live
   bool MayForceSecond(const Machine& machine) const;
   void ForceSecond(Machine* machine, uint32_t ordinal, int64_t span_us);

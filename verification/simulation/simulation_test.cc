@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <string_view>
 
 #include "gtest/gtest.h"
+#include "node/flags/serve_options.h"
+#include "verification/simulation/campaign/coverage_points.h"
 #include "verification/simulation/campaign/result_line.h"
 
 namespace tidemark::simulation {
@@ -26,6 +29,14 @@ Result RunSome(Settings settings, int count, const Wanted& wanted) {
   }
   EXPECT_EQ(count, 0) << "too few seeds have such a plan";
   return sums;
+}
+
+bool Reached(const Result& result, std::string_view coverage_point) {
+  for (size_t i = 0; i < CoveragePoints().size(); ++i) {
+    if (CoveragePoints()[i].name == coverage_point) return result.reached.coverage_points[i];
+  }
+  ADD_FAILURE() << "there is no such coverage point: " << coverage_point;
+  return false;
 }
 
 TEST(Simulation, RepeatsToTheBit) {
@@ -96,6 +107,45 @@ TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   });
   EXPECT_TRUE(sums.reached.told[NumberOf(protocol::Reason::kLevelTooLow)]);
   EXPECT_GT(sums.clients.pages, 20u);
+}
+
+TEST(Simulation, AThirdOfTheSeedsHaveTheOptionsOfServeAndAFlagGivesThemToAll) {
+  const server::Options serve = flags::DefaultServeOptions();
+  const auto count = [&](Settings settings) {
+    int seeds = 0;
+    for (settings.seed = 1; settings.seed <= 900; ++settings.seed) {
+      const server::Options options = DrawPlan(settings).options;
+      seeds += options.keep_fresh == serve.keep_fresh && options.wait_from_reply &&
+               options.raft.fast_reads && options.raft.heartbeat == serve.raft.heartbeat &&
+               options.applied_bytes_per_step == serve.applied_bytes_per_step;
+    }
+    return seeds;
+  };
+  EXPECT_NEAR(count({}), 300, 40);
+  EXPECT_EQ(count({.serve_options = true}), 900);
+  EXPECT_EQ(count({.serve_options = false}), 0);
+}
+
+TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
+  const Settings settings{
+      .sim_seconds = 15, .nodes = 3, .faults = kTransfer | kClock, .serve_options = true};
+  const Result sums = RunSome(settings, 2, [](const Plan& plan) {
+    return plan.options.raft.preferred_leaders == std::vector<NodeId>{"n3"} &&
+           !plan.Has(InjectionKind::kTransfer);
+  });
+  EXPECT_TRUE(Reached(sums, "a preferred voter took the leadership over"));
+}
+
+TEST(Simulation, TheLimitForKeptReadsDropsValuesAndSurvivesRestarts) {
+  const Settings settings{
+      .sim_seconds = 10, .nodes = 3, .faults = kLimits | kLoss | kCrash, .serve_options = true};
+  const Result sums = RunSome(settings, 5, [](const Plan& plan) {
+    return plan.limits_kept_reads && plan.once_percent >= 70 && plan.network.loss_permille > 30 &&
+           plan.Has(InjectionKind::kCrash);
+  });
+  EXPECT_TRUE(
+      Reached(sums, "a retried transaction had lost its values to the limit for kept reads"));
+  EXPECT_TRUE(Reached(sums, "a node started with a limit for kept reads"));
 }
 
 TEST(Simulation, FaultsHappenAndElectionsFollow) {

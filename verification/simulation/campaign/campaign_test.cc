@@ -246,12 +246,14 @@ TEST(RepeatCommand, NamesAllThatIsNotUsual) {
   settings.seed = 9;
   settings.nodes = 3;
   settings.faults = kCrash;
+  settings.serve_options = true;
   settings.liveness = false;
   settings.reseeds = {{12'345, 99}};
   settings.without_faults = {false, true};
   EXPECT_EQ(RepeatCommand(settings),
             "bazel run --config=opt //harness -- simulate --seed=9 --sim-seconds=60 --nodes=3 "
-            "--faults=crash --no-liveness --reseed=12345:99 --without-faults=1");
+            "--faults=crash --serve-options --no-liveness --reseed=12345:99 "
+            "--without-faults=1");
 }
 
 }  // namespace

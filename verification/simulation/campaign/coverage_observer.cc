@@ -244,7 +244,8 @@ void CoverageObserver::NoteReplies(const server::Output& out, Observation observ
   Notes& notes = NotesOf(observation.machine);
   for (const protocol::Reply& reply : out.replies) {
     // Coverage points need the call.
-    if (IsProgram(reply.to) || IsGreedyReader(reply.to) || IsFromReplica(reply.to)) continue;
+    if (IsProgram(reply.to) || IsFromReplica(reply.to)) continue;
+    if (IsGreedyReader(reply.to) || IsMemoryGuard(reply.to)) continue;
     NoteReply(reply);
     observation.reply = &reply;
     Look(Number(When::kReplies), observation);

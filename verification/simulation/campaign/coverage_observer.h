@@ -16,6 +16,7 @@
 #include "verification/simulation/event_queue.h"
 #include "verification/simulation/machines/machine.h"
 #include "verification/simulation/machines/network.h"
+#include "verification/simulation/plan.h"
 #include "verification/simulation/slots.h"
 
 namespace tidemark::simulation {
@@ -28,6 +29,7 @@ struct Observables {
   const Network& network;
   const Clients& clients;
   const int64_t& now_us;
+  const Plan& plan;
 
   // Returns whether `holds(message)` for some message that is under way. Visits all events that are
   // still to come.

@@ -588,6 +588,7 @@ std::vector<CoveragePoint> AllOf() {
   add(kOfTransfers);
   add(kOfMembers);
   add(StoreCoveragePoints());
+  add(ServeCoveragePoints());
   return all;
 }
 

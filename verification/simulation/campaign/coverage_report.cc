@@ -125,7 +125,7 @@ bool MustReachAll(const Settings& settings, uint64_t seeds) {
          settings.faults == kAllFaults && settings.nodes == usual.nodes &&
          settings.sessions == usual.sessions && settings.operations == usual.operations &&
          settings.operations_per_second == usual.operations_per_second && settings.liveness &&
-         settings.workload != Workload::kRegisters && !settings.storm &&
+         settings.workload != Workload::kRegisters && !settings.storm && !settings.serve_options &&
          settings.without_faults.empty() && settings.without_operations.empty() &&
          settings.reseeds.empty();
 }

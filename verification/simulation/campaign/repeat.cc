@@ -26,6 +26,8 @@ std::string RepeatCommand(const Settings& settings) {
   if (settings.workload == Workload::kRegisters) command += " --workload=registers";
   if (settings.workload == Workload::kStore) command += " --workload=store";
   if (settings.workload == Workload::kReplicas) command += " --workload=replicas";
+  if (settings.serve_options == true) command += " --serve-options";
+  if (settings.serve_options == false) command += " --no-serve-options";
   if (settings.storm) command += " --storm";
   if (!settings.liveness) command += " --no-liveness";
   if (!settings.reseeds.empty()) {

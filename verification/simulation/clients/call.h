@@ -108,6 +108,13 @@ inline bool IsGreedyReader(const protocol::ClientRef& client) {
   return client.client == kGreedyReader;
 }
 
+// The client of the limits for kept reads, which are no calls either.
+inline constexpr std::string_view kMemoryGuard = "memory guard";
+
+inline bool IsMemoryGuard(const protocol::ClientRef& client) {
+  return client.client == kMemoryGuard;
+}
+
 // One request of a call. The call may be repeated at another node, or its fate may be asked for.
 struct Attempt {
   Call* call = nullptr;

@@ -96,6 +96,7 @@ void Simulation::Start(Machine* machine) {
   machine->ports = std::make_unique<MachinePorts>(this, machine);
   server::Options options = plan_.options;
   options.raft.may_bootstrap = options.raft.may_bootstrap && !machine->joins;
+  if (machine->joins && plan_.as_serve) options.bootstrap_after.reset();
   options.raft.newest_level = machine->newest_level;
   if (connections_ != nullptr) {
     options.raft.peer_address = options.raft.client_address = AddressOf(machine->host_number);
@@ -289,6 +290,7 @@ bool Simulation::ThroughCodec(server::PeerMessage* message) {
 
 void Simulation::Reply(Machine* machine, protocol::Reply&& reply) {
   if (IsGreedyReader(reply.to)) return TakeGreedyAnswer(machine);
+  if (IsMemoryGuard(reply.to)) return CheckGuardsAnswer(*machine, reply);
   if (IsFromReplica(reply.to)) return replicas_->Replied(std::move(reply), {now_us_});
   if (recorder_ != nullptr) recorder_->Replied(now_us_, machine->number, reply);
   if (IsProgram(reply.to)) {

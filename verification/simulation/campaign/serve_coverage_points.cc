@@ -1,0 +1,56 @@
+// The coverage points of what only `serve` has: a preferred leader, and the limit for kept reads.
+#include <algorithm>
+#include <variant>
+
+#include "verification/simulation/campaign/coverage_points.h"
+
+namespace tidemark::simulation {
+namespace {
+
+bool IsPreferred(const Observation& s, const NodeId& node) {
+  return std::ranges::count(s.around.plan.options.raft.preferred_leaders, node) > 0;
+}
+
+// Returns whether this step reports a `Transfer` to a preferred voter, at a node that is not
+// preferred.
+template <typename Transfer>
+bool TransfersToPreferred(const Observation& s) {
+  return std::ranges::any_of(s.out->events, [&](const server::Event& event) {
+    const auto* transfer = std::get_if<Transfer>(std::get_if<raft::Event>(&event));
+    return transfer != nullptr && IsPreferred(s, transfer->to) && !IsPreferred(s, s.machine.id);
+  });
+}
+
+bool HasLimitForKeptReads(const Observation& s) {
+  return s.machine.server->machine().max_kept_read_bytes() != 0;
+}
+
+// Only the error for forgotten reads leaves an executed transaction open without naming a reason or
+// a leader.
+bool TellsOfDroppedReads(const Observation& s) {
+  const auto* error = std::get_if<protocol::Error>(&s.reply->body);
+  const Call& call = *s.around.clients.attempt(static_cast<uint32_t>(s.reply->to.request)).call;
+  return error != nullptr && error->code == protocol::ErrorCode::kIndefinite && !error->reason &&
+         error->leader.empty() && call.function == check::Function::kTxn && call.executed_at != 0 &&
+         HasLimitForKeptReads(s);
+}
+
+constexpr CoveragePoint kOfServe[] = {
+    {"a leader began to hand over to a preferred voter", When::kSteps,
+     TransfersToPreferred<raft::TransfersLeadership>},
+    {"a preferred voter took the leadership over", When::kElected,
+     [](const Observation& s) { return s.raft().took_over() && IsPreferred(s, s.machine.id); }},
+    {"a preferred voter did not take the leadership over in time", When::kSteps,
+     TransfersToPreferred<raft::TransferFailed>},
+    {"a retried transaction had lost its values to the limit for kept reads", When::kReplies,
+     TellsOfDroppedReads},
+    {"a snapshot with a limit for kept reads was installed", When::kInstalled,
+     HasLimitForKeptReads},
+    {"a node started with a limit for kept reads", When::kStarts, HasLimitForKeptReads},
+};
+
+}  // namespace
+
+absl::Span<const CoveragePoint> ServeCoveragePoints() { return kOfServe; }
+
+}  // namespace tidemark::simulation

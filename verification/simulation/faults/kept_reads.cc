@@ -1,0 +1,43 @@
+// Plays the memory guard of `serve`, which limits the values that are kept for retried
+// transactions. The limits are so low that they drop values for which clients still wait.
+#include <variant>
+
+#include "common/base/concat.h"
+#include "verification/simulation/chance.h"
+#include "verification/simulation/simulation.h"
+#include "verification/simulation/units.h"
+
+namespace tidemark::simulation {
+
+// Unlike the real guard, this one also asks while the cluster's level is too low, and the leader
+// must refuse then.
+void Simulation::LimitKeptReads(uint32_t ordinal) {
+  if (phase_ != Phase::kFaults) return;
+  Random random = Chance(settings_.seed, 135, ordinal);
+  events_.Push(now_us_ + random.Between(10, 3'000) * kMs, EventKind::kGuard, 0, ordinal + 1);
+  const auto bytes =
+      static_cast<uint64_t>(ChancePercent(&random, 25) ? 0 : random.Between(1, 2'000));
+  for (Machine& machine : machines_) {
+    if (!Leads(machine.number)) continue;
+    Emit(Concat("the memory guard of ", machine.id, " limits the kept reads to ", bytes,
+                " bytes (0: no limit)"));
+    Feed(&machine,
+         protocol::ClientRequest{{std::string(kMemoryGuard)},
+                                 protocol::WriteRequest{protocol::LimitKeptReads{bytes}}});
+  }
+}
+
+void Simulation::CheckGuardsAnswer(const Machine& machine, const protocol::Reply& reply) {
+  const auto* ok = std::get_if<protocol::SetLimitOk>(&reply.body);
+  if (ok == nullptr || rewound_ || machine.is_second_cluster) return;
+  const uint64_t index = ok->commit_index.value();
+  const bool is_committed =
+      index >= 1 && index <= reference_.last_index() && reference_.at(index).took_effect &&
+      std::holds_alternative<protocol::LimitKeptReads>(reference_.at(index).command->operation);
+  if (is_committed) return;
+  safety_checker_.Fail("acknowledged is committed",
+                       Concat(machine.id, " has acknowledged a limit for kept reads at index ",
+                              index, ", where the log has none"));
+}
+
+}  // namespace tidemark::simulation

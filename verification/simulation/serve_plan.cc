@@ -1,0 +1,62 @@
+#include "verification/simulation/serve_plan.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "node/flags/serve_options.h"
+#include "verification/simulation/chance.h"
+
+namespace tidemark::simulation {
+namespace {
+
+// This stream leaves the options of the seeds that tests and mutants name as they are drawn.
+constexpr uint64_t kServeStream = 134;
+
+// Simulated states are tiny. With the sizes of `serve`, no run would take a snapshot, and no greedy
+// reader would fill a step.
+void KeepSmallSizes(const Plan& plan, server::Options* options) {
+  const server::Options& drawn = plan.options;
+  if (plan.greedy) options->answer_bytes_per_step = drawn.answer_bytes_per_step;
+  if (!drawn.snapshot_state_percent) return;
+  options->snapshot_state_percent = drawn.snapshot_state_percent;
+  options->snapshot_log_bytes = drawn.snapshot_log_bytes;
+  options->raft.keep_log_bytes = drawn.raft.keep_log_bytes;
+  options->raft.max_log_bytes = drawn.raft.max_log_bytes;
+  options->raft.snapshot_piece_bytes = drawn.raft.snapshot_piece_bytes;
+}
+
+// One or two machines, which need not be members.
+std::vector<NodeId> DrawPreferredLeaders(int nodes, Random* random) {
+  std::vector<NodeId> names;
+  for (int64_t left = random->Between(1, 2); left > 0; --left) {
+    NodeId name = Concat("n", random->Between(1, nodes));
+    if (std::ranges::count(names, name) == 0) names.push_back(std::move(name));
+  }
+  return names;
+}
+
+}  // namespace
+
+void DrawServe(const Settings& settings, Plan* plan) {
+  Random random = Chance(settings.seed, kServeStream, 0);
+  plan->as_serve = settings.serve_options.value_or(random.Between(0, 2) == 0);
+  if (!plan->as_serve) return;
+  server::Options options = flags::DefaultServeOptions();
+  options.bootstrap_after = Duration();  // as with --bootstrap
+  KeepSmallSizes(*plan, &options);
+  // A slow cluster without other faults must keep its leader.
+  const bool may_hand_over =
+      (settings.faults & kTransfer) != 0 && plan->nodes > 1 && !(plan->slow && plan->slow->healthy);
+  if (ChancePercent(&random, 50) && may_hand_over) {
+    options.raft.preferred_leaders = DrawPreferredLeaders(plan->nodes, &random);
+  }
+  plan->options = std::move(options);
+  plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.faults & kLimits) != 0;
+  plan->writers = {};
+  plan->launch_us.clear();  // only nodes on stdin wait until they are contacted
+}
+
+}  // namespace tidemark::simulation
