@@ -288,6 +288,7 @@ bundled_tests(
         "//common/testing:client",
         "//common/text:files",
         "//common/tls",
+        "//node/flags",
         "//node/net/testing:next_release",
         "//node/net/testing:peer_node",
         "//node/raft:types",
@@ -295,6 +296,7 @@ bundled_tests(
         "//node/wire/peer",
         "//node/wire/testing:sealed_frame",
         "//third_party:absl",
+        "//third_party:cli11",
         "//third_party:gtest_main",
     ],
 )

@@ -1,4 +1,4 @@
-// Runs a node in this process, with a mailbox that is full whenever something is in it.
+// Runs a node in this process, with options that no flag sets.
 #include "node/net/network_driver.h"
 
 #include <fcntl.h>
@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "common/base/concat.h"
@@ -24,15 +25,15 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::Optional;
 
-class FullMailboxTest : public ::testing::Test {
+class DriverTest : public ::testing::Test {
  protected:
-  FullMailboxTest()
+  explicit DriverTest(NetworkOptions options)
       : log_path_(::testing::TempDir() + "/driver_log"),
         log_fd_(open(log_path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600)),
         log_(log_fd_, {}),
-        driver_(OptionsOfN1(), &signals_, &log_),
+        driver_(std::move(options), &signals_, &log_),
         thread_([this] { status_ = driver_.Run(); }) {}
-  ~FullMailboxTest() override {
+  ~DriverTest() override {
     kill(getpid(), SIGTERM);
     thread_.join();
     alarm(0);  // otherwise it would end this process
@@ -43,10 +44,9 @@ class FullMailboxTest : public ::testing::Test {
   static NetworkOptions OptionsOfN1() {
     NetworkOptions options;
     options.id = "n1";
-    options.cluster = {{"n1", {"127.0.0.1", 0}}, {"n2", {"127.0.0.1", 1}}};
+    options.cluster = {{"n1", {"127.0.0.1", 0}}};
     options.client_listen = options.peer_listen = {"127.0.0.1", 0};
     options.clients.node = "n1";
-    options.mailbox_bytes = 1;
     return options;
   }
   // Returns the port after `text` in the node's log.
@@ -69,6 +69,41 @@ class FullMailboxTest : public ::testing::Test {
   host::ExitStatus status_ = host::kExitOk;
   std::thread thread_;
 };
+
+// The mailbox is full whenever something is in it.
+class FullMailboxTest : public DriverTest {
+ protected:
+  FullMailboxTest() : DriverTest(WithTinyMailbox(OptionsOfN1())) {}
+
+  static NetworkOptions WithTinyMailbox(NetworkOptions options) {
+    options.cluster["n2"] = {"127.0.0.1", 1};
+    options.mailbox_bytes = 1;
+    return options;
+  }
+};
+
+class GuardAtLevel1Test : public DriverTest {
+ protected:
+  GuardAtLevel1Test() : DriverTest(WithGuardAtLevel1(OptionsOfN1())) {}
+
+  static NetworkOptions WithGuardAtLevel1(NetworkOptions options) {
+    options.server.raft.newest_level = raft::kFirstLevel;
+    options.data_capacity = [] { return uint64_t{1} << 20; };
+    return options;
+  }
+};
+
+TEST_F(GuardAtLevel1Test, WarnsBecauseTheClusterCannotHaveADataLimit) {
+  Client client(ClientPort());
+  for (int key = 0; key < 40; ++key) {
+    ASSERT_THAT(client.Ask(Concat(R"({"body": {"type": "write", "msg_id": 1, "key": )", key,
+                                  R"(, "value": ")", std::string(50'000, 'v'), R"("}})")),
+                Optional(HasSubstr("write_ok")));
+  }
+  EXPECT_TRUE(Await([&] {
+    return ReadWholeFile(log_path_)->find("the data has grown to") != std::string::npos;
+  }));
+}
 
 TEST_F(FullMailboxTest, AllClientsAreHeardInTheEnd) {
   constexpr int kRequests = 100;

@@ -143,6 +143,17 @@ python_test(
 )
 
 python_test(
+    name = "serve_inputs_test",
+    size = "medium",
+    data = [
+        "//cluster:loopback.py",
+        "//node",
+        "//testdata/released:nodes.py",
+    ],
+    tags = ["long"],
+)
+
+python_test(
     name = "slow_link_test",
     data = [
         "//:tools/certs",

@@ -1,0 +1,141 @@
+// Tests that each flag of `serve` reaches the options of the core.
+#include "node/net/command/serve_flags.h"
+
+#include <cstdint>
+#include <string>
+
+#include "CLI/CLI.hpp"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+
+namespace tidemark::net {
+namespace {
+
+using ::testing::ElementsAre;
+
+NetworkOptions OptionsOfServe(const std::string& more,
+                              const std::string& storage = "--data-dir d") {
+  ServeFlags flags;
+  CLI::App app;
+  DescribeServe(&app, &flags);
+  app.parse("--id n1 --cluster n1=db1,n2=db2,n3=db3 " + storage + " " + more);
+  NetworkOptions options;
+  EXPECT_EQ(ToOptions(flags, &options), "");
+  EXPECT_EQ(Advertise(flags, &options), "");
+  return options;
+}
+
+// The simulators run DefaultServeOptions.
+TEST(ServeFlags, DefaultsAreThoseOfTheSimulators) {
+  for (const server::Options& options : {OptionsOfServe("").server, flags::DefaultServeOptions()}) {
+    EXPECT_EQ(options.raft.heartbeat, Duration::Millis(30));
+    EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));
+    EXPECT_EQ(options.raft.election_timeout_max, Duration::Millis(300));
+    EXPECT_TRUE(options.raft.fast_reads);
+    EXPECT_TRUE(options.raft.log_on_disk);
+    EXPECT_TRUE(options.raft.readmit);
+    EXPECT_EQ(options.raft.newest_level, raft::kNewestLevel);
+    EXPECT_EQ(options.raft.behavior, raft::Behavior::kNewest);
+    EXPECT_TRUE(options.wait_from_reply);
+    EXPECT_EQ(options.keep_fresh, Duration::Millis(1'000));
+    EXPECT_EQ(options.applied_bytes_per_step, 256u << 10);
+    EXPECT_EQ(options.snapshot_log_bytes, 16u << 20);
+    EXPECT_EQ(options.snapshot_state_percent, 100u);
+  }
+}
+
+TEST(ServeFlags, TimeoutsReachTheCore) {
+  const server::Options options =
+      OptionsOfServe(
+          "--heartbeat-ms 11 --election-timeout-ms 222 333 --request-timeout-ms 444 "
+          "--follower-wait-ms 55")
+          .server;
+  EXPECT_EQ(options.raft.heartbeat, Duration::Millis(11));
+  EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(222));
+  EXPECT_EQ(options.raft.election_timeout_max, Duration::Millis(333));
+  EXPECT_EQ(options.request_timeout, Duration::Millis(444));
+  EXPECT_EQ(options.follower_wait, Duration::Millis(55));
+}
+
+TEST(ServeFlags, NamingTheDefaultFollowerWaitSelectsTheFixedTimer) {
+  EXPECT_FALSE(OptionsOfServe("--follower-wait-ms 100").server.wait_from_reply);
+}
+
+TEST(ServeFlags, NodesKeepFreshForTheHttpBoundAndAtLeastEveryFourSeconds) {
+  const auto kept = [](const std::string& bound) {
+    return OptionsOfServe("--http-max-staleness-ms " + bound).server.keep_fresh;
+  };
+  EXPECT_EQ(kept("250"), Duration::Millis(250));
+  EXPECT_EQ(kept("60000"), Duration::Millis(4'000));
+  EXPECT_EQ(kept("0"), Duration::Millis(4'000));
+}
+
+TEST(ServeFlags, LimitsReachTheCore) {
+  const server::Options options =
+      OptionsOfServe(
+          "--max-open-bytes 100001 --max-waiting-reads 2 --max-waiting-changes 3 "
+          "--change-history-bytes 4004 --max-line-bytes 5005 --max-key-bytes 66 "
+          "--max-value-bytes 77 --max-answer-bytes 88")
+          .server;
+  EXPECT_EQ(options.max_open_bytes, 100'001u);
+  EXPECT_EQ(options.max_waiting_reads, 2u);
+  EXPECT_EQ(options.max_waiting_changes, 3u);
+  EXPECT_EQ(options.change_history_bytes, 4'004u);
+  EXPECT_EQ(options.raft.limits, (Limits{.line = 5'005, .key = 66, .value = 77, .answer = 88}));
+}
+
+TEST(ServeFlags, RolesOfMembersReachTheCore) {
+  const raft::Options options =
+      OptionsOfServe("--prefer-leader 'n2, n1' --learners n3 --readmit ask").server.raft;
+  EXPECT_THAT(options.preferred_leaders, ElementsAre("n2", "n1"));
+  EXPECT_THAT(options.learners, ElementsAre("n3"));
+  EXPECT_FALSE(options.readmit);
+}
+
+TEST(ServeFlags, AdvertisedAddressesReachTheCore) {
+  const raft::Options options =
+      OptionsOfServe("--advertise-peer far:1 --advertise-client far:2").server.raft;
+  EXPECT_EQ(options.peer_address, "far:1");
+  EXPECT_EQ(options.client_address, "far:2");
+}
+
+TEST(ServeFlags, OnlyANodeThatMayBootstrapDoesSoWithoutARequest) {
+  for (const char* flags : {"--bootstrap", "--bootstrap-until 2020-01-31T12:00:00Z"}) {
+    const server::Options options = OptionsOfServe(flags).server;
+    EXPECT_TRUE(options.raft.may_bootstrap) << flags;
+    EXPECT_EQ(options.bootstrap_after, Duration()) << flags;
+  }
+  for (const char* flags : {"", "--bootstrap --join 0000abcd"}) {
+    const server::Options options = OptionsOfServe(flags).server;
+    EXPECT_FALSE(options.raft.may_bootstrap) << flags;
+    EXPECT_FALSE(options.bootstrap_after) << flags;
+  }
+}
+
+TEST(ServeFlags, StorageFlagsReachTheCoreAndItsHost) {
+  const NetworkOptions options = OptionsOfServe(
+      "--snapshot-log-bytes 100000 --segment-bytes 33554432 --on-rollback rejoin --join 0000abcd "
+      "--snapshot-send-bytes-per-s 200000");
+  EXPECT_EQ(options.server.snapshot_log_bytes, 100'000u);
+  EXPECT_EQ(options.server.raft.keep_log_bytes, 25'000u);
+  EXPECT_EQ(options.server.raft.max_log_bytes, 200'000u);
+  EXPECT_EQ(options.start.storage.segment_bytes, 32u << 20);
+  EXPECT_TRUE(options.start.rejoin_on_rollback);
+  EXPECT_EQ(options.start.join, ClusterId(0xabcd));
+  EXPECT_TRUE(options.start.compares_backups);
+  EXPECT_EQ(options.peers.snapshot_bytes_per_s, 200'000u);
+  EXPECT_FALSE(OptionsOfServe("", "--in-memory").server.raft.log_on_disk);
+}
+
+TEST(ServeFlags, TheMemoryGuardAllowsLessDataWithoutADiskAndInASharedMachine) {
+  const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity();
+  EXPECT_LT(on_disk, 1u << 30);
+  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 512MiB").data_capacity());
+  EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 1GiB", "--in-memory").data_capacity());
+  EXPECT_GT(OptionsOfServe("").data_capacity(),
+            2 * OptionsOfServe("--dev --nodes 3").data_capacity());
+  EXPECT_FALSE(OptionsOfServe("--memory-guard off").data_capacity);
+}
+
+}  // namespace
+}  // namespace tidemark::net

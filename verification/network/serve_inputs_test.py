@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""Real nodes get from `serve` what no simulator gives them: its flags, its peers' hellos, and the memory guard's limits."""
+import concurrent.futures
+import os
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path[:0] = "cluster", "testdata/released"
+from loopback import NODE, Node, Stack, members, wait_for
+from nodes import Piped
+
+# No leader is deposed merely because the machine is busy.
+PATIENT = "--election-timeout-ms", 3000, 4000
+VALUE = "v" * 500_000
+
+
+def decided(node, **body):
+    """Repeats a request until it has succeeded or is refused for good."""
+    return wait_for(lambda: (reply := node.ask(**body)).get("code") not in (11, 13) and reply, body["type"])
+
+
+def leads(node):
+    return node.ask(type="status")["role"] == "leader"
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.nodes = [Node(self.stack, f"n{i + 1}") for i in range(3)]
+
+    def start(self, nodes, *flags):
+        for node in nodes:
+            node.start("--cluster", members(self.nodes), "--data-dir", self.stack.dir / "data", "--bootstrap", *flags)
+        decided(nodes[0], type="write", key="large", value=VALUE)
+
+
+class PreferredLeader(Case):
+    def test_the_preferred_voter_takes_over_and_its_restart_ends_an_operators_transfer(self):
+        first, _, preferred = self.nodes
+        flags = "--prefer-leader", "n9,n3", "--record", f"{self.stack.dir}/", *PATIENT
+        self.start(self.nodes, *flags)
+        wait_for(lambda: leads(preferred), "n3 to take over")
+        self.assertIn("n9", first.log())
+        self.assertEqual(decided(first, type="transfer_leader", to="n1")["type"], "transfer_leader_ok")
+        preferred.kill()
+        self.start([preferred], *flags)
+        # Otherwise the transfer would hold for ten minutes.
+        wait_for(lambda: leads(preferred), "n3 to take over again")
+        self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
+
+        # Only the boot id tells a restart from a broken connection, which must not end the transfer. A recording has the
+        # core's options and inputs, and spells out the names of those that may be absent.
+        first.process.terminate()
+        first.process.wait()
+        recording = (self.stack.dir / "n1.1").read_bytes()
+        for name in b"boot_id", b"fast_reads", b"keep_fresh", b"wait_from_reply":
+            self.assertTrue(name in recording, name)
+
+
+class Stop(Case):
+    def test_a_write_that_cannot_commit_is_answered_before_the_node_exits(self):
+        self.start(self.nodes, "--request-timeout-ms", "1h", "--election-timeout-ms", "30s", "40s")
+        (leader,) = filter(leads, self.nodes)
+        for node in self.nodes:
+            if node is not leader:
+                node.kill()
+        before = leader.ask(type="status")["last_index"]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            reply = pool.submit(leader.ask, type="write", key="late", value=1)
+            wait_for(lambda: leader.ask(type="status")["last_index"] > before, "the write's entry")
+            leader.process.terminate()
+            self.assertEqual(reply.result()["code"], 13)
+        self.assertIn("had to stop", reply.result()["text"])
+
+
+class MemoryGuard(Case):
+    def read_in_transactions(self, node, count):
+        """Returns the requests, whose clients never confirm the answers."""
+        sent = []
+        for _ in range(count):
+            opened = decided(node, type="open")
+            sent.append({"type": "txn", "txn": [["r", "large", None]],
+                         "once": {"client": opened["client"], "key": opened["key"], "seq": 1, "first_unanswered": 1}})
+            self.assertEqual(decided(node, **sent[-1])["type"], "txn_ok")
+        return sent
+
+    def await_dropped_values(self, node, request):
+        wait_for(lambda: "no longer known" in node.ask(**request).get("text", ""), "dropped values")
+
+    def test_beside_a_member_of_level_3_kept_values_count_as_data_until_the_level_rises(self):
+        # Nodes on stdin stay at level 3, and the level cannot rise while n3 has not connected.
+        with Piped(os.path.abspath(NODE), self.stack.dir, ["n1", "n2", "n3"]) as older:
+            older.start_all()
+            for name in older.names:
+                older.call(name, type="write", key=name, value=1)
+        *upgraded, last = self.nodes
+        self.start(upgraded, "--memory-guard", "64MiB", *PATIENT)
+        node = upgraded[0]
+        oldest, *_ = self.read_in_transactions(node, 30)
+        # 10 MB fit if the 15 MB of kept values give way.
+        replies = [decided(node, type="write", key=key, value=VALUE) for key in range(20)]
+        self.assertEqual(replies[-1].get("reason"), "data_full")
+        self.assertEqual(node.ask(type="status", meta=True)["level"], 3)
+        self.assertEqual(decided(node, **oldest)["txn"][0][2], VALUE)
+
+        last.start("--cluster", members(self.nodes), "--data-dir", self.stack.dir / "data", *PATIENT)
+        decided(node, type="set_limit", max_data_bytes=0)
+        wait_for(lambda: node.ask(type="status", meta=True)["level"] >= 4, "level 4")
+        for key in range(20):
+            decided(node, type="write", key=key, value=VALUE)
+        self.await_dropped_values(last, oldest)
+
+    def test_a_leader_without_the_guard_removes_the_limit_for_kept_values(self):
+        self.nodes = node, = self.nodes[:1]
+        self.start(self.nodes, "--memory-guard", "64MiB")
+        self.await_dropped_values(node, self.read_in_transactions(node, 40)[0])
+        node.kill()
+        self.start(self.nodes, "--memory-guard", "off")
+        oldest, *_ = self.read_in_transactions(node, 40)
+        self.assertEqual(node.ask(**oldest)["type"], "txn_ok")
+
+
+if __name__ == "__main__":
+    unittest.main()
