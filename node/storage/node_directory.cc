@@ -1,5 +1,7 @@
 #include "node/storage/node_directory.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
@@ -184,9 +186,10 @@ std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId
       dir.filename() == node ? dir : std::filesystem::canonical(dir, error);
   if (is_escaped && folder.filename() == node) places.push_back(folder.parent_path() / name);
   for (const std::filesystem::path& above : DirectoriesAbove(dir)) {
-    if (above.filename() == name || above.filename() == node) {
-      places.push_back(above.parent_path() / name);
-    }
+    if (above.filename() != name && above.filename() != node) continue;
+    // A directory that may only be passed through, such as a home, is no sign of data.
+    const std::filesystem::path place = above.parent_path() / name;
+    if (access(place.c_str(), R_OK) == 0) places.push_back(place);
   }
   return places;
 }
