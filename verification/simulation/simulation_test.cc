@@ -137,11 +137,9 @@ TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
 }
 
 TEST(Simulation, TheLimitForKeptReadsDropsValuesAndSurvivesRestarts) {
-  const Settings settings{
-      .sim_seconds = 10, .nodes = 3, .faults = kLimits | kLoss | kCrash, .serve_options = true};
-  const Result sums = RunSome(settings, 5, [](const Plan& plan) {
-    return plan.limits_kept_reads && plan.once_percent >= 70 && plan.network.loss_permille > 30 &&
-           plan.Has(InjectionKind::kCrash);
+  const Result sums = RunSome({.sim_seconds = 10, .serve_options = true}, 8, [](const Plan& plan) {
+    return plan.limits_kept_reads && plan.once_percent >= 70 && plan.doubling_permille > 50 &&
+           plan.Has(InjectionKind::kCrash) && plan.injection_interval.us < 1'000'000;
   });
   EXPECT_TRUE(
       Reached(sums, "a retried transaction had lost its values to the limit for kept reads"));

@@ -15,8 +15,7 @@ void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
   Random random = Chance(settings_.seed, 135, ordinal);
   events_.Push(now_us_ + random.Between(10, 3'000) * kMs, EventKind::kGuard, 0, ordinal + 1);
-  const auto bytes =
-      static_cast<uint64_t>(ChancePercent(&random, 25) ? 0 : random.Between(1, 2'000));
+  const uint64_t bytes = ChancePercent(&random, 25) ? 0 : uint64_t{1} << random.Between(0, 11);
   for (Machine& machine : machines_) {
     if (!Leads(machine.number)) continue;
     Emit(Concat("the memory guard of ", machine.id, " limits the kept reads to ", bytes,
