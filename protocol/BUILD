@@ -13,6 +13,7 @@ bundled_library(
     ],
     hdrs = [
         "command.h",
+        "error_phrases.h",
         "feed.h",
         "ids.h",
         "key_order.h",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
@@ -31,13 +32,8 @@ constexpr std::pair<Reason, std::string_view> kAdviceByReason[] = {
      "delete keys, or raise the limit with the command `limit` if the nodes have enough memory"},
 };
 
-// A node's advice follows the words that say what has become of the request.
-constexpr std::string_view kBeforeAdvice[] = {
-    "nothing was done:",     "nothing was done.", "may still happen:", "may have happened:",
-    "may have been before:", "was not executed:", "never will;",       "(--change-history-bytes):"};
-
 std::string_view WithoutAdvice(std::string_view text) {
-  for (const std::string_view words : kBeforeAdvice) {
+  for (const std::string_view words : protocol::phrases::kBeforeAdvice) {
     const size_t at = text.find(words);
     if (at != text.npos) text = text.substr(0, at + words.size() - 1);
   }
@@ -50,8 +46,10 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
   if (error.reason == Reason::kNoQuorum && error.code == protocol::ErrorCode::kIndefinite)
     return "";
   // A node of `serve` names the command itself, and knows whether its memory allows more data.
-  if (error.reason == Reason::kDataFull && error.text.find(" limit BYTES`") != std::string::npos)
+  if (error.reason == Reason::kDataFull &&
+      error.text.find(protocol::phrases::kLimitCommand) != std::string::npos) {
     return "";
+  }
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }

@@ -16,6 +16,7 @@
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
 #include "node/wire/peer/frame.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::net {
 namespace {
@@ -327,7 +328,7 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
     }
   }
   if (error != nullptr && error->reason == protocol::Reason::kDataFull) {
-    ConcatTo(&error->text, " (`", NameOf(Program::kClient), " limit BYTES`)");
+    ConcatTo(&error->text, " (`", NameOf(Program::kClient), protocol::phrases::kLimitCommand, ")");
     if (memory_guard_) {
       const uint64_t capacity = memory_guard_->capacity();
       const kv::StateMachine& state = node_->server().machine();

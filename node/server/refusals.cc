@@ -11,9 +11,11 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/kv/commands/command_bytes.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::server {
 
+namespace phrases = protocol::phrases;
 using protocol::Error;
 using protocol::ErrorCode;
 using protocol::Reason;
@@ -58,8 +60,10 @@ std::string Wrong(protocol::Verdict verdict, const protocol::Session& token,
                       ": what the session has seen was lost");
 }
 
-constexpr char kAdopt[] =
-    "; nothing was done: begin a new session to use the data that is here now";
+std::string AdviceOnLostSession() {
+  return Concat("; ", phrases::kNothingDone,
+                " begin a new session to use the data that is here now");
+}
 
 std::string WhoIsAwaited(const std::vector<NodeId>& nodes) {
   return nodes.empty() ? "" : absl::StrCat("; missing: ", absl::StrJoin(nodes, ", "));
@@ -67,13 +71,14 @@ std::string WhoIsAwaited(const std::vector<NodeId>& nodes) {
 
 Error DiskFull(const NodeView& node) {
   const NodeId& leader = node.leader();
-  return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat("the disk of the leader, ", leader,
-                               ", is full: nothing was done. Writes are refused until there is "
-                               "room again, reads still work. Free some space there"),
-          .reason = Reason::kNoRoom,
-          .leader = leader,
-          .retry_after_ms = 1000};
+  return {
+      .code = ErrorCode::kUnavailable,
+      .text = absl::StrCat(
+          "the disk of the leader, ", leader, ", is full: ", phrases::kNothingDoneSentence,
+          " Writes are refused until there is room again, reads still work. Free some space there"),
+      .reason = Reason::kNoRoom,
+      .leader = leader,
+      .retry_after_ms = 1000};
 }
 
 Error TailFull(const NodeView& node) {
@@ -92,9 +97,9 @@ Error TailFull(const NodeView& node) {
 Error MemberTooOld(const NodeView& node) {
   const NodeId& leader = node.leader();
   return {.code = ErrorCode::kUnavailable,
-          .text =
-              "the cluster does not take this yet, since not all its members run a release that "
-              "knows it: nothing was done. Update the older members, and try again",
+          .text = Concat("the cluster does not take this yet, since not all its members run a "
+                         "release that knows it: ",
+                         phrases::kNothingDoneSentence, " Update the older members, and try again"),
           .reason = Reason::kLevelTooLow,
           .leader = leader,
           .retry_after_ms = 1000};
@@ -102,11 +107,11 @@ Error MemberTooOld(const NodeView& node) {
 
 Error QuorumLost(const NodeView& node) {
   return {.code = ErrorCode::kPreconditionFailed,
-          .text =
-              "after this change, most of the voters that are left would not answer, and "
-              "nothing could be written: nothing was done. Start the voters that are down, or "
-              "remove those first. With \"force\": true the change is accepted, and made as "
-              "soon as enough voters answer",
+          .text = Concat("after this change, most of the voters that are left would not answer, "
+                         "and nothing could be written: ",
+                         phrases::kNothingDoneSentence,
+                         " Start the voters that are down, or remove those first. With \"force\": "
+                         "true the change is accepted, and made as soon as enough voters answer"),
           .reason = Reason::kNoQuorum,
           .leader = node.leader()};
 }
@@ -147,7 +152,7 @@ Error NoLeader(const NodeView& node, Index need) {
                     " and the read needs ", need.value());
     error.need = need;
   }
-  absl::StrAppend(&error.text, "; nothing was done: try again, or ask another node");
+  absl::StrAppend(&error.text, "; ", phrases::kNothingDone, " try again, or ask another node");
   error.leader = leader;
   error.applied_index = node.applied();
   return error;
@@ -165,8 +170,8 @@ Error WriteTimedOut(const NodeView& node, const protocol::Command& write) {
     absl::StrAppend(&error.text, ": ask again");
     return error;
   }
-  absl::StrAppend(&error.text,
-                  "; it may have happened, or may still happen: ask for the fate of its write_id");
+  absl::StrAppend(&error.text, "; it may have happened, or ", phrases::kMayStillHappen,
+                  " ask for the fate of its write_id");
   error.write_id = write.id.Tagged();
   return error;
 }
@@ -175,8 +180,8 @@ Error OutcomeMissed(const NodeView& node, const protocol::Command& write) {
   return {.code = ErrorCode::kIndefinite,
           .text = absl::StrCat(node.self(),
                                " has received a snapshot in place of the log that contains the "
-                               "outcome of this write; it may have happened: read the key to find "
-                               "out"),
+                               "outcome of this write; it ",
+                               phrases::kMayHaveHappened, " read the key to find out"),
           .leader = node.leader(),
           .write_id = write.id.Tagged()};
 }
@@ -186,16 +191,16 @@ Error TooManyOpen(const NodeView& node) {
       .code = ErrorCode::kUnavailable,
       .text = absl::StrCat(node.self(), " has too many open requests (at most ",
                            node.options().max_open_requests, ", of ", node.options().max_open_bytes,
-                           " bytes); nothing was done: try later"),
+                           " bytes); ", phrases::kNothingDone, " try later"),
       .reason = Reason::kOverloaded,
       .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
 
 Error TooManyWithOneId(const NodeView& node, size_t max) {
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(node.self(), " has ", max,
-                               " open requests with this id already; nothing was done: wait for "
-                               "their answers, and give each write its own seq"),
+          .text = absl::StrCat(node.self(), " has ", max, " open requests with this id already; ",
+                               phrases::kNothingDone,
+                               " wait for their answers, and give each write its own seq"),
           .reason = Reason::kOverloaded,
           .retry_after_ms = node.options().follower_wait.ToMillis()};
 }
@@ -230,7 +235,8 @@ Error Untrusted(const NodeView& node) {
                                  ? ". Stop this one, or empty its directory before it joins again"
                                  : ", and see this one's log";
   return {.code = ErrorCode::kUnavailable,
-          .text = absl::StrCat(WhyUntrusted(node), "; nothing was done: ask another node", advice),
+          .text = absl::StrCat(WhyUntrusted(node), "; ", phrases::kNothingDone, " ask another node",
+                               advice),
           .reason = removed ? Reason::kRemoved : Reason::kStateDiverged};
 }
 
@@ -241,9 +247,9 @@ Error UntrustedAbout(const NodeView& node, const protocol::Command& write) {
     error.text = absl::StrCat(WhyUntrusted(node), ": ask another node again");
     return error;
   }
-  error.text = absl::StrCat(WhyUntrusted(node),
-                            "; this write may have happened, or may still happen: ask another node "
-                            "for the fate of its write_id");
+  error.text =
+      absl::StrCat(WhyUntrusted(node), "; this write may have happened, or ",
+                   phrases::kMayStillHappen, " ask another node for the fate of its write_id");
   error.write_id = write.id.Tagged();
   return error;
 }
@@ -259,8 +265,8 @@ Error UntrustedAboutTransfer(const NodeView& node) {
 
 Error OfThisTry(Error error, bool has_clients_id) {
   if (has_clients_id) {
-    error.text +=
-        " (an earlier try under the same id may have happened: send it again, or ask for its fate)";
+    error.text += Concat(" (an earlier try under the same id ", phrases::kMayHaveHappened,
+                         " send it again, or ask for its fate)");
   }
   return error;
 }
@@ -284,8 +290,8 @@ Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> e
   return {.code = ErrorCode::kUnavailable,
           .text = absl::StrCat(node.self(), " has applied index ", node.applied().value(),
                                "; this read needs ", need.value(),
-                               " or the leader, and too many reads wait here already; nothing was "
-                               "done: try again later, or ask another node"),
+                               " or the leader, and too many reads wait here already; ",
+                               phrases::kNothingDone, " try again later, or ask another node"),
           .reason = Reason::kOverloaded,
           .leader = node.leader(),
           .applied_index = node.applied(),
@@ -294,13 +300,14 @@ Error TooManyWaiting(const NodeView& node, Index need, std::optional<Duration> e
 }
 
 Error TooManyWatchers(const NodeView& node) {
-  return {.code = ErrorCode::kUnavailable,
-          .text = Concat("body.max_wait_ms: too many requests for changes wait at ", node.self(),
-                         " (at most ", node.options().max_waiting_changes,
-                         ", --max-waiting-changes, with keys of ", node.options().max_waiting_bytes,
-                         " bytes); nothing was done: try again later, or ask another node"),
-          .reason = Reason::kOverloaded,
-          .retry_after_ms = 1000};
+  return {
+      .code = ErrorCode::kUnavailable,
+      .text = Concat("body.max_wait_ms: too many requests for changes wait at ", node.self(),
+                     " (at most ", node.options().max_waiting_changes,
+                     ", --max-waiting-changes, with keys of ", node.options().max_waiting_bytes,
+                     " bytes); ", phrases::kNothingDone, " try again later, or ask another node"),
+      .reason = Reason::kOverloaded,
+      .retry_after_ms = 1000};
 }
 
 Error LevelTooLow(const NodeView& node, raft::Level level) {
@@ -309,9 +316,8 @@ Error LevelTooLow(const NodeView& node, raft::Level level) {
   return {
       .code = ErrorCode::kUnavailable,
       .text = Concat(node.self(), " does not take this yet: ", what, " need a cluster of level ",
-                     level.value(),
-                     ", in which all members run a release "
-                     "that knows them; nothing was done. Update the older members, and try again"),
+                     level.value(), ", in which all members run a release that knows them; ",
+                     phrases::kNothingDoneSentence, " Update the older members, and try again"),
       .reason = Reason::kLevelTooLow,
       .leader = node.leader(),
       .retry_after_ms = 1000};
@@ -324,8 +330,8 @@ Error Stale(const NodeView& node, Duration bound) {
   if (node.leads()) why = "it leads, but no majority has confirmed that in time";
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(), " cannot show that its data is at most ", bound.ToMillis(),
-                         " ms old (max_staleness_ms): ", why,
-                         "; nothing was done: try again, or ask another node"),
+                         " ms old (max_staleness_ms): ", why, "; ", phrases::kNothingDone,
+                         " try again, or ask another node"),
           .reason = Reason::kStale,
           .leader = leader,
           .applied_index = node.applied()};
@@ -335,8 +341,8 @@ Error Behind(const NodeView& node, Index need) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(), " has applied index ", node.applied().value(),
                          " and the read needs ", need.value(),
-                         "; if_behind forbids asking the leader, so nothing was done: try again, "
-                         "or ask another node"),
+                         "; if_behind forbids asking the leader, so ", phrases::kNothingDone,
+                         " try again, or ask another node"),
           .reason = Reason::kBehind,
           .leader = node.leader(),
           .applied_index = node.applied(),
@@ -346,20 +352,19 @@ Error Behind(const NodeView& node, Index need) {
 Error Compacted(const Served& served, Index horizon) {
   const NodeId& node =
       std::visit([](const auto& by) -> const NodeId& { return by.served_by; }, served);
-  return {
-      .code = ErrorCode::kPreconditionFailed,
-      .text = Concat("body.since: ", node, " only knows the changes after index ", horizon.value(),
-                     " (--change-history-bytes): scan again, and continue from the position of "
-                     "the first page"),
-      .reason = Reason::kCompacted};
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = Concat("body.since: ", node, " only knows the changes after index ",
+                         horizon.value(), " ", phrases::kHistoryFlag,
+                         " scan again, and continue from the position of the first page"),
+          .reason = Reason::kCompacted};
 }
 
 Error NoPosition(const NodeId& node) {
   return {.code = ErrorCode::kUnavailable,
-          .text = Concat(
-              node,
-              " cannot tell where this request for changes has to begin to include the writes that "
-              "came after it; nothing was done: scan, and pass the scan's position as since"),
+          .text = Concat(node,
+                         " cannot tell where this request for changes has to begin to include the "
+                         "writes that came after it; ",
+                         phrases::kNothingDone, " scan, and pass the scan's position as since"),
           .reason = Reason::kTimedOut};
 }
 
@@ -378,7 +383,7 @@ Error RefusedRead(protocol::Verdict verdict, const Token& token, Index need, con
   error.text = of_index ? absl::StrCat("last_write_index is ", need.value(), ", but ", reach,
                                        ": it is from another cluster, or what it stands for was "
                                        "lost; read without it to use the data that is here now")
-                        : absl::StrCat(Wrong(verdict, *token, reach), kAdopt);
+                        : absl::StrCat(Wrong(verdict, *token, reach), AdviceOnLostSession());
   return error;
 }
 
@@ -389,7 +394,7 @@ Error RefusedWrite(protocol::Verdict verdict) {
     wrong = "has seen more than this cluster has: what it has seen was lost";
   }
   return {.code = ErrorCode::kPreconditionFailed,
-          .text = absl::StrCat("the session of this write ", wrong, kAdopt),
+          .text = absl::StrCat("the session of this write ", wrong, AdviceOnLostSession()),
           .reason = ReasonOf(verdict)};
 }
 
@@ -410,8 +415,8 @@ Error TooLarge(ErrorCode code, const protocol::TooLarge& beyond) {
   };
   return {.code = code,
           .text = Concat(text(), " would be larger than ", beyond.bytes,
-                         " bytes, the limit of this cluster (", NameOf(beyond.limit),
-                         "); nothing was done: use smaller values, or more requests"),
+                         " bytes, the limit of this cluster (", NameOf(beyond.limit), "); ",
+                         phrases::kNothingDone, " use smaller values, or more requests"),
           .reason = Reason::kTooLarge,
           .limit = beyond};
 }
@@ -465,9 +470,9 @@ Error RefusedChange(const protocol::ChangeMember& change, protocol::MemberRefuse
 
 Error Forgotten(const protocol::TaggedWriteName& write) {
   return {.code = ErrorCode::kIndefinite,
-          .text =
-              "the outcome of this write is no longer known, or its id belongs to another client; "
-              "it was not executed now, but may have been before: read the key to find out",
+          .text = Concat("the outcome of this write is no longer known, or its id belongs to "
+                         "another client; it was not executed now, but ",
+                         phrases::kMayHaveBeenBefore, " read the key to find out"),
           .reason = Reason::kOutcomeForgotten,
           .write_id = write};
 }
@@ -481,19 +486,18 @@ Error ReadsForgotten(const protocol::TaggedWriteName& txn, Index index) {
 }
 
 Error SeqReused(const protocol::WriteId& id) {
-  return {
-      .code = ErrorCode::kMalformed,
-      .text = absl::StrCat(
-          "body.once: seq ", id.seq, " of client ", id.writer,
-          " was used for another command; this one was not executed: give each write its own seq"),
-      .reason = Reason::kSeqReused};
+  return {.code = ErrorCode::kMalformed,
+          .text = absl::StrCat("body.once: seq ", id.seq, " of client ", id.writer,
+                               " was used for another command; this one ", phrases::kNotExecuted,
+                               " give each write its own seq"),
+          .reason = Reason::kSeqReused};
 }
 
 Error Cancelled(const protocol::WriteName& write) {
   return {.code = ErrorCode::kAborted,
           .text = absl::StrCat("write ", write.seq, " of writer ", write.writer,
-                               " was cancelled when its fate was asked for: it never happened and "
-                               "never will; write it anew"),
+                               " was cancelled when its fate was asked for: it never happened and ",
+                               phrases::kNeverWill, " write it anew"),
           .reason = Reason::kCancelled};
 }
 

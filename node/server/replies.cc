@@ -11,6 +11,7 @@
 #include "node/kv/commands/quote.h"
 #include "node/raft/types.h"
 #include "node/server/refusals.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::server {
 
@@ -89,12 +90,12 @@ Error AddRefused(const protocol::AddRefused& result) {
 }
 
 Error DataFull(const protocol::DataFull& full) {
-  return {
-      .code = ErrorCode::kPreconditionFailed,
-      .text = absl::StrCat("the data would grow beyond ", full.max_data_bytes,
-                           " bytes, the limit of this cluster (max_data_bytes); nothing was done: "
-                           "delete keys, or have the limit raised with set_limit"),
-      .reason = Reason::kDataFull};
+  return {.code = ErrorCode::kPreconditionFailed,
+          .text = absl::StrCat("the data would grow beyond ", full.max_data_bytes,
+                               " bytes, the limit of this cluster (max_data_bytes); ",
+                               protocol::phrases::kNothingDone,
+                               " delete keys, or have the limit raised with set_limit"),
+          .reason = Reason::kDataFull};
 }
 
 // For results that no client's command can have.

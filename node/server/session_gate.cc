@@ -10,6 +10,7 @@
 #include "node/server/reads/verdict.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::server {
 
@@ -78,8 +79,8 @@ Error IndexWasSkipped(const NodeView& node, Index index) {
 Error ParentsUnknown(const NodeView& node) {
   return {.code = ErrorCode::kUnavailable,
           .text = Concat(node.self(),
-                         " has no data yet, and cannot judge a session token of another cluster; "
-                         "nothing was done: try again, or ask another node"),
+                         " has no data yet, and cannot judge a session token of another cluster; ",
+                         protocol::phrases::kNothingDone, " try again, or ask another node"),
           .reason = Reason::kBehind,
           .leader = node.leader()};
 }

@@ -22,6 +22,7 @@
 #include "common/json/scan.h"
 #include "common/json/view.h"
 #include "node/wire/peer/peer_codec.h"
+#include "protocol/error_phrases.h"
 #include "protocol/request_codec.h"
 #include "protocol/requests.h"
 
@@ -119,9 +120,9 @@ protocol::Error Malformed(std::string text) {
 }
 
 protocol::Error TooLong(const GatewayOptions& options) {
-  protocol::Error error =
-      Malformed(Concat("the line is longer than ", options.max_line_bytes, " bytes, the limit (",
-                       NameOf(Limit::kLine), "); nothing was done: send a shorter message"));
+  protocol::Error error = Malformed(Concat(
+      "the line is longer than ", options.max_line_bytes, " bytes, the limit (",
+      NameOf(Limit::kLine), "); ", protocol::phrases::kNothingDone, " send a shorter message"));
   error.reason = protocol::Reason::kTooLarge;
   error.limit = {Limit::kLine, options.max_line_bytes};
   return error;

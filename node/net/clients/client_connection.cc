@@ -14,6 +14,7 @@
 #include "node/net/clients/authorize.h"
 #include "node/net/clients/client_connections.h"
 #include "node/net/clients/refusal.h"
+#include "protocol/error_phrases.h"
 #include "protocol/reply_codec.h"
 
 namespace tidemark::net {
@@ -149,7 +150,9 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
 void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {
   const ClientOptions& options = owner()->options();
   if (options.tokens == nullptr) {
-    return Refuse({auth.from, Denied(Concat(options.node, " was started without --tokens")), ""});
+    const std::string text =
+        Concat(options.node, " was started ", protocol::phrases::kWithoutTokens);
+    return Refuse({auth.from, Denied(text), ""});
   }
   if (std::optional<Tokens::Holder> holder = options.tokens->Check(auth.token)) {
     holder_ = std::move(holder);

@@ -14,6 +14,7 @@
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
+#include "protocol/error_phrases.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
 
@@ -125,7 +126,7 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     const auto* const error = reply ? std::get_if<protocol::Error>(&reply->body) : nullptr;
     if (error == nullptr) return request == kAuthId ? "" : stranger();
     // An upstream that asks for no access token serves this replica all the same.
-    if (request == kAuthId && error->text.ends_with("without --tokens")) return "";
+    if (request == kAuthId && error->text.ends_with(protocol::phrases::kWithoutTokens)) return "";
     // If a new access token is refused, the connection keeps the rights of the former one.
     if (request == kAuthId && has_replied_) return "";
     denied_ = error->reason == protocol::Reason::kAccessDenied;
