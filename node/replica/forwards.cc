@@ -8,6 +8,7 @@
 #include "node/server/reads/demand.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::replica {
 
@@ -288,11 +289,11 @@ void Forwards::Fail(Forward&& forward, const std::string& why) {
     error.code = ErrorCode::kIndefinite;
     error.text +=
         write->once
-            ? "; this write may have happened, or may still happen: send it again, or ask for its "
-              "fate"
+            ? Concat("; this write may have happened, or ", protocol::phrases::kMayStillHappen,
+                     " send it again, or ask for its fate")
             : "; this request may have taken effect, or may still do so: read the key to find out";
   } else {
-    error.text += "; nothing was done: try again, or ask another node";
+    error.text += Concat("; ", protocol::phrases::kNothingDone, " try again, or ask another node");
     error.applied_index = store_.applied();
     if (const Index need = server::SeenBy(forward.request); need && write == nullptr)
       error.need = need;

@@ -5,6 +5,7 @@
 
 #include "common/base/concat.h"
 #include "node/server/refusals.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::replica {
 
@@ -349,7 +350,8 @@ void Reads::Refuse(OpenRequest* open, Reason reason, const std::string& why,
                    std::optional<Index> need) {
   const protocol::Error error{
       .code = protocol::ErrorCode::kUnavailable,
-      .text = Concat(options_.name, " ", why, "; nothing was done: try again, or ask another node"),
+      .text = Concat(options_.name, " ", why, "; ", protocol::phrases::kNothingDone,
+                     " try again, or ask another node"),
       .reason = reason,
       .leader = freshness_.leader(),
       .applied_index = store_.applied(),

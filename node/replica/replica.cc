@@ -12,6 +12,7 @@
 #include "node/server/reads/staleness.h"
 #include "node/server/refusals.h"
 #include "node/server/sizes.h"
+#include "protocol/error_phrases.h"
 #include "protocol/key_order.h"
 
 namespace tidemark::replica {
@@ -258,9 +259,10 @@ void Replica::Pass(ClientRequest& request) {
 
 void Replica::RefuseForNow(ClientRequest& request, protocol::Reason reason, const char* why) {
   const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
-  Error error{.code = ErrorCode::kUnavailable,
-              .text = Concat(options_.name, " ", why, "; nothing was done: try later"),
-              .reason = reason};
+  Error error{
+      .code = ErrorCode::kUnavailable,
+      .text = Concat(options_.name, " ", why, "; ", protocol::phrases::kNothingDone, " try later"),
+      .reason = reason};
   if (reason == protocol::Reason::kOverloaded)
     error.retry_after_ms = options_.follower_wait.ToMillis();
   clients_.Reply(std::move(request.from),
@@ -283,11 +285,12 @@ void Replica::Subscribe(ClientRef&& from, protocol::FeedRequest&& feed) {
 }
 
 void Replica::RefuseAdministration(ClientRef&& from) {
-  clients_.Reply(std::move(from),
-                 Error{.code = ErrorCode::kNotSupported,
-                       .text = Concat(options_.name,
-                                      " is a read replica, and does not forward administrative "
-                                      "requests; nothing was done: ask a node of the cluster")});
+  clients_.Reply(
+      std::move(from),
+      Error{.code = ErrorCode::kNotSupported,
+            .text = Concat(options_.name,
+                           " is a read replica, and does not forward administrative requests; ",
+                           protocol::phrases::kNothingDone, " ask a node of the cluster")});
 }
 
 protocol::StatusOk Replica::Status(bool meta) const {
