@@ -195,7 +195,7 @@ class Pages(unittest.TestCase):
         ])
         cls.simulated = os.path.join(TMP, "simulated.jsonl")
         subprocess.run([HARNESS, "simulate", "--seed=7", "--sim-seconds=1", "--nodes=5", "--futures=0", "--no-liveness",
-                        "--transcript", cls.simulated], check=True, stdout=subprocess.DEVNULL)
+                        "--no-serve-options", "--transcript", cls.simulated], check=True, stdout=subprocess.DEVNULL)
 
     @classmethod
     def tearDownClass(cls):
