@@ -26,6 +26,7 @@ filegroup(
         "//node/net/replica/tests:__pkg__",
         "//packaging:__subpackages__",
         "//testdata/released:__pkg__",
+        "//verification/network:__pkg__",
     ],
 )
 
@@ -35,6 +36,7 @@ exports_files(
         "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//testdata/released:__pkg__",
+        "//verification/network:__pkg__",
     ],
 )
 
