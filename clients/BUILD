@@ -124,9 +124,11 @@ ONLY_WITH_BROWSER_SETUP = [
             ["node"],
             [
                 "testing/with_nodes.py",
+                "js/tests/addresses.test.js",
                 "js/tests/batches.test.js",
                 "js/tests/client.test.js",
                 "js/tests/connections.test.js",
+                "js/tests/doubt.test.js",
                 "js/tests/environment.test.js",
                 "js/tests/faults.test.js",
                 "js/tests/http.test.js",
@@ -233,13 +235,29 @@ python_test(
 python_test(
     name = "routing_test",
     src = "testing/routing_test.py",
-    data = DATA + [
-        "//client/testing:router_user",
-        "//client_cli:without_harness",
-    ],
+    data = DATA + ["//client_cli:without_harness"],
     needs = ["node"],
     tags = ["long"],
 )
+
+# The classes without I/O of all three languages.
+[
+    python_test(
+        name = name,
+        src = "testing/%s.py" % name,
+        data = [
+            ":files",
+            "//client/testing:" + program,
+            "//node",
+        ],
+        needs = ["node"],
+    )
+    for name, program in [
+        ("attempts_test", "router_user"),
+        ("crowd_test", "crowd"),
+        ("router_test", "router_user"),
+    ]
+]
 
 # 2,000 logins behind haproxy, while nodes are killed.
 sh_binary(

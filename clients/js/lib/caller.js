@@ -3,12 +3,15 @@
 
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Access } = require("./access.js");
+const { Attempts } = require("./attempts.js");
 const { Endpoint } = require("./endpoint.js");
-const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, Unavailable, refusal } = require("./errors.js");
+const { HistoryLost, MayHaveHappened, NoEffect, TidemarkError, refusal } = require("./errors.js");
+const { Findings } = require("./findings.js");
 const { parse } = require("./json.js");
 const { Routing } = require("./routing.js");
 const { Session, parseToken } = require("./session.js");
 const { Tries } = require("./tries.js");
+const { Trust } = require("./trust.js");
 
 /**
  * @typedef {import("./session.js").Token} Token
@@ -26,17 +29,19 @@ const { Tries } = require("./tries.js");
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
- * @property {boolean} [hasFallback] it is not repeated after a failure, because its sender then goes another way
+ * @property {boolean} [hasFallback] it ends early after a failure or a slow try, because its sender has another way
  * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
  * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
+ * @property {boolean} [opens] it asks for an id for writes
+ * @property {boolean} [reopens] because an endpoint did not know the last id
  * @property {Writer} [writer] in place of the present one
  *
  * `judged` are the session's tokens, which `token` proves.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
  *
- * What follows a try: "again" at the same endpoint, "elsewhere" because it has failed, or "not here" although it works.
- * @typedef {"again" | "elsewhere" | "not here"} Next
+ * @typedef {import("./attempts.js").Outcome} Outcome
+ * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
  *
  * @typedef {object} Writer the ids under which writes happen once
  * @property {number} client
@@ -96,44 +101,15 @@ function wrongPortIn(answer) {
 /** Whether a healthy node serves it by itself and at once, if it has a session token. @param {Request} request */
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
-/** What the tries of a request have shown, while none has succeeded. */
-class Findings {
-  /** A try may have been carried out. */
-  isOpen = false;
-  why = "the time was over";
-  /** @type {Record<string, any> | undefined} */
-  problem;
-  /** That of all tries. @type {TidemarkError | undefined} */
-  outcome;
-  /** That of one try, after which no other begins. @type {TidemarkError | undefined} */
-  refusal;
-  /** Another endpoint may still have those changes, so each is asked once. @type {TidemarkError | undefined} */
-  compacted;
-  /** The endpoints that have said so. @type {Set<number> | undefined} */
-  lackChanges;
-  /** @type {Set<number> | undefined} */
-  untrusted;
-  /** @type {Set<number> | undefined} */
-  lackKeyRoute;
-
-  /** @param {TidemarkError} error @returns {Next} */
-  refuse(error) {
-    this.refusal ??= error;
-    return "not here";
-  }
-
-  error() {
-    if (this.outcome) return this.outcome;
-    const { message: why, problem } = this.refusal ?? { message: this.why, problem: this.problem };
-    if (this.isOpen) return new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
-    return this.refusal ?? this.compacted ?? new Unavailable(`no node served the request; last, ${why}`, problem);
-  }
-}
+/**
+ * Whether the endpoint does not accept the access token, or the host name. For a batch, the single reads will tell.
+ * @param {Request} request @param {number} status
+ */
+const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
 
 class Caller {
   /** Whether a lazy replica has answered. */
   isLazy = false;
-  #endpoints;
   #access;
   #timeoutMs;
   #routing;
@@ -143,10 +119,11 @@ class Caller {
   #closedWriter;
   /** @type {Promise<void> | undefined} */
   #opening;
+  #wasUnusable = false;
 
   /** @param {string | readonly string[]} endpoints @param {import("../index.js").ClientOptions} options */
   constructor(endpoints, options) {
-    const { accessToken, tokenFile, ca, tls, timeoutMs = 10_000, maxConnections = 64, route, onRoute } = options;
+    const { accessToken, tokenFile, timeoutMs = 10_000, maxConnections = 64, route, onRoute } = options;
     const texts = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
     if (!Array.isArray(texts) || !texts.length) throw new TypeError("endpoints must be a string or a list of strings");
     if (!(typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs < 2 ** 30)) {
@@ -158,10 +135,9 @@ class Caller {
     if (![undefined, "ordered", "nearest"].includes(route)) throw new TypeError('route must be "ordered" or "nearest"');
     if (onRoute !== undefined && typeof onRoute !== "function") throw new TypeError("onRoute must be a function");
     this.#access = new Access(accessToken, tokenFile);
-    /** @param {number} most connections */
-    const endpointsWith = (most) => texts.map((text) => new Endpoint(text.trim(), most, ca ? { ...tls, ca } : tls));
-    this.#endpoints = endpointsWith(maxConnections);
-    this.#routing = new Routing(endpointsWith(1), route === "nearest", onRoute);
+    const trust = new Trust(options);
+    const entries = texts.map((text) => new Endpoint(text.trim(), maxConnections, trust));
+    this.#routing = new Routing(entries, route === "nearest", onRoute);
     this.#timeoutMs = timeoutMs;
   }
 
@@ -173,7 +149,6 @@ class Caller {
     // Otherwise processes that are resumed from one memory snapshot get the outcomes of each other's writes.
     this.#closedWriter = this.#writer ?? this.#closedWriter;
     this.#writer = undefined;
-    for (const endpoint of this.#endpoints) endpoint.close();
     this.#routing.close();
   }
 
@@ -283,7 +258,8 @@ class Caller {
 
   /** @param {number} deadline */
   async #open(deadline) {
-    const { body } = await this.#try({ method: "POST", target: "/v1/clients", body: "{}" }, {}, deadline);
+    const request = { method: "POST", target: "/v1/clients", body: "{}", opens: true, reopens: this.#wasUnusable };
+    const { body } = await this.#try(request, {}, deadline);
     if (!Number.isInteger(body?.client) || !/^\w+$/.test(body.key ?? "")) {
       throw new NoEffect("the answer to POST /v1/clients is not a node's");
     }
@@ -311,7 +287,7 @@ class Caller {
         return reply;
       } catch (error) {
         const isUnusable = error instanceof TidemarkError && UNUSABLE_ID.includes(error.reason ?? "");
-        if (isUnusable && this.#writer === writer) this.#writer = undefined;
+        if (isUnusable && this.#writer === writer) [this.#writer, this.#wasUnusable] = [undefined, true];
         if (!(error instanceof UnusableId) || request.writer) throw error;
       } finally {
         writer.open.delete(seq);
@@ -324,116 +300,91 @@ class Caller {
    * @param {Request} request @param {Headers} own @param {number} deadline @returns {Promise<Reply>}
    */
   async #try(request, own, deadline) {
-    const { writes = false, waitsMs = 0, urgentMs, signal } = request;
-    const [{ router }, count] = [this.#routing, this.#endpoints.length];
-    let patienceMs = this.#timeoutOf(request) / 5;
+    const { waitsMs = 0, hasFallback = false, signal } = request;
+    const [routing, patienceMs] = [this.#routing, this.#timeoutOf(request) / 5];
+    const kind = request.writes ? "write" : request.opens ? "open" : "read";
     signal?.throwIfAborted();
-    if (performance.now() >= router.probesAt) this.#routing.startProbes();
-    if (!router.isSettled) await this.#routing.settle(request, patienceMs);
+    let now = performance.now();
+    if (now >= routing.lookAt || !routing.router.isSettled || (kind !== "read" && !routing.router.isAgreed)) {
+      await routing.prepare(request, kind !== "read", patienceMs, deadline);
+      now = performance.now();
+    }
     const headers = { ...this.#access.header, ...own, ...request.condition };
-    const [found, tries] = [new Findings(), new Tries(this.#endpoints, this.#routing)];
-    /** In this round. @type {number[]} */
-    const asked = [];
-    let [rounds, nextAt] = [0, -Infinity];
-    let latest, again; // the second is an endpoint that is asked once more, because the last try has taught something
+    const isUrgent = Boolean(request.urgentMs);
+    const attempts = new Attempts(routing.router, { kind, deadline, patienceMs, waitsMs, hasFallback, isUrgent },
+      Math.random);
+    const [found, tries] = [new Findings(), new Tries(routing, attempts, request)];
     try {
-      for (let now; (now = performance.now()) < deadline;) {
+      while (!attempts.isOver(now)) {
         signal?.throwIfAborted();
-        if (now >= nextAt) {
-          /** @type {number} */
-          const at = again ?? (latest ? tries.choose(asked) : router.home);
+        const at = now >= attempts.nextAt ? tries.choose(now) : undefined;
+        if (at !== undefined) {
+          const endpoint = routing.endpoint(at);
           // A long poll takes no slot, because idle watchers would hold them all.
-          /** @type {import("./slots.js").Slots | undefined} */
-          const slots = waitsMs || urgentMs ? undefined : this.#endpoints[at].slots;
-          // A further try would replace the slow one, which helps only if its connection is silent.
-          /** @type {import("./tries.js").Try | undefined} */
-          const slow = slots?.isFull ? tries.open.find((one) => one.at === at) : undefined;
-          if (slow && now < slow.began + this.#timeoutMs / 2) {
-            [again, latest, nextAt] = [undefined, slow, Math.min(now + patienceMs, slow.began + this.#timeoutMs / 2)];
-            asked.push(at);
-            continue;
+          const slots = waitsMs || isUrgent ? undefined : endpoint.slots;
+          const hasSlot = !slots || slots.tryTake() || (await tries.admit(at, this.#timeoutMs, deadline));
+          if (hasSlot === false) {
+            found.why = `${endpoint.name}: all connections were busy (see maxConnections)`;
+            break;
           }
-          // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
-          const hasSlot = slots?.take(request, deadline - now - this.#timeoutMs / 10, Boolean(latest)) ?? true;
-          if (hasSlot !== true) {
-            if (tries.giveUp(deadline)) found.isOpen ||= writes; // they hold slots themselves
-            if (!(await hasSlot)) {
-              found.why = `${this.#endpoints[at].name}: all connections were busy (see maxConnections)`;
-              break;
-            }
-            // The endpoint may have failed others while this request waited.
-            if (signal?.aborted || (!latest && router.home !== at)) {
-              slots?.release();
-              continue;
-            }
-            now = performance.now();
-          }
-          const overdueMs = Math.min(deadline - now, waitsMs + patienceMs);
-          nextAt = Math.min(deadline, now + waitsMs + patienceMs);
-          latest = this.#prepare(request, at, slots, found, now, nextAt);
-          tries.start(latest, this.#adapted(request, latest), headers, overdueMs);
-          asked.push(at);
-          again = undefined;
-        }
-        await tries.wait(Math.min(nextAt, deadline), request);
-        signal?.throwIfAborted();
-        const ended = tries.take();
-        if (!ended) {
-          if (nextAt >= deadline || (found.compacted && new Set(asked).size === count)) break;
-          if (latest && tries.open.includes(latest)) patienceMs *= 2 ** (1 / count);
-          nextAt = -Infinity;
-          continue;
-        }
-        const outcome = this.#assess(request, headers, ended, found);
-        if (typeof outcome === "object") {
-          tries.decidedBy(ended);
-          if (writes) router.wroteAt = performance.now();
-          else if (ended.began >= router.sampleAt && own["Tidemark-Session"] && isQuickRead(request)) {
-            this.#routing.sample(ended.at, ended.began, outcome.headers);
-          }
-          return outcome;
-        }
-        if (outcome === "elsewhere") tries.failed(ended.at);
-        const isRoundOver = new Set(asked).size === count && ended === latest && outcome !== "again";
-        if (found.outcome || (found.compacted && isRoundOver) || (request.hasFallback && found.refusal)) {
-          tries.decidedBy(ended);
+          const attempt = hasSlot && attempts.begin(at, performance.now());
+          if (attempt) this.#start(request, headers, attempt, endpoint, slots, tries, found);
+        } else if (attempts.isOver(now)) {
           break;
         }
-        if (request.hasFallback && outcome === "elsewhere" && !tries.open.length) break;
-        if (found.refusal || found.untrusted?.size === count) {
-          // Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
-          if (!tries.open.some((one) => writes || one.began < ended.began)) break;
-          nextAt = Infinity;
-        } else if (outcome === "again") {
-          [again, nextAt] = [ended.at, -Infinity];
-        } else if (ended === latest && !isRoundOver) {
-          nextAt = -Infinity;
-        } else if (ended === latest) {
-          const backoffMs = Math.min(10 * 2 ** ++rounds, 500) * (0.5 + Math.random() / 2);
-          // If that is past the deadline, there is no try without time, which would leave only doubt.
-          nextAt = performance.now() + Math.max(backoffMs, found.problem?.retry_after_ms ?? 0);
-        }
+        const until = Math.min(attempts.nextAt, deadline);
+        if (until > now && !signal?.aborted) await tries.wait(until);
+        signal?.throwIfAborted();
+        const ended = tries.take();
+        const reply = ended && this.#conclude(request, headers, ended, tries, found);
+        if (reply) return reply;
+        now = Math.max(performance.now(), ended ? 0 : until); // a timer may be a little early
       }
       signal?.throwIfAborted();
-      if (latest && tries.open.includes(latest) && !found.refusal) {
-        [found.why, found.problem] = [`${this.#endpoints[latest.at].name}: no answer in time`, undefined];
-      }
-      if (tries.giveUp(deadline)) found.isOpen ||= writes;
+      const last = tries.open.find((one) => one.attempt === attempts.latest);
+      if (last) [found.why, found.problem] = [`${last.endpoint.name}: no answer in time`, undefined];
+      if (!found.outcome) tries.giveUp();
     } finally {
       tries.close();
     }
-    throw found.error();
+    if (found.compacted) Object.assign(found.compacted, { _isPartial: attempts.mayFindChanges(now) });
+    throw found.error(attempts.verdict);
   }
 
   /**
-   * @param {Request} request @param {number} at @param {import("./slots.js").Slots | undefined} slots
-   * @param {Findings} found @param {number} began @param {number} overdueAt @returns {import("./tries.js").Try}
+   * @param {Request} request @param {Headers} headers @param {import("./attempts.js").Attempt} attempt
+   * @param {Endpoint} endpoint @param {import("./slots.js").Slots | undefined} slots @param {Tries} tries
+   * @param {Findings} found
    */
-  #prepare({ pathTarget, staleIfErrorMs }, at, slots, found, began, overdueAt) {
-    const { usesPathsUntil, lacksStaleUntil } = this.#endpoints[at];
-    const byPath = Boolean(pathTarget && (found.lackKeyRoute?.has(at) || began < usesPathsUntil));
-    const withStale = staleIfErrorMs !== undefined && began >= lacksStaleUntil;
-    return { at, began, overdueAt, slots, byPath, withStale, wasLazy: this.isLazy };
+  #start(request, headers, attempt, endpoint, slots, tries, found) {
+    const [{ at, began }, { router }] = [attempt, this.#routing];
+    const lacksKeyRoute = found.lackKeyRoute?.has(endpoint) || began < endpoint.usesPathsUntil;
+    const byPath = Boolean(request.pathTarget && lacksKeyRoute);
+    const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
+    const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
+    // An endpoint that does not know the id may have become another cluster's since its last probe.
+    const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
+    tries.start(one, this.#adapted(request, one), headers, needsCheck);
+  }
+
+  /**
+   * Tells the attempts and the router how the try has ended. Returns the reply if it has succeeded.
+   * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Tries} tries @param {Findings} found
+   */
+  #conclude(request, headers, ended, tries, found) {
+    const reply = this.#assess(request, headers, ended, found);
+    const isReply = typeof reply === "object";
+    tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
+    if (!isReply) return undefined;
+    const [{ at, began }, { router }] = [ended.attempt, this.#routing];
+    if (request.writes) {
+      router.wroteAt = performance.now();
+    } else if ("tidemark-stale" in reply.headers) {
+      this.#routing.change((now) => router.foundStale(at, now));
+    } else if (began >= router.sampleAt && headers["Tidemark-Session"] && isQuickRead(request)) {
+      this.#routing.sample(at, began, reply.headers);
+    }
+    return reply;
   }
 
   /** Returns the request as this try sends it. @param {Request} request @param {import("./tries.js").Try} one */
@@ -446,38 +397,27 @@ class Caller {
 
   /**
    * Returns the reply of a try that has succeeded. Otherwise it adds to the findings.
-   * @param {Request} request @param {Headers} headers
-   * @param {import("./tries.js").Try & {result: import("./tries.js").Result}} ended @param {Findings} found
-   * @returns {Reply | Next}
+   * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
+   * @returns {Reply | Outcome}
    */
-  #assess(request, headers, { at, result, byPath, withStale, wasLazy }, found) {
-    const [endpoint, writes] = [this.#endpoints[at], Boolean(request.writes)];
+  #assess(request, headers, { attempt, endpoint, result, byPath, withStale, wasLazy }, found) {
     found.problem = undefined;
-    if ("error" in result) {
-      found.isOpen ||= writes && result.sent;
-      const { message, code, rawPacket } = /** @type {any} */ (result.error);
-      found.why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
-      if (code === "ECONNREFUSED" && this.#endpoints.length === 1 && endpoint.name === LOCAL_ENDPOINT) {
-        found.why += "; to start a node there, run `tidemark-node serve --dev`";
-      }
-      if (result.untrusted) (found.untrusted ??= new Set()).add(at);
-      if (!result.wasKept) return "elsewhere";
-      endpoint.close();
-      return "again";
-    }
-    const { reply, problem } = understand(result, writes);
+    if ("error" in result) return this.#assessBroken(endpoint, result, found);
+    const { reply, problem } = understand(result, Boolean(request.writes));
+    found.mayHaveEffect = problem?.effect !== "none";
     if (reply) {
       if ("tidemark-lazy" in result.headers) {
         this.isLazy = true;
-        this.#routing.router.foundLazy(at);
+        this.#routing.router.foundLazy(attempt.at);
       }
       if (request.hasSoftBound && this.isLazy && !wasLazy) return "again";
       // Only now: a proxy that says 404 to everything for a moment must not turn keys into paths for a minute.
-      if (found.lackKeyRoute?.has(at)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
+      if (found.lackKeyRoute?.has(endpoint)) endpoint.usesPathsUntil = performance.now() + OLDER_NODE_MS;
       return reply;
     }
     if (result.status === 404 && request.pathTarget && !byPath) {
-      (found.lackKeyRoute ??= new Set()).add(at);
+      (found.lackKeyRoute ??= new Set()).add(endpoint);
+      found.mayHaveEffect = problem?.effect === "unknown"; // a request without a route has reached no node
       return "again";
     }
     if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
@@ -485,30 +425,55 @@ class Caller {
       return "again";
     }
     if (!problem) {
-      found.isOpen ||= writes;
       const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
       found.why = `${endpoint.name}: ${what}`;
-      if (result.status >= 500 || [408, 429].includes(result.status)) return "elsewhere";
-      return found.refuse(new NoEffect(found.why, { status: result.status }));
+      if (result.status >= 500 || [408, 429].includes(result.status)) return "busy";
+      return found.refuse(new NoEffect(found.why, { status: result.status }), isDenial(request, result.status));
     }
     [found.why, found.problem] = [`${endpoint.name}: ${problem.detail}`, problem];
-    if (writes && UNUSABLE_ID.includes(problem.reason)) return found.refuse(new UnusableId(found.why, problem));
-    found.isOpen ||= writes && problem.effect !== "none";
+    return this.#assessProblem(request, headers, result.status, problem, found);
+  }
+
+  /**
+   * @param {Endpoint} endpoint @param {import("./connection.js").Broken} result @param {Findings} found
+   * @returns {Outcome}
+   */
+  #assessBroken(endpoint, { error, sent, wasKept, untrusted }, found) {
+    const { message, code, rawPacket } = /** @type {any} */ (error);
+    found.mayHaveEffect = sent;
+    found.why = `${endpoint.name}: ${wrongPortIn(rawPacket) ?? (message || code)}`;
+    if (code === "ECONNREFUSED" && this.#routing.endpoints.size === 1 && endpoint.name === LOCAL_ENDPOINT) {
+      found.why += "; to start a node there, run `tidemark-node serve --dev`";
+    }
+    if (!wasKept) return untrusted ? "untrusted" : "broken";
+    endpoint.close();
+    return "again";
+  }
+
+  /**
+   * @param {Request} request @param {Headers} headers @param {number} status @param {Record<string, any>} problem
+   * @param {Findings} found @returns {Outcome}
+   */
+  #assessProblem(request, headers, status, problem, found) {
+    if (request.writes && UNUSABLE_ID.includes(problem.reason)) {
+      found.mayHaveEffect = false; // its doubt is about earlier tries
+      return found.refuse(new UnusableId(found.why, problem));
+    }
     if (problem.reason === "access_denied" && this.#access.renew(headers)) {
       Object.assign(headers, this.#access.header);
+      this.#routing.router.forgetAccess();
       return "again";
     }
     if (problem.reason === "compacted") {
-      const _isPartial = (found.lackChanges ??= new Set()).add(at).size < this.#endpoints.length;
-      found.compacted = Object.assign(refusal(problem), { _isPartial });
-      return "not here";
+      found.compacted = refusal(problem);
+      return "lacks";
     }
     // Neither is a reason for other requests to leave this endpoint.
     const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
-    if (!needsFallback && (BUSY.includes(problem.code) || result.status === 408)) return "elsewhere";
-    if (!OUTCOMES.includes(problem.code)) return found.refuse(refusal(problem));
+    if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
+    if (!OUTCOMES.includes(problem.code)) return found.refuse(refusal(problem), isDenial(request, status));
     found.outcome = refusal(problem);
-    return "not here";
+    return "served";
   }
 }
 

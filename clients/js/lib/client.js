@@ -81,13 +81,14 @@ class Client {
   /** @param {string | readonly string[]} [endpoints] @param {import("../index.js").ClientOptions} [options] */
   constructor(endpoints, options = {}) {
     const {
-      accessToken, tokenFile, ca, tls, timeoutMs, maxConnections, route, onRoute, maxStalenessMs, batchReads = true,
-      ...rest
+      accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute, maxStalenessMs,
+      batchReads = true, ...rest
     } = options;
     noOthers(rest);
     if (accessToken && tokenFile) throw new TypeError("give accessToken or tokenFile, not both");
+    if (ca !== undefined && caFile !== undefined) throw new TypeError("give ca or caFile, not both");
     if (typeof batchReads !== "boolean") throw new TypeError("batchReads must be true or false");
-    const connection = { accessToken, tokenFile, ca, tls, timeoutMs, maxConnections, route, onRoute };
+    const connection = { accessToken, tokenFile, ca, caFile, tls, timeoutMs, maxConnections, route, onRoute };
     this.#caller = endpoints === undefined ? callerFromEnvironment(connection) : new Caller(endpoints, connection);
     this.#reads = new Reads(this.#caller, { maxStalenessMs, batchReads });
     this.#locks = new Locks(this.#caller, this.#reads);

@@ -1,33 +1,37 @@
 "use strict";
-// A node or a load balancer, with the connections that are kept to it.
+// One address of a node or a load balancer, with the connections that are kept to it.
 
-const dns = require("node:dns");
 const net = require("node:net");
 const { connect: connectTls } = require("node:tls");
 const { Connection } = require("./connection.js");
+const { Resolver } = require("./resolver.js");
 const { Slots } = require("./slots.js");
 
 const IDLE_MS = 60_000; // a node waits for 120 s
 
 class Endpoint {
   #url;
+  #host;
   #port;
-  #tls;
+  #trust;
   #path;
   #authority;
-  #maxIdle;
-  #turn = 0; // among the addresses of the name
-  /** The lookup that is under way. @type {Promise<dns.LookupAddress[]> | undefined} */
-  #addresses;
+  #maxConnections;
+  #isRetired = false;
   /** @type {Connection[]} */
   #idle = [];
+  /** Without one, it is the name's first. @type {import("./resolver.js").Address | undefined} */
+  address;
+  /** Of reads, and of writes. */
+  failures = [0, 0];
   /** Until this time, it is taken to lack the route /v1/key. */
   usesPathsUntil = 0;
   /** Until this time, it is taken to lack the parameter stale_if_error_ms. */
   lacksStaleUntil = 0;
 
-  /** @param {string} text @param {number} maxConnections @param {object} [tls] */
-  constructor(text, maxConnections, tls) {
+  /** @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust] */
+  constructor(text, maxConnections, trust) {
+    const tls = trust?.options;
     const isUrl = text.includes("://");
     const wrong = new TypeError("an endpoint is HOST[:PORT], http://HOST[:PORT] or https://HOST[:PORT]");
     try {
@@ -41,36 +45,41 @@ class Endpoint {
     this.name = text;
     this.#port = Number(this.#url.port) || (!isUrl && !/:\d+(\/|$)/.test(text) ? 7410 : isSecure ? 443 : 80);
     this.slots = new Slots(maxConnections);
-    this.#maxIdle = maxConnections;
-    this.#tls = isSecure ? { ...tls } : undefined;
+    this.#maxConnections = maxConnections;
+    this.#trust = trust;
+    this.#host = this.#url.hostname.replace(/^\[|\]$/g, "");
+    this.resolver = new Resolver(this.#host, tls?.family);
     this.#path = this.#url.pathname.replace(/\/$/, "");
     this.#authority = this.#url.hostname + (this.#port === (isSecure ? 443 : 80) ? "" : `:${this.#port}`);
+  }
+
+  get description() {
+    return this.address && !this.resolver.isLiteral ? `${this.name} at ${this.address.address}` : this.name;
+  }
+
+  get hasConnection() {
+    return this.#idle.length > 0;
+  }
+
+  /** Returns an endpoint of the same name, with connections of its own. @param {Endpoint["address"]} address */
+  twin(address) {
+    const { resolver } = this;
+    return Object.assign(new Endpoint(this.name, this.#maxConnections, this.#trust), { resolver, address });
   }
 
   close() {
     for (const connection of this.#idle.splice(0)) connection.close();
   }
 
-  /** The next request gets a new connection, to the next address of the name. */
-  leave() {
-    ++this.#turn;
+  /** The name no longer has the address. Exchanges that are under way go on. */
+  retire() {
+    this.#isRetired = true;
     this.close();
   }
 
-  /** @type {import("node:net").LookupFunction} */
-  #lookup = (host, options, done) => {
-    // Otherwise probes would fill the thread pool while a name server hangs.
-    this.#addresses ??= new Promise((resolve, reject) => {
-      dns.lookup(host, { ...options, all: true }, (error, found) => (error ? reject(error) : resolve(found)));
-    }).finally(() => (this.#addresses = undefined));
-    this.#addresses.then((found) => {
-      const addresses = found.map((_, i) => found[(i + this.#turn) % found.length]);
-      return options.all ? done(null, addresses) : done(null, addresses[0].address, addresses[0].family);
-    }, (error) => done(error, ""));
-  };
-
   /**
-   * @param {{method: string, target: string, body?: string, signal?: AbortSignal, inBackground?: boolean}} request
+   * @param {{method: string, target: string, body?: string, signal?: AbortSignal, inBackground?: boolean,
+   *   isProbe?: boolean}} request
    * @param {Record<string, string>} headers @param {number} timeoutMs
    * @param {import("./connection.js").Handle} [handle]
    */
@@ -82,7 +91,12 @@ class Endpoint {
       text += `${name}: ${headers[name]}\r\n`;
     }
     if (body !== undefined) text += `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`;
-    return (this.#takeIdle() ?? this.#connect()).exchange(`${text}\r\n${body ?? ""}`, request, timeoutMs, handle);
+    text += `\r\n${body ?? ""}`;
+    const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
+    if (kept) return kept.exchange(text, request, timeoutMs, handle);
+    // With new certificates, a refusal is like a kept connection that has broken: a new one may work.
+    return this.#connect(!request.isProbe, tls).exchange(text, request, timeoutMs, handle).then((result) =>
+      ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }
 
   #takeIdle() {
@@ -94,15 +108,18 @@ class Endpoint {
 
   /** @param {Connection} connection */
   #keep = (connection) => {
-    if (this.#idle.push(connection) > this.#maxIdle) this.#idle.shift()?.close();
+    if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
   };
 
-  #connect() {
-    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
-    const options = { host, port: this.#port, lookup: this.#lookup, autoSelectFamily: true };
-    if (!this.#tls) return new Connection(net.connect(options), "connect", this.#keep);
-    const servername = net.isIP(host) ? undefined : host;
-    return new Connection(connectTls({ ...options, servername, ...this.#tls }), "secureConnect", this.#keep);
+  /** @param {boolean} isUrgent @param {object} [tls] */
+  #connect(isUrgent, tls) {
+    /** @type {import("node:net").LookupFunction} */
+    const lookup = (_, { all }, done) => void this.resolver.candidates(this.address, isUrgent).then(
+      (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
+    const options = { host: this.#host, port: this.#port, lookup, autoSelectFamily: true };
+    if (this.#url.protocol !== "https:") return new Connection(net.connect(options), "connect", this.#keep);
+    const servername = net.isIP(this.#host) ? undefined : this.#host;
+    return new Connection(connectTls({ ...options, servername, ...tls }), "secureConnect", this.#keep);
   }
 }
 

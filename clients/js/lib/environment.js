@@ -34,10 +34,11 @@ function callerFromEnvironment(options) {
   }
   const text = (options.accessToken ?? options.tokenFile) === undefined && fileOf("TIDEMARK_TOKEN_FILE");
   const access = text ? { accessToken: tokenIn(text), tokenFile: process.env.TIDEMARK_TOKEN_FILE } : {};
-  const ca = options.ca ?? /** @type {any} */ (options.tls)?.ca ?? fileOf("TIDEMARK_CA");
+  const ca = (options.ca ?? options.caFile ?? /** @type {any} */ (options.tls)?.ca) ? undefined : fileOf("TIDEMARK_CA");
+  const trust = ca ? { ca, caFile: process.env.TIDEMARK_CA } : {};
   const route = options.route ?? /** @type {any} */ (process.env.TIDEMARK_ROUTE || undefined);
   try {
-    return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...access, ca, route });
+    return new Caller(urls || LOCAL_ENDPOINT, { ...options, ...access, ...trust, route });
   } catch (error) {
     const used = ["TIDEMARK_URL", "TIDEMARK_ROUTE", "TIDEMARK_CA", "TIDEMARK_TOKEN_FILE"]
       .filter((variable) => process.env[variable]);

@@ -1,62 +1,27 @@
 "use strict";
 // Which endpoint a client uses. Time and randomness are inputs. docs/internals/clients.md gives the reasons.
 
-/** @typedef {import("../index.js").Route["reason"]} Reason */
+const { ClusterChoice } = require("./cluster_choice.js");
+const { Backoff, Evidence, MARGIN_MS, STALE_HANDICAP_MS, sortedBy } = require("./evidence.js");
+const { ProbePlan } = require("./probe_plan.js");
 
-const MARGIN_MS = 15; // endpoints whose round trips differ by no more are equally near
+/**
+ * @typedef {import("../index.js").Route["reason"]} Reason
+ * @typedef {import("./evidence.js").Answer} Answer
+ */
+
 const PROBE_EVERY_MS = 2000;
 const DRAW_EVERY_MS = 60_000;
 const QUIET_AFTER_WRITE_MS = 1000;
 const [SAMPLE_EVERY_MS, SAMPLES, MOST] = [100, 20, 12];
+const [LONG_WAIT_MS, WAITS] = [100, 5];
 const AVOID_FORWARDER_MS = 10_000;
-const [MIN_BACKOFF_MS, MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [2000, 32_000, 60_000];
-
-class Backoff {
-  until = -Infinity;
-  #ms = 0;
-
-  /** @param {number} now */
-  begin(now) {
-    this.#ms = now < this.until + FORGIVE_AFTER_MS ? Math.min(2 * this.#ms, MAX_BACKOFF_MS) : MIN_BACKOFF_MS;
-    this.until = now + this.#ms;
-  }
-}
-
-class State {
-  isProbed = false;
-  /** The shortest time of any answer to a probe. */
-  unloaded = Infinity;
-  /** The last probe was answered, but not with "ready". */
-  lags = false;
-  forwardsUntil = -Infinity;
-  failing = new Backoff();
-
-  /** @param {number} at @param {number} time */
-  constructor(at, time) {
-    this.at = at;
-    /** Of the last two probes, the newer one last; infinite unless it was ready. */
-    this.times = [time, time];
-  }
-
-  get isReady() {
-    return this.times[1] < Infinity;
-  }
-
-  get time() {
-    return Math.min(...this.times);
-  }
-
-  /** @param {number} now */
-  isUsable(now) {
-    return this.isReady && now >= Math.max(this.forwardsUntil, this.failing.until);
-  }
-}
-
-/** Unlike a subtraction, it takes two infinite values. @param {number} one @param {number} other */
-const compare = (one, other) => Number(one > other) - Number(one < other);
-
-/** @param {State[]} states */
-const nearestUnloaded = (states) => states.reduce((best, one) => (one.unloaded < best.unloaded ? one : best)).at;
+const [FIRST_CHANCE, CHANCE_GROWTH] = [0.04, 1.5];
+const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
+const HEDGE_EVERY_MS = 5000;
+const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
+const TRUST_ANSWER_MS = 10_000;
+const [REMEMBER_DENIAL_MS, SKIP_SILENT_MS] = [30_000, 5000];
 
 class Router {
   home = 0;
@@ -65,70 +30,177 @@ class Router {
   /** From then on, `sampled` wants the next token read. */
   sampleAt = Infinity;
   wroteAt = -Infinity;
+  probesAt = Infinity;
   #isNearest;
   #random;
-  #states;
+  /** @type {Map<number, Evidence>} */
+  #all = new Map();
+  #nextId = 0;
+  #plan;
+  #clusters = new ClusterChoice();
+  #movedAt = -Infinity;
   #drawAt = Infinity;
   #isLazy = false;
+  #hedgeAt = -Infinity;
+  #leftSilenceAt = -Infinity;
+  #overloadedUntil = -Infinity;
+  /** Of leaving a slow home at its next probe. */
+  #chance = FIRST_CHANCE;
+  /** The client has left its last home because that was slow. */
+  #hasFled = false;
   /** At a near endpoint, because the way to the others is congested. */
-  #staying = new Backoff();
+  #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
+  /** Of the last sampled reads, if all were long. @type {number[]} */
+  #waits = [];
+  /** When two endpoints last refused the access token, by the kind of call. @type {Map<string, number>} */
+  #deniedTwiceAt = new Map();
 
-  /** @param {number} count @param {boolean} isNearest @param {() => number} random */
+  /**
+   * Each entry of the list begins as one endpoint.
+   * @param {number} count @param {boolean} isNearest @param {() => number} random
+   */
   constructor(count, isNearest, random) {
-    this.#isNearest = isNearest && count > 1;
+    this.#isNearest = isNearest;
     this.#random = random;
-    this.#states = Array.from({ length: count }, (_, at) => new State(at, this.#isNearest ? Infinity : 0));
-    this.isSettled = !this.#isNearest;
-    this.probesAt = this.#isNearest ? -Infinity : Infinity;
+    this.#plan = new ProbePlan(isNearest);
+    /** Until then, calls wait for probes. */
+    this.isSettled = !isNearest;
+    for (let rank = 0; rank < count; ++rank) this.add(rank);
   }
 
-  /** Returns all endpoints, in the order in which a call tries them. @param {number} now */
+  /** Until then, writes wait for probes. */
+  get isAgreed() {
+    return !this.#probesAll || this.#clusters.isAgreed;
+  }
+
+  /** Whether the client keeps to one cluster. */
+  get hasCluster() {
+    return this.#probesAll && this.#clusters.cluster !== undefined;
+  }
+
+  get #probesAll() {
+    return this.#isNearest && this.#all.size > 1;
+  }
+
+  get #home() {
+    return /** @type {Evidence} */ (this.#all.get(this.home));
+  }
+
+  /**
+   * The entry at this place in the list has one more address. Returns its id, which is never used again.
+   * @param {number} rank
+   */
+  add(rank) {
+    if (this.#isNearest && this.isSettled && this.#all.size === 1) this.#clusters.found(this.home);
+    const at = this.#nextId++;
+    this.#all.set(at, new Evidence(at, rank, this.#random(), this.#isNearest ? Infinity : 0));
+    this.#clusters.add(at, rank);
+    if (this.#probesAll) this.probesAt = -Infinity;
+    return at;
+  }
+
+  /** Another endpoint must remain. @param {number} at @param {number} now */
+  remove(at, now) {
+    this.#plan.remove(/** @type {Evidence} */ (this.#all.get(at)));
+    this.#all.delete(at);
+    this.#clusters.remove(at);
+    if (at === this.home || this.foreign(this.home)) this.#leave(now);
+  }
+
+  /** Returns the endpoint's cluster if that is not the client's. @param {number} at */
+  foreign(at) {
+    return this.#clusters.foreign(at);
+  }
+
+  /** Whether silence may be a long queue, to which further tries would add. @param {number} now */
+  isOverloaded(now) {
+    return this.#probesAll && now < this.#overloadedUntil;
+  }
+
+  /** An answer has come, but very late. @param {number} now */
+  foundQueue(now) {
+    this.#overloadedUntil = now + OVERLOAD_MS;
+  }
+
+  /** How long to wait for a probe that is sent now. @param {number} now */
+  silentAfterMs(now) {
+    return this.isOverloaded(now) ? SILENT_IN_OVERLOAD_MS : SILENT_AFTER_MS;
+  }
+
+  /** Whether a call may add a try to its slow one at this endpoint. @param {number} at @param {number} now */
+  allowHedge(at, now) {
+    if (!this.isOverloaded(now) || this.#all.get(at)?.silentAt !== -Infinity) return true;
+    if (now < this.#hedgeAt) return false;
+    this.#hedgeAt = now + HEDGE_EVERY_MS;
+    return true;
+  }
+
+  /** Returns the endpoints that a call may try, in that order. @param {number} now */
   order(now) {
-    /** @param {State} state */
-    const group = (state) => (state.at === this.home ? 0 : state.isUsable(now) ? 1 : 2);
-    /** @param {State} state */
-    const distance = (state) => (!this.#isNearest ? 0 : state.isUsable(now) ? state.time : state.unloaded);
-    return [...this.#states].sort((a, b) => group(a) - group(b) || compare(distance(a), distance(b))).map((s) => s.at);
+    return sortedBy(this.#own(), (one) => {
+      const isUsable = one.isUsable(now);
+      const distance = !this.#isNearest ? one.rank : isUsable ? one.best : one.unloaded;
+      return [one.at !== this.home, !isUsable, distance];
+    }).map(({ at }) => at);
+  }
+
+  /**
+   * Whether a try must first ask for the endpoint's cluster, and tell `checked`.
+   * @param {number} at @param {number} now
+   */
+  needsCheck(at, now) {
+    if (!this.hasCluster) return false;
+    const answeredAt = this.#all.get(at)?.answeredAt ?? -Infinity;
+    return answeredAt + TRUST_ANSWER_MS <= (at === this.home ? this.#movedAt : now);
+  }
+
+  /** @param {number} at @param {Answer} answer @param {number} now */
+  checked(at, answer, now) {
+    const one = this.#all.get(at);
+    if (!one) return;
+    one.answeredAt = now;
+    this.#hear(at, answer, now);
   }
 
   /** Returns the endpoints to probe now. A call asks before it takes `home`. @param {number} now */
   due(now) {
     if (now < this.probesAt) return [];
-    this.probesAt = now + PROBE_EVERY_MS;
-    const all = this.#states.map(({ at }) => at);
-    if (!this.#isNearest) return all.slice(0, this.home);
-    // The next read may need that write, which the present home has first.
-    const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
-    if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#states[this.home].isReady) {
-      this.#planDraw(now);
-      this.#choose("spread", now);
+    const candidates = [...this.#all.values()].filter((one) => this.#probesAll || one.rank < this.#home.rank);
+    this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
+    if (this.#probesAll) {
+      this.#clusters.round();
+      // The next read may need that write, which the present home has first.
+      const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
+      if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#home.isReady) {
+        this.#planDraw(now);
+        this.#choose("spread", this.#watched(now), now);
+      }
     }
-    return all;
+    return this.#plan.round(candidates, this.#home, now).map(({ at }) => at);
   }
 
   /**
-   * @param {number} at @param {boolean} isReady @param {number} ms is infinite if there was no answer
-   * @param {number} now
+   * Returns the endpoints whose connections for probes are to be closed.
+   * @param {number} at @param {Answer} answer @param {number} now
    */
-  probed(at, isReady, ms, now) {
-    if (!this.#isNearest && at >= this.home) return; // it was sent before the client returned
-    const [state, time] = [this.#states[at], isReady ? ms : Infinity];
-    state.times = [state.isProbed ? state.times[1] : time, time];
-    state.isProbed = true;
-    state.unloaded = Math.min(state.unloaded, ms);
-    state.lags = !isReady && ms < Infinity;
-    if (!this.#isNearest) {
-      if (!state.isUsable(now)) return;
-      this.#move(at, "returned", now);
-      for (const later of this.#states.slice(at + 1)) later.times = [0, 0]; // no probe would correct an old failure
-    } else if (this.isSettled && this.#isFree(now)) {
-      const home = this.#states[this.home].time;
-      if (this.#states.some((other) => other.isUsable(now) && Math.max(...other.times) + MARGIN_MS < home)) {
-        this.#choose(home < Infinity ? "faster" : "unready", now);
-      }
+  probed(at, answer, now) {
+    const one = this.#all.get(at);
+    // The probe may have been sent before the client returned.
+    if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
+    one.probed(answer, now);
+    if (this.#isNearest) {
+      if (at === this.home && one.isReady && answer.ms > one.unloaded + LONG_QUEUE_MS) this.foundQueue(now);
+      this.#hear(at, answer, now);
+      if (this.isSettled && this.#isFree(now)) this.#compare(one, now);
+      if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
+    } else if (one.isUsable(now)) {
+      this.#move(one, "returned", now);
+      // No probe would correct an old failure.
+      for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
     }
+    return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
   }
 
   /** The first call has waited long enough for probes. @param {number} now */
@@ -137,24 +209,73 @@ class Router {
     this.isSettled = true;
     this.sampleAt = now;
     this.#planDraw(now);
-    if (!this.#choose("nearest", now)) this.home = nearestUnloaded(this.#states);
+    if (!this.#probesAll) return;
+    this.#leave(now);
     this.reason = "nearest";
   }
 
+  /** The first write has waited long enough for probes. */
+  agree() {
+    this.#clusters.isAgreed = true;
+  }
+
   /**
-   * A try has failed, or was still without an answer when a later try or the timeout ended its call.
-   * @param {number} at @param {number} now
+   * A try has got no answer, or an error that another endpoint did not have.
+   * @param {number} at @param {number} began @param {"broken" | "slow" | "error"} how @param {number} now
    */
-  failed(at, now) {
-    const state = this.#states[at];
-    if (at === this.home && state.isReady && now >= state.failing.until) state.failing.begin(now);
-    Object.assign(state, { times: [Infinity, Infinity], isProbed: true, lags: false });
-    if (at === this.home) this.#choose("failed", now);
+  failed(at, began, how, now) {
+    const one = this.#all.get(at);
+    if (!one || (at === this.home && began < this.#movedAt)) return;
+    if (at === this.home && one.isReady && now >= one.failing.until) one.failing.begin(now);
+    Object.assign(one, { older: Infinity, newer: Infinity, isProbed: true, lags: false });
+    if (how !== "error") [one.silentAt, one.answeredAt] = [now, -Infinity];
+    if (at !== this.home) return;
+    this.#choose("failed", this.#usable(now), now);
+    if (how === "slow" && at !== this.home) this.#leftSilence(now);
   }
 
   /** This endpoint has served a call that another one had failed. @param {number} at @param {number} now */
   rescued(at, now) {
-    if (!this.#states[this.home].isReady) this.#move(at, "failed", now);
+    const one = this.#all.get(at);
+    if (one && !this.#home.isReady && !this.foreign(at)) this.#move(one, "failed", now);
+  }
+
+  /** The endpoint has accepted the access token for this kind of call. @param {number} at @param {string} kind */
+  accepted(at, kind) {
+    const kinds = this.#all.get(at)?.accepted;
+    if (!kinds || kinds.has(kind)) return;
+    kinds.add(kind);
+    this.#deniedTwiceAt.delete(kind);
+  }
+
+  /** @param {number} at @param {string} kind */
+  hasAccepted(at, kind) {
+    return Boolean(this.#all.get(at)?.accepted.has(kind));
+  }
+
+  /**
+   * The endpoint has refused access. Returns whether that is final.
+   * @param {number} at @param {string} kind @param {boolean} isSecond in its call @param {number} now
+   */
+  denied(at, kind, isSecond, now) {
+    const one = this.#all.get(at);
+    if (one) one.deniedAt = now;
+    if (isSecond) this.#deniedTwiceAt.set(kind, now);
+    const isRevoked = this.hasAccepted(at, kind);
+    return isRevoked || now < (this.#deniedTwiceAt.get(kind) ?? -Infinity) + REMEMBER_DENIAL_MS;
+  }
+
+  /** Returns the endpoints to ask after a refusal of access, best first. @param {string} kind @param {number} now */
+  witnesses(kind, now) {
+    const alive = this.#own().filter((one) => one.accepted.has(kind) || now >= one.silentAt + SKIP_SILENT_MS);
+    return sortedBy(alive, (one) => [!one.accepted.has(kind), one.deniedAt, one.isReplica, !one.isReady, one.rank])
+      .map(({ at }) => at);
+  }
+
+  /** The client has another access token. */
+  forgetAccess() {
+    this.#deniedTwiceAt.clear();
+    for (const one of this.#all.values()) one.accepted.clear();
   }
 
   /** A lazy replica is there to lag, so only a failure makes the client leave it. @param {number} at */
@@ -162,32 +283,114 @@ class Router {
     this.#isLazy ||= at === this.home;
   }
 
+  /** A reply was marked as stale. @param {number} at @param {number} now */
+  foundStale(at, now) {
+    if (at === this.home && this.#probesAll && this.#isFree(now)) this.#handicap(STALE_HANDICAP_MS, now);
+  }
+
   /**
-   * A token read has taken so long, of which the node has waited `waitedMs` for the token.
+   * A token read has got a fresh answer in so long, of which the node has waited `waitedMs`.
    * @param {number} at @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
    */
   sampled(at, ms, waitedMs, isForwarded, now) {
     if (at !== this.home || now < this.sampleAt) return;
     this.sampleAt = now + SAMPLE_EVERY_MS;
-    if (!this.#isFree(now)) return;
-    const home = this.#states[at];
+    if (!this.#probesAll || !this.#isFree(now)) return;
+    const home = this.#home;
     const isSlow = !isForwarded && ms - waitedMs > 2 * home.unloaded + MARGIN_MS;
-    if (this.#samples.push({ ms, isForwarded, isSlow }) < SAMPLES) return;
-    const samples = this.#samples.splice(0);
+    if (this.#samples.push({ ms, isForwarded, isSlow }) === SAMPLES) this.#judgeSamples(now);
+    if (at !== this.home) return;
+    if (waitedMs < LONG_WAIT_MS) [this.#waits, home.handicapMs] = [[], 0];
+    else if (this.#waits.push(waitedMs) === WAITS) this.#handicap(Math.min(...this.#waits.splice(0)), now);
+  }
+
+  /** @param {number} now */
+  #judgeSamples(now) {
+    const [home, samples] = [this.#home, this.#samples.splice(0)];
     const forwarded = samples.filter((one) => one.isForwarded).map((one) => one.ms);
     if (forwarded.length >= MOST) {
-      const others = this.#states.filter((other) => other !== home && other.isUsable(now));
-      if (!others.some((other) => other.time <= Math.min(...forwarded) + MARGIN_MS)) return;
+      const others = this.#usable(now).filter((other) => other !== home);
+      if (!others.some((other) => other.best <= Math.min(...forwarded) + MARGIN_MS)) return;
       home.forwardsUntil = now + AVOID_FORWARDER_MS;
-      this.#choose("forwards", now);
+      this.#choose("forwards", others, now);
     } else if (samples.filter((one) => one.isSlow).length >= MOST) {
-      const lagging = this.#states.filter((other) => other.unloaded + MARGIN_MS < home.unloaded &&
+      const lagging = this.#own().filter((other) => other.unloaded + MARGIN_MS < home.unloaded &&
         now >= other.failing.until && (other.lags || (other.isReady && now < other.forwardsUntil)));
       if (!lagging.length) return;
-      this.#move(nearestUnloaded(lagging), "congested", now);
-      this.#states[this.home].forwardsUntil = -Infinity;
+      this.#move(sortedBy(lagging, (other) => [other.unloaded])[0], "congested", now);
+      this.#home.forwardsUntil = -Infinity;
       this.#staying.begin(now);
     }
+  }
+
+  /** @param {number} ms @param {number} now */
+  #handicap(ms, now) {
+    const home = this.#home;
+    home.handicapMs = ms;
+    if (now >= home.handicapped.until) home.handicapped.begin(now);
+    if (this.#hasBetter(now)) this.#choose("unready", this.#watched(now), now);
+  }
+
+  /** Decides whether to leave the home, after a probe of `one`. @param {Evidence} one @param {number} now */
+  #compare(one, now) {
+    const home = this.#home;
+    if (home.best === Infinity || home.handicap) {
+      const usable = this.#watched(now, one);
+      if (!usable.some((other) => other.worst + MARGIN_MS < home.best)) return;
+      this.#choose("unready", usable, now);
+      if (!home.lags && !home.isReady) this.#leftSilence(now);
+    } else if (one !== home) {
+      const isNearer = one.unloaded + MARGIN_MS < home.unloaded && one.worst + MARGIN_MS < home.best;
+      if (isNearer && !this.#hasFled && this.#isUsable(one, now)) this.#choose("faster", this.#watched(now, one), now);
+    } else if (!this.#hasBetter(now) || home.newer + MARGIN_MS < home.older) {
+      this.#chance = FIRST_CHANCE; // a queue that shrinks needs nobody else to leave
+    } else {
+      // All clients see the same queue. Its growth shows which share of them is too much for the node.
+      const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
+      const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
+      this.#chance *= CHANCE_GROWTH;
+      if (this.#random() >= chance) return;
+      this.#choose("faster", this.#watched(now), now);
+      this.#hasFled = true;
+    }
+  }
+
+  /** Two homes in a row rarely hang. More likely, a crowd runs from queue to queue. @param {number} now */
+  #leftSilence(now) {
+    if (now < this.#leftSilenceAt + OVERLOAD_MS) this.#overloadedUntil = now + OVERLOAD_MS;
+    this.#leftSilenceAt = now;
+  }
+
+  /** @param {number} at @param {Answer} answer @param {number} now */
+  #hear(at, answer, now) {
+    this.#clusters.heard(at, answer);
+    if (this.foreign(this.home)) this.#leave(now);
+  }
+
+  /** @param {number} now */
+  #hasBetter(now) {
+    const limit = this.#home.best - MARGIN_MS;
+    for (const one of this.#plan.watched) if (one.worst < limit && this.#isUsable(one, now)) return true;
+    return false;
+  }
+
+  #own() {
+    return [...this.#all.values()].filter((one) => !this.foreign(one.at));
+  }
+
+  /** @param {Evidence} one @param {number} now */
+  #isUsable(one, now) {
+    return one.isUsable(now) && !this.foreign(one.at);
+  }
+
+  /** @param {number} now */
+  #usable(now) {
+    return [...this.#all.values()].filter((one) => this.#isUsable(one, now));
+  }
+
+  /** Returns the usable endpoints whose times are recent. @param {number} now @param {Evidence} [probed] */
+  #watched(now, probed) {
+    return this.#usable(now).filter((one) => one === probed || one.at === this.home || this.#plan.watched.has(one));
   }
 
   /** @param {number} now */
@@ -200,26 +403,36 @@ class Router {
     this.#drawAt = now + DRAW_EVERY_MS * (0.75 + this.#random() / 2);
   }
 
-  /** Returns false, and stays, if no endpoint is usable. @param {Reason} reason @param {number} now */
-  #choose(reason, now) {
-    const usable = this.#states.filter((state) => state.isUsable(now));
-    if (!usable.length) return false;
-    const fastest = Math.min(...usable.map(({ time }) => time));
-    const near = usable.filter(({ time }) => time <= fastest + MARGIN_MS);
-    this.#move((this.#isNearest ? near[Math.floor(this.#random() * near.length)] : usable[0]).at, reason, now);
-    return true;
+  /** Takes a new home even if no endpoint is usable. @param {number} now */
+  #leave(now) {
+    const usable = this.#usable(now);
+    if (usable.length) this.#choose("unready", usable, now);
+    else this.#move(sortedBy(this.#own(), (one) => [this.#isNearest ? one.unloaded : one.rank])[0], "unready", now);
   }
 
-  /** @param {number} at @param {Reason} reason @param {number} now */
-  #move(at, reason, now) {
-    if (at === this.home) return;
-    this.home = at;
-    this.reason = reason;
-    this.#isLazy = false;
-    this.#samples = [];
+  /**
+   * Draws among the best of these endpoints. Stays if there is none.
+   * @param {Reason} reason @param {Evidence[]} among @param {number} now
+   */
+  #choose(reason, among, now) {
+    if (!among.length) return;
+    const distanceOf = (/** @type {Evidence} */ one) => (this.#isNearest ? one.best : one.rank);
+    const limit = Math.min(...among.map(distanceOf)) + (this.#isNearest ? MARGIN_MS : 0);
+    const near = among.filter((one) => distanceOf(one) <= limit);
+    const watched = near.filter((one) => this.#plan.watched.has(one));
+    const best = watched.length ? watched : near;
+    this.#move(best[Math.floor(this.#random() * best.length)], reason, now);
+  }
+
+  /** @param {Evidence} to @param {Reason} reason @param {number} now */
+  #move(to, reason, now) {
+    if (to.at === this.home) return;
+    [this.home, this.reason, this.#movedAt, this.#chance] = [to.at, reason, now, FIRST_CHANCE];
+    this.#isLazy = this.#hasFled = false;
+    [this.#samples, this.#waits] = [[], []];
     this.#staying.until = Math.min(this.#staying.until, now);
-    if (!this.#isNearest) this.probesAt = at ? now + PROBE_EVERY_MS : Infinity;
+    if (!this.#isNearest) this.probesAt = to.rank ? now + PROBE_EVERY_MS : Infinity;
   }
 }
 
-module.exports = { MARGIN_MS, Router };
+module.exports = { Router };

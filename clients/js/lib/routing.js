@@ -1,15 +1,24 @@
 "use strict";
-// A client's router, with the probes that inform it. Only calls start probes, so an idle client sends nothing.
+// A client's router, with its endpoints and the probes that inform it. Only calls start probes and lookups, so an idle
+// client sends nothing.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
-const { MARGIN_MS, Router } = require("./router.js");
+const { MARGIN_MS } = require("./evidence.js");
+const { Router } = require("./router.js");
 
-/** @typedef {import("../index.js").Route} Route */
+/**
+ * @typedef {import("../index.js").Route} Route
+ * @typedef {import("./endpoint.js").Endpoint} Endpoint
+ * @typedef {import("./evidence.js").Answer} Answer
+ * @typedef {import("./connection.js").Response} Response
+ * @typedef {{signal?: AbortSignal, inBackground?: boolean}} Waiter
+ */
 
-const PROBE = { method: "GET", target: "/readyz", inBackground: true };
-const SILENT_AFTER_MS = 1500;
+const PROBE = { method: "GET", target: "/readyz", inBackground: true, isProbe: true };
 const MAX_FIRST_WAIT_MS = 1000;
+const MAX_LOOKUP_WAIT_MS = 250;
+const LOOKUP_TURNS_MS = 60;
 
 /** @param {string} body of a probe's answer */
 function nodeIn(body) {
@@ -20,37 +29,66 @@ function nodeIn(body) {
   }
 }
 
+/** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
+function answerOf({ status, headers }, isNearest, ms) {
+  // A plain list must also return to a proxy that does not pass /readyz on.
+  const isReady = status === 200 || (!isNearest && status < 500);
+  const health = !isReady ? "unready" : isNearest && headers["tidemark-stale"] ? "stale" : "ready";
+  return {
+    health, ms, cluster: headers["tidemark-cluster"]?.match(/^[0-9a-f]+$/)?.[0],
+    hasLeader: Boolean(headers["tidemark-leader"]) && health !== "stale", isReplica: "tidemark-replica" in headers,
+  };
+}
+
 class Routing {
-  #endpoints;
+  /** One for each address. @type {Map<number, Endpoint>} */
+  endpoints;
+  /** From then on, a call has to `prepare` and `look`. */
+  lookAt = -Infinity;
+  #entries;
   #isNearest;
   #onRoute;
+  /** @type {Map<number, Endpoint>} */
+  #forProbes = new Map();
   /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /** Who has answered an endpoint's probe. @type {Map<number, string | undefined>} */
+  /** Who has answered the probe of an endpoint of release 0.7. @type {Map<number, string | undefined>} */
   #nodes = new Map();
-  /** The calls that wait for the first probes. @type {Set<() => void>} */
+  /** Of these endpoints of other clusters. @type {Map<number, string>} */
+  #warned = new Map();
+  /** Each lets a call go on if its wait is over. @type {Set<() => void>} */
   #waiting = new Set();
+  #heldUntil = -Infinity;
 
   /**
-   * @param {import("./endpoint.js").Endpoint[]} endpoints for probes only @param {boolean} isNearest
+   * @param {Endpoint[]} entries of the list, which are only patterns for the endpoints @param {boolean} isNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
-  constructor(endpoints, isNearest, onRoute) {
-    this.#endpoints = endpoints;
+  constructor(entries, isNearest, onRoute) {
+    this.#entries = entries;
     this.#isNearest = isNearest;
     this.#onRoute = onRoute;
-    this.router = new Router(endpoints.length, isNearest, Math.random);
+    this.router = new Router(entries.length, isNearest, Math.random);
+    this.endpoints = new Map(entries.map((entry, at) => [at, entry.twin(entry.resolver.addresses[0])]));
+    entries.forEach((entry, rank) => (entry.resolver.onEnd = () => this.#follow(rank, entry)));
   }
 
   /** @returns {Route} */
   get route() {
-    return { endpoint: this.#endpoints[this.router.home].name, reason: this.router.reason };
+    return { endpoint: this.endpoint(this.router.home).name, reason: this.router.reason };
+  }
+
+  /** @param {number} at must be the router's */
+  endpoint(at) {
+    return /** @type {Endpoint} */ (this.endpoints.get(at));
   }
 
   /** Tells the user if the action changes the route. @template T @param {(now: number) => T} action */
   change(action) {
     const { home, reason } = this.router;
     const result = action(performance.now());
+    this.lookAt = Math.min(this.lookAt, this.router.probesAt);
+    if (home !== this.router.home) this.#closeSpare();
     if (this.#onRoute && (home !== this.router.home || reason !== this.router.reason)) {
       // It belongs to no call, so its error must fail none.
       Promise.resolve(this.route).then(this.#onRoute)
@@ -62,73 +100,193 @@ class Routing {
   close() {
     for (const probe of this.#probes.values()) probe.cancel?.();
     this.#probes.clear();
-    for (const endpoint of this.#endpoints) endpoint.close();
+    for (const endpoint of [...this.endpoints.values(), ...this.#forProbes.values()]) endpoint.close();
   }
 
-  startProbes() {
-    for (const at of this.change((now) => this.router.due(now))) if (!this.#probes.has(at)) this.#probe(at);
+  /** Starts the lookups and probes that are due. */
+  look() {
+    const resolvers = this.#entries.map((entry) => entry.resolver);
+    for (const resolver of resolvers) if (performance.now() >= resolver.dueAt) resolver.lookUp(false);
+    const due = this.change((now) => this.router.due(now));
+    if (due.length) this.#closeSpare();
+    for (const at of due) if (!this.#probes.has(at)) this.#probe(at);
+    this.lookAt = Math.min(this.router.probesAt, ...resolvers.map((resolver) => resolver.dueAt));
   }
 
   /**
-   * Waits until the first probes have shown where to go.
-   * @param {{signal?: AbortSignal, inBackground?: boolean}} request @param {number} patienceMs
-   * @returns {Promise<void>}
+   * Whether the next try should wait a moment, because the name of a silent endpoint may have new addresses.
+   * @param {Endpoint} silent @param {number} patienceMs
    */
-  settle({ signal, inBackground }, patienceMs) {
-    return new Promise((resolve) => {
-      const finish = () => {
-        clearTimeout(timer);
-        signal?.removeEventListener("abort", finish);
-        this.#waiting.delete(finish);
-        resolve();
-      };
-      const timer = this.#settleIn(this.#probes.size ? Math.min(patienceMs, MAX_FIRST_WAIT_MS) : 0);
-      if (inBackground) timer.unref();
-      signal?.addEventListener("abort", finish);
-      this.#waiting.add(finish);
-    });
+  awaitsLookup({ resolver }, patienceMs) {
+    resolver.hurry();
+    if (performance.now() >= resolver.dueAt) resolver.lookUp(true);
+    return resolver.isPending && performance.now() < resolver.askedAt + Math.min(patienceMs / 4, MAX_LOOKUP_WAIT_MS);
+  }
+
+  /**
+   * After a failure: a balancer may have a node that is well, and the name may have new addresses.
+   * @param {number} at @param {boolean} writes
+   */
+  renew(at, writes) {
+    const endpoint = this.endpoints.get(at);
+    if (!endpoint) return;
+    ++endpoint.failures[Number(writes)];
+    endpoint.close();
+    this.#hurry(endpoint);
+  }
+
+  /**
+   * Waits until lookups and the first probes have shown where to go.
+   * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
+   */
+  async prepare(waiter, writes, patienceMs, deadline) {
+    const [{ router }, { resolver }, now] = [this, this.endpoint(this.router.home), performance.now()];
+    const isFirst = !router.isSettled && this.#entries.length === 1 && !resolver.addresses.length;
+    if (isFirst || resolver.isOutdated(now)) {
+      resolver.lookUp(true);
+      this.#heldUntil = now + MAX_LOOKUP_WAIT_MS;
+    }
+    const heldMs = isFirst ? deadline - now : Math.min(patienceMs, this.#heldUntil - now);
+    if (heldMs > 0) await this.#until(() => !resolver.isPending, heldMs, waiter);
+    this.look();
+    const limitMs = Math.min(patienceMs, MAX_FIRST_WAIT_MS);
+    const limit = performance.now() + limitMs;
+    if (!router.isSettled) {
+      await this.#until(() => router.isSettled || !this.#probes.size, limitMs, waiter);
+      this.#settle();
+    }
+    if (writes && !router.isAgreed) {
+      await this.#until(() => router.isAgreed || !this.#probes.size, limit - performance.now(), waiter);
+      router.agree();
+      this.#notify();
+    }
+  }
+
+  /** Returns whether a try may follow this answer to /readyz. @param {number} at @param {Response} response */
+  checked(at, response) {
+    this.change((now) => this.router.checked(at, answerOf(response, true, Infinity), now));
+    this.#notify();
+    return this.endpoints.has(at) && !this.router.foreign(at);
   }
 
   /** @param {number} at @param {number} began @param {Record<string, any>} headers of a token read's answer */
-  sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs }) {
+  sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
     const node = this.#nodes.get(at);
-    const isForwarded = Boolean(node && servedBy) && node !== unescape(servedBy);
+    const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
     this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, isForwarded, now));
   }
 
-  /** After a blocked event loop, the timer fires before the answers are read. @param {number} ms */
-  #settleIn(ms) {
-    return setTimeout(() => setImmediate(() => this.#settleNow()), ms);
+  /** Gives each address of the entry an endpoint. @param {number} rank @param {Endpoint} entry */
+  #follow(rank, entry) {
+    const { addresses, dueAt } = entry.resolver;
+    const own = [...this.endpoints].filter(([, one]) => one.resolver === entry.resolver);
+    for (const [, one] of own) one.address ??= addresses[0];
+    const [known, found] = [own.map(([, one]) => one.address?.address), addresses.map(({ address }) => address)];
+    const gone = own.filter(([, one]) => one.address && !found.includes(one.address.address));
+    const added = addresses.filter(({ address }) => !known.includes(address));
+    this.change((now) => {
+      for (const one of added) this.endpoints.set(this.router.add(rank), entry.twin(one));
+      // The home goes last, so that the client moves only once.
+      for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
+        this.router.remove(at, now);
+        for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
+        for (const table of [this.endpoints, this.#forProbes, this.#nodes, this.#warned]) table.delete(at);
+      }
+    });
+    this.lookAt = Math.min(this.lookAt, dueAt);
+    if (this.#waiting.size) this.look();
+    this.#notify();
   }
 
-  #settleNow() {
+  /** Otherwise a process would in time keep connections to every endpoint. */
+  #closeSpare() {
+    for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
+  }
+
+  /** @param {Endpoint} endpoint */
+  #hurry({ resolver }) {
+    resolver.hurry();
+    this.lookAt = Math.min(this.lookAt, resolver.dueAt);
+  }
+
+  /** @param {() => boolean} isOver @param {number} ms @param {Waiter} waiter */
+  async #until(isOver, ms, { signal, inBackground }) {
+    await new Promise((resolve) => {
+      const finish = () => {
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", finish);
+        this.#waiting.delete(look);
+        resolve(undefined);
+      };
+      const look = () => isOver() && finish();
+      // After a blocked event loop, the timer fires before the answers are read.
+      const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
+      if (inBackground) timer.unref();
+      signal?.addEventListener("abort", finish);
+      this.#waiting.add(look);
+      look();
+    });
+    signal?.throwIfAborted();
+  }
+
+  #settle() {
     this.change((now) => this.router.settle(now));
-    for (const finish of this.#waiting) finish();
+    this.#notify();
   }
 
-  /** @param {number} at */
-  async #probe(at) {
-    const endpoint = this.#endpoints[at];
+  /** Lets calls go on, and warns of other clusters. */
+  #notify() {
+    for (const look of this.#waiting) look();
+    if (!this.router.isAgreed) return;
+    for (const [at, endpoint] of this.endpoints) {
+      const cluster = this.router.foreign(at);
+      if (!cluster || cluster === this.#warned.get(at)) continue;
+      this.#warned.set(at, cluster);
+      const text = `not using ${endpoint.description}, which belongs to another cluster (${cluster})`;
+      process.emitWarning(text, "TidemarkWarning");
+    }
+  }
+
+  /** @param {number} at @param {boolean} [isRepeated] */
+  async #probe(at, isRepeated) {
+    const endpoint = this.#forProbes.get(at) ?? this.endpoint(at).twin(undefined);
+    endpoint.address = this.endpoint(at).address;
+    this.#forProbes.set(at, endpoint);
     let sentAt = 0;
     const probe = { onSend: () => (sentAt = performance.now()) };
     this.#probes.set(at, probe);
     let result;
     try {
-      result = await endpoint.exchange(PROBE, {}, SILENT_AFTER_MS, probe);
+      result = await endpoint.exchange(PROBE, {}, this.router.silentAfterMs(performance.now()), probe);
     } catch (error) {
-      result = { error }; // such as a wrong option for TLS, which the call reports
+      result = { error, wasKept: false, timedOut: false }; // such as a wrong option for TLS, which the call reports
     }
     if (this.#probes.get(at) !== probe) return; // the client was closed
     this.#probes.delete(at);
-    const answer = "error" in result ? undefined : result;
-    // A plain list must also return to a proxy that does not pass /readyz on.
-    const isReady = answer !== undefined && (answer.status === 200 || (!this.#isNearest && answer.status < 500));
-    if (isReady) this.#nodes.set(at, nodeIn(answer.body));
-    else endpoint.leave(); // another address of the name, or node behind the balancer, may be well
-    this.change((now) => this.router.probed(at, isReady, answer ? now - sentAt : Infinity, now));
-    if (this.router.isSettled) return;
-    if (!this.#probes.size) this.#settleNow();
-    else if (isReady) this.#settleIn(MARGIN_MS).unref();
+    if (!this.endpoints.has(at)) return this.#notify();
+    if (!("error" in result)) {
+      const answer = answerOf(result, this.#isNearest, performance.now() - sentAt);
+      this.#nodes.set(at, answer.cluster ? undefined : nodeIn(result.body) ?? this.#nodes.get(at));
+      this.#conclude(at, { ...answer, isClosed: !endpoint.hasConnection });
+    } else if (result.wasKept && !result.timedOut && !isRepeated) {
+      this.#probe(at, true);
+    } else {
+      if (at === this.router.home) this.#hurry(endpoint);
+      this.#conclude(at, { health: "silent", ms: Infinity });
+    }
+  }
+
+  /** @param {number} at @param {Answer} answer */
+  #conclude(at, answer) {
+    for (const needless of this.change((now) => this.router.probed(at, answer, now))) {
+      this.#forProbes.get(needless)?.close();
+    }
+    if (!this.router.isSettled && answer.health === "ready") {
+      // Lookups take turns, so the first name would get more than its share of all processes.
+      const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
+      setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
+    }
+    this.#notify();
   }
 }
 

@@ -11,8 +11,10 @@ class Slots {
     this.#free = count;
   }
 
-  get isFull() {
-    return !this.#free;
+  tryTake() {
+    if (!this.#free) return false;
+    --this.#free;
+    return true;
   }
 
   /**
@@ -21,10 +23,7 @@ class Slots {
    * @param {boolean} goesFirst @returns {boolean | Promise<boolean>}
    */
   take({ signal, inBackground }, timeoutMs, goesFirst) {
-    if (this.#free) {
-      --this.#free;
-      return true;
-    }
+    if (this.tryTake()) return true;
     return new Promise((resolve) => {
       let isWaiting = true;
       /** @param {boolean} hasSlot */

@@ -1,13 +1,14 @@
 "use strict";
-// The tries of one call that are under way. A slow try stays open while the next endpoint is asked.
+// The exchanges of one call that are under way. `Attempts` makes the decisions.
 
 /**
  * @typedef {import("./connection.js").Response | import("./connection.js").Broken} Result
+ * @typedef {import("./caller.js").Request} Request
+ * @typedef {import("./endpoint.js").Endpoint} Endpoint
  *
  * @typedef {object} Start
- * @property {number} at
- * @property {number} began
- * @property {number} overdueAt
+ * @property {import("./attempts.js").Attempt} attempt
+ * @property {Endpoint} endpoint
  * @property {import("./slots.js").Slots} [slots] of which it holds one
  * @property {boolean} byPath
  * @property {boolean} withStale
@@ -20,64 +21,96 @@
 class Tries {
   /** The oldest first. @type {Try[]} */
   open = [];
-  #endpoints;
   #routing;
-  #hasFailure = false;
+  #attempts;
+  #request;
   /** @type {(() => void) | undefined} */
   #wake;
   /** Its exchange ends the wait when it is overdue, which saves most calls a timer. @type {Try | undefined} */
   #timed;
 
-  /** @param {import("./endpoint.js").Endpoint[]} endpoints @param {import("./routing.js").Routing} routing */
-  constructor(endpoints, routing) {
-    this.#endpoints = endpoints;
+  /**
+   * @param {import("./routing.js").Routing} routing @param {import("./attempts.js").Attempts} attempts
+   * @param {Request} request
+   */
+  constructor(routing, attempts, request) {
     this.#routing = routing;
+    this.#attempts = attempts;
+    this.#request = request;
   }
 
-  /**
-   * Returns the best endpoint that was not asked in this round. If there is none, a new round begins.
-   * @param {number[]} asked
-   */
-  choose(asked) {
-    if (new Set(asked).size === this.#endpoints.length) asked.length = 0;
-    const [at] = this.#routing.router.order(performance.now()).filter((one) => !asked.includes(one));
-    // Only the connection, or one address of the name, may be silent.
-    if (this.open.some((one) => one.at === at)) this.#endpoints[at].leave();
+  /** Returns the endpoint to ask now, if there is one. @param {number} now */
+  choose(now) {
+    const slow = this.open.at(-1);
+    if (slow && this.#routing.awaitsLookup(slow.endpoint, now - slow.attempt.began)) {
+      return void (this.#attempts.nextAt = now + 5);
+    }
+    if (now >= this.#routing.lookAt) this.#routing.look();
+    const at = this.#attempts.choose(now);
+    if (at === undefined) return undefined;
+    if (!this.#routing.endpoints.has(at)) return void this.#attempts.skip(at, now);
+    if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]); // only the connection may be silent
     return at;
   }
 
   /**
-   * @param {Try} one @param {import("./caller.js").Request} request @param {Record<string, string>} headers
-   * @param {number} overdueMs
+   * All connections are busy. Returns whether the call has got a slot in time, or undefined to choose again.
+   * @param {number} at @param {number} timeoutMs @param {number} deadline
    */
-  start(one, request, headers, overdueMs) {
+  async admit(at, timeoutMs, deadline) {
+    const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
+    // A further try would replace the slow one, which helps only if its connection is silent.
+    const slow = this.#attempts.open.find((one) => one.at === at);
+    if (slow && now < slow.began + timeoutMs / 2) {
+      return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
+    }
+    // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
+    const hasSlot = endpoint.slots.take(this.#request, deadline - now - timeoutMs / 10, Boolean(this.#attempts.latest));
+    this.giveUp(); // those tries hold slots themselves
+    const kind = Number(Boolean(this.#request.writes));
+    const [failures, wasHome] = [endpoint.failures[kind], router.home === at];
+    if (!(await hasSlot)) return false;
+    // If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
+    const hasFailed = failures !== endpoint.failures[kind] && endpoints.size > 1;
+    const isLeft = (wasHome && router.home !== at) || router.foreign(at);
+    if (!hasFailed && !isLeft && !this.#request.signal?.aborted) return true;
+    endpoint.slots.release();
+    return void this.#attempts.skip(at, now);
+  }
+
+  /**
+   * @param {Try} one @param {Request} request as this try sends it @param {Record<string, string>} headers
+   * @param {boolean} needsCheck
+   */
+  start(one, request, headers, needsCheck) {
     this.open.push(one);
-    this.#timed = one;
+    this.#timed = needsCheck ? undefined : one;
     one.onTimeout = () => {
       if (this.#timed !== one) return;
       this.#timed = undefined;
       this.#wake?.();
     };
-    this.#endpoints[one.at].exchange(request, headers, overdueMs, one).then((result) => {
+    const overdueMs = Math.round(one.attempt.overdueAt - one.attempt.began);
+    const exchange = needsCheck ? this.#checked(one, request, headers, overdueMs)
+      : one.endpoint.exchange(request, headers, overdueMs, one);
+    exchange.then((result) => {
       one.result = result;
-      this.#wake?.();
+      if (this.open.includes(one)) this.#wake?.();
     });
   }
 
-  /**
-   * Ends when a try has ended, the time has come, or the request is aborted.
-   * @param {number} until @param {{signal?: AbortSignal, inBackground?: boolean}} request @returns {Promise<void>}
-   */
-  wait(until, { signal, inBackground }) {
+  /** Ends when a try has ended, the time has come, or the request is aborted. @param {number} until */
+  wait(until) {
     return new Promise((resolve) => {
-      if (this.open.some((one) => one.result)) return resolve();
-      this.#wake = resolve;
-      if (this.#timed?.overdueAt === until) return;
+      if (this.open.some((one) => one.result)) return resolve(undefined);
+      this.#wake = () => resolve(undefined);
+      if (this.#timed?.attempt.overdueAt === until) return;
       this.#timed = undefined;
+      const { signal, inBackground } = this.#request;
       const finish = this.#wake = () => {
         clearTimeout(timer);
         signal?.removeEventListener("abort", finish);
-        resolve();
+        resolve(undefined);
       };
       const timer = setTimeout(finish, Math.max(until - performance.now(), 0));
       if (inBackground) timer.unref();
@@ -95,32 +128,55 @@ class Tries {
     return /** @type {Try & {result: Result}} */ (ended);
   }
 
-  /** @param {number} at */
-  failed(at) {
-    this.#hasFailure = true;
-    this.#endpoints[at].leave();
-    this.#routing.change((now) => this.#routing.router.failed(at, now));
+  /**
+   * @param {Try} one @param {import("./attempts.js").Outcome} outcome @param {boolean} mayHaveEffect
+   * @param {number} retryAfterMs
+   */
+  ended({ attempt }, outcome, mayHaveEffect, retryAfterMs) {
+    const attempts = this.#attempts;
+    this.#renew(this.#routing.change((now) => attempts.ended(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
 
-  /** An endpoint that was asked earlier, and is still silent, has failed. @param {Try} winner */
-  decidedBy(winner) {
-    for (const one of this.open) if (one.began < winner.began && one.at !== winner.at) this.failed(one.at);
-    if (this.#hasFailure) this.#routing.change((now) => this.#routing.router.rescued(winner.at, now));
-  }
-
-  /** Ends all tries. Returns whether one of them may have arrived. @param {number} deadline */
-  giveUp(deadline) {
-    const overdueBy = Math.min(performance.now() + 5, deadline); // a timer may be a little early
-    // The newest first, so that the home stays where it is if all are silent.
-    for (const { at, overdueAt } of [...this.open].reverse()) if (overdueAt < overdueBy) this.failed(at);
-    return this.close();
+  /** Ends all tries. */
+  giveUp() {
+    const wasSent = this.close();
+    this.#renew(this.#routing.change((now) => this.#attempts.abandon(wasSent, now)));
   }
 
   /** Returns whether a try that was open may have arrived. */
   close() {
     let wasSent = false;
     for (let one; (one = this.open.pop()); one.slots?.release()) wasSent = (one.cancel?.() ?? true) || wasSent;
+    this.#timed = undefined;
     return wasSent;
+  }
+
+  /** @param {number[]} failed */
+  #renew(failed) {
+    for (const at of failed) this.#routing.renew(at, Boolean(this.#request.writes));
+  }
+
+  /**
+   * Goes on with the exchange unless the endpoint names another cluster.
+   * @param {Try} one @param {Request} request @param {Record<string, string>} headers @param {number} overdueMs
+   * @returns {Promise<Result>}
+   */
+  async #checked(one, request, headers, overdueMs) {
+    const unsent = { sent: false, wasKept: false, timedOut: false, untrusted: false };
+    /** @type {import("./connection.js").Handle} */
+    const check = { onTimeout: one.onTimeout };
+    one.cancel = () => (check.cancel?.(), false);
+    const { signal, inBackground } = request;
+    try {
+      const result = await one.endpoint.exchange({ method: "GET", target: "/readyz", signal, inBackground }, {},
+        overdueMs, check);
+      if ("error" in result) return { ...result, sent: false };
+      if (!this.#routing.checked(one.attempt.at, result)) throw new Error("it is not of this client's cluster");
+      if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
+      return one.endpoint.exchange(request, headers, overdueMs, one);
+    } catch (error) {
+      return { ...unsent, error: /** @type {Error} */ (error) };
+    }
   }
 }
 

@@ -177,3 +177,13 @@ test("the keys of a replica's prefix get a batch of their own", async (t) => {
   await Promise.all([...own, ...others].map((key) => through.get(key, inSession("new"))));
   assert.deepEqual(proxy.seen.slice(1).map(({ body }) => JSON.parse(body).keys).sort(), [others, own]);
 });
+
+test("a batch without an answer leaves time for single reads, the first one sooner", async (t) => {
+  const { client, proxy, keys } = await begin(t);
+  const db = client(proxy.endpoint, { timeoutMs: 10_000 });
+  proxy.meddle = (request) => (request.method === "POST" ? never() : request.forward());
+  for (const batches of [["batch"], ["batch", "batch"]]) {
+    assert.deepEqual(await Promise.all(keys.map((key) => db.get(key))), [0, 1, 2]);
+    assert.deepEqual(routesOf(proxy), [...batches, "key", "key", "key"]);
+  }
+});

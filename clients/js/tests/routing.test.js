@@ -79,9 +79,9 @@ test("a refusal by the next endpoint does not fail a slow try", async (t) => {
 test("a slow try is not closed only to be sent again when all connections are busy", async (t) => {
   const [{ client, proxy, key }, overdue] = [await fixture(t), new Queue()];
   const { choose } = Tries.prototype;
-  t.mock.method(Tries.prototype, "choose", function (asked) {
-    overdue.put();
-    return choose.call(this, asked);
+  t.mock.method(Tries.prototype, "choose", function (now) {
+    if (this.open.length) overdue.put();
+    return choose.call(this, now);
   });
   proxy.script("GET", (request) => overdue.get().then(request.forward));
   await client(proxy.endpoint, { timeoutMs: 10_000, maxConnections: 1 }).get(key);

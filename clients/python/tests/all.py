@@ -3,6 +3,6 @@
 import unittest
 
 unittest.main(module=None, argv=[
-    "all", "atomic_test", "client_test", "connections_test", "distance_test", "environment_test", "faults_test",
-    "lock_test", "middleware_test", "mirror_test", "outage_test", "proxies_test", "route_test", "sessions_test",
-    "streams_test", "threads_test", "wrappers_test"])
+    "all", "addresses_test", "atomic_test", "client_test", "connections_test", "distance_test", "doubt_test",
+    "environment_test", "faults_test", "lock_test", "middleware_test", "mirror_test", "outage_test", "proxies_test",
+    "route_test", "sessions_test", "streams_test", "threads_test", "wrappers_test"])

@@ -11,6 +11,7 @@ import nodes
 import tidemark
 from loopback import wait_for
 from support import STACK, Case, bare, fake_clock, lazy_replica, problem
+from tidemark._evidence import Answer
 from tidemark._router import Router
 from tidemark._tries import Tries
 
@@ -77,7 +78,8 @@ class Routes(Case):
         endpoint, ca, token = nodes.guarded(self.enterContext(type(STACK)()))
         db = self.client([f"127.0.0.1:{STACK.port()}", endpoint], ca=ca, access_token=token, route="nearest")
         probed = self.enterContext(mock.patch.object(Router, "probed", autospec=True, side_effect=Router.probed))
-        wait_for(lambda: db.get("k") or any(call.args[1:3] == (1, True) for call in probed.call_args_list))
+        wait_for(lambda: db.get("k") or any((call.args[1], call.args[2].health) == (1, "ready")
+                                            for call in probed.call_args_list))
         self.assertEqual(db.route.endpoint, endpoint)
 
     def test_a_lazy_replica_is_kept_although_it_is_not_ready(self):
@@ -118,7 +120,8 @@ class Routes(Case):
     def test_a_slow_try_is_not_closed_only_to_be_sent_again_when_all_connections_are_busy(self):
         is_overdue, choose = self.gate(), Tries.choose
         self.first.script("GET", lambda one: is_overdue.wait() and one.forward())
-        with mock.patch.object(Tries, "choose", lambda *given: is_overdue.set() or choose(*given)):
+        with mock.patch.object(Tries, "choose",
+                               lambda tries, now: (tries.open and is_overdue.set()) or choose(tries, now)):
             self.client(self.first.endpoint, timeout=10, max_connections=1).get(self.key)
         self.assertEqual(len(self.first.seen), 1)
 
@@ -173,10 +176,10 @@ class Processes(Case):
     def test_an_answer_that_is_found_late_does_not_make_its_endpoint_slow(self):
         router = Router(2, True, lambda: 0)
         for at, seconds in enumerate((0.001, 0.08)):
-            router.probed(at, True, seconds, seconds, 0)
+            router.probed(at, Answer("ready", seconds, seconds), 0)
         router.settle(0)
         for least, home in (0.0005, 0), (0.0005, 0), (0.1, 0), (0.1, 1):
-            router.probed(0, True, least, 10, 0)
+            router.probed(0, Answer("ready", least, 10), 0)
             self.assertEqual(router.home, home)
 
 

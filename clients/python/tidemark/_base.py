@@ -15,6 +15,7 @@ from ._operations import Operations
 from ._routing import Route
 from ._session import Session, chosen, current_session
 from ._steps import PerProcess
+from ._trust import Trust
 
 
 def _close_all(followers: dict[tuple[str, int], Follower]) -> None:
@@ -35,13 +36,15 @@ class BaseClient:
         TIDEMARK_CA.
         """
         access = Access(access_token, token_file)
-        default_route = "ordered"
+        if ca and tls:
+            raise ValueError("give ca or tls, not both")
+        default_route, trust = "ordered", Trust(ca, tls)
         if endpoints is None:
             default_route = route or _environment.route()
             endpoints = _environment.endpoints()
             access = access if access.header else _environment.access()
-            tls = tls if ca or tls else _environment.tls()
-        caller = Caller(endpoints, access, ca, tls, timeout, max_connections, default_route if route is None else route)
+            trust = trust if trust.is_given else _environment.trust()
+        caller = Caller(endpoints, access, trust, timeout, max_connections, default_route if route is None else route)
         self._operations = Operations(caller, max_staleness)
         self._followers: dict[tuple[str, int], Follower] = {}
         self._locks = PerProcess(Locks)

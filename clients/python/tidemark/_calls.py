@@ -4,11 +4,8 @@ import contextlib
 import dataclasses
 import datetime
 import decimal
-import enum
-import functools
 import json
 import math
-import os
 import random
 import re
 import ssl
@@ -19,6 +16,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
 from ._access import Access
+from ._attempts import Attempts, Kind, Outcome, Verdict
 from ._environment import LOCAL, ROUTES
 from ._errors import (
     Compacted,
@@ -34,6 +32,7 @@ from ._routing import Route, Routing
 from ._session import Session, Token
 from ._steps import Pause, PerProcess, Steps, Task, may_start_threads, run
 from ._tries import Tries, Try
+from ._trust import Trust
 from ._waiting import Semaphore
 from ._writer import Writer
 
@@ -43,6 +42,7 @@ MaxAge = Duration | Literal["any"] | None
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
+_DENYING = (401, 403, 421)  # the statuses of an endpoint that does not accept the access token, or the host name
 # The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
 _UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
 _KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
@@ -65,6 +65,8 @@ class Request:
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
     has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
+    opens: bool = False  # it asks for an id for writes
+    reopens: bool = False  # because an endpoint did not know the last id
     writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:
@@ -100,37 +102,36 @@ class _UnusableId(NoEffect):
     """The write's id is of no use, and no try of it is open."""
 
 
-class _Next(enum.Enum):
-    AGAIN = enum.auto()  # at the same endpoint, at once
-    ELSEWHERE = enum.auto()  # because the endpoint has failed
-    NOT_HERE = enum.auto()  # although the endpoint works
-
-
 class _Findings:
     """What the tries of a request have shown, while none has succeeded."""
 
-    is_open = False  # a try may have been carried out
     why = "the time was over"
     problem: dict[str, Any] | None = None
     outcome: Error | None = None  # of all tries
-    refusal: Error | None = None  # of one try, after which no other begins
-    compacted: Compacted | None = None  # another endpoint may still have those changes, so each is asked once
-    lack_changes: frozenset[int] = frozenset()  # the endpoints that have said so
-    untrusted: frozenset[int] = frozenset()
-    lacks_key_route: int | None = None  # the endpoint that has just said so
+    refusal: Error | None = None  # of one try
+    denial: Error | None = None  # of access
+    compacted: Compacted | None = None
+    lacks_key_route: Endpoint | None = None  # it has just said so
 
-    def refuse(self, error: Error) -> _Next:
+    def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
+        if is_denial:
+            self.denial = self.denial or error
+            return "denied"
         self.refusal = self.refusal or error
-        return _Next.NOT_HERE
+        return "refused"
 
-    def error(self) -> Error:
-        if self.outcome:
+    def error(self, verdict: Verdict) -> Error:
+        refused = self.refusal or self.denial
+        if verdict == "served" and self.outcome:
             return self.outcome
-        if self.is_open:
-            why, problem = (self.refusal, self.refusal.problem) if self.refusal else (self.why, self.problem)
-            return MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
-        unavailable = Unavailable(f"no node served the request; last, {self.why}", self.problem)
-        return self.refusal or self.compacted or unavailable
+        if verdict == "refused" and refused:
+            return refused
+        if verdict == "lacks" and self.compacted:
+            return self.compacted
+        if verdict == "unavailable":
+            return Unavailable(f"no node served the request; last, {self.why}", self.problem)
+        why, problem = (refused, refused.problem) if refused else (self.why, self.problem)
+        return MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
 
 
 class _Ids:
@@ -138,6 +139,7 @@ class _Ids:
         self.writer: Writer | None = None
         self.closed_writer: Writer | None = None  # the one before close(), whose writes may have to be forgotten
         self.opening_until = 0.0
+        self.was_unusable = False
 
 
 def _now() -> float:
@@ -208,25 +210,22 @@ def _has_deleted_value(reply: Reply) -> bool:
 class Caller:
     """The part of a client that is the same for threads and asyncio."""
 
-    def __init__(self, endpoints: str | Iterable[str], access: Access, ca: str | os.PathLike | None,
-                 tls: ssl.SSLContext | None, timeout: Duration, max_connections: int, route: str) -> None:
+    def __init__(self, endpoints: str | Iterable[str], access: Access, trust: Trust, timeout: Duration,
+                 max_connections: int, route: str) -> None:
         texts = [text.strip() for text in (endpoints.split(",") if isinstance(endpoints, str) else endpoints)]
         if not texts:
             raise ValueError("there is no endpoint")
-        if ca and tls:
-            raise ValueError("give ca or tls, not both")
         if milliseconds(timeout, "timeout") == 0:
             raise ValueError("timeout must not be 0")
         if isinstance(max_connections, bool) or not isinstance(max_connections, int) or max_connections < 1:
             raise ValueError(f"max_connections must be a positive integer, not {max_connections!r}")
         if route not in ROUTES:
             raise ValueError(f'route must be "ordered" or "nearest", not {route!r}')
-        context = functools.cache(lambda: tls or ssl.create_default_context(cafile=ca))
-        self._endpoints = [Endpoint(text, bool(ca or tls), context, max_connections) for text in texts]
+        entries = [Endpoint(text, trust.is_given, trust, max_connections) for text in texts]
+        self._is_default = texts == [LOCAL]
         self._access = access
         self._timeout = milliseconds(timeout, "timeout") / 1000
-        probed = [Endpoint(text, bool(ca or tls), context, 1) for text in texts]
-        self._routing = PerProcess(lambda: Routing(probed, route == "nearest", _now))
+        self._routing = PerProcess(lambda: Routing(entries, route == "nearest", _now))
         # Two processes with one id would get the outcomes of each other's writes.
         self._ids = PerProcess(_Ids)
         self.is_lazy = False  # whether a lazy replica has answered
@@ -243,8 +242,6 @@ class Caller:
         # Processes that are resumed from one memory snapshot have the same process id.
         ids = self._ids.get()
         ids.closed_writer, ids.writer = ids.writer or ids.closed_writer, None
-        for endpoint in self._endpoints:
-            endpoint.close()
         self._routing.get().close()
 
     def call(self, request: Request, session: Session) -> Steps[Reply]:
@@ -352,7 +349,8 @@ class Caller:
                 continue
             ids.opening_until = deadline
             try:
-                body = (yield from self._try(Request("POST", "/v1/clients", b"{}"), {}, deadline)).body
+                request = Request("POST", "/v1/clients", b"{}", opens=True, reopens=ids.was_unusable)
+                body = (yield from self._try(request, {}, deadline)).body
                 name = f"{body.get('client')}:{body.get('key')}" if isinstance(body, dict) else ""
                 if not re.fullmatch(r"[0-9]+:[0-9a-f]+", name):
                     raise NoEffect("the answer to POST /v1/clients is not a node's")
@@ -373,7 +371,7 @@ class Caller:
                 return reply
             except Error as error:
                 if error.reason in _UNUSABLE_ID and ids.writer is writer:
-                    ids.writer = None
+                    ids.writer, ids.was_unusable = None, True
                 if not isinstance(error, _UnusableId) or request.writer:
                     raise
             finally:
@@ -381,171 +379,142 @@ class Caller:
                 if has_deleted:
                     self._forget_deletions_soon(writer, not threading.current_thread().daemon)
 
-    def _admit(self, at: int, deadline: float) -> Steps[tuple[int, Semaphore | None]]:
-        """Waits until one more connection may be used. Returns the endpoint, and the semaphore if it gave a permit."""
-        while True:
-            endpoint = self._endpoints[at]
-            permits, failures = endpoint.permits.get(), endpoint.failures
-            if not (yield from permits.acquire(deadline)):
-                return at, None
-            # If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
-            better = at if endpoint.failures == failures else self._routing.get().router.home
-            is_late = time.monotonic() >= deadline
-            if better == at and not is_late:
-                return at, permits
-            permits.release()
-            if is_late:
-                return at, None
-            at = better
+    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
+        """Sends the same request until a node decides it or the time is over."""
+        routing, patience, now = self._routing.get(), min(self._timeout, request.timeout) / 5, time.monotonic()
+        kind: Kind = "write" if request.writes else "open" if request.opens else "read"
+        router = routing.router
+        if now >= routing.look_at or not router.is_settled or (kind != "read" and not router.is_agreed):
+            yield from routing.prepare(kind != "read", patience, deadline)
+            now = time.monotonic()
+        headers = self._access.header | headers | (request.condition or {})
+        attempts = Attempts(router, kind, deadline, patience, request.waits, random.random, request.is_urgent)
+        found, tries = _Findings(), Tries(routing, attempts, request.writes)
+        # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
+        needs_permit = not request.waits and not request.is_urgent
+        try:
+            while not attempts.is_over(now):
+                if now >= attempts.next_at and (chosen := tries.choose(now)):
+                    at, endpoint = chosen
+                    has_permit = not needs_permit or endpoint.permits.try_acquire() or (
+                        yield from tries.admit(at, endpoint, self._timeout, deadline))
+                    if has_permit is False:
+                        found.why = f"{endpoint.name}: all connections were busy (see max_connections)"
+                        break
+                    if has_permit:
+                        permits = endpoint.permits if needs_permit else None
+                        tries.open.append(self._start(request, headers, at, endpoint, permits, attempts, found,
+                                                      routing, deadline))
+                elif attempts.is_over(now):
+                    break
+                ended = yield from tries.wait(until := min(attempts.next_at, deadline))
+                now = time.monotonic()
+                if not ended:
+                    now = max(now, until)  # a timer may be a little early
+                elif reply := self._conclude(request, headers, ended, tries, found, routing, now):
+                    return reply
+            last = tries.open[-1] if tries.open and tries.open[-1].attempt is attempts.latest else None
+            if not found.outcome:
+                tries.give_up()
+            if last:
+                found.why, found.problem = f"{last.endpoint.name}: {last.failure}", None
+        finally:
+            tries.close()
+        if found.compacted:
+            with routing.changing():
+                found.compacted._is_partial = attempts.may_find_changes(now)
+        raise found.error(attempts.verdict)
 
-    def _start(self, request: Request, headers: dict[str, str], at: int, permits: Semaphore | None,
-               key_in_path: bool, patience: float, deadline: float) -> Try:
-        endpoint, now, was_lazy = self._endpoints[at], time.monotonic(), self.is_lazy
-        key_in_path = key_in_path or now < endpoint.lacks_key_route_until
+    def _start(self, request: Request, headers: dict[str, str], at: int, endpoint: Endpoint, permits: Semaphore | None,
+               attempts: Attempts, found: _Findings, routing: Routing, deadline: float) -> Try:
+        now, was_lazy = time.monotonic(), self.is_lazy
+        key_in_path = endpoint is found.lacks_key_route or now < endpoint.lacks_key_route_until
         try:
             url = request.url(key_in_path)
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
-            task = Task(endpoint.exchange(request.method, url, headers, request.body, deadline))
+            exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
+            # An endpoint that does not know the id may have become another cluster's since its last probe.
+            if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
+                exchange = routing.check(at, endpoint, deadline, exchange)
+            return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
         except BaseException:
             if permits:
                 permits.release()
             raise
-        return Try(at, now, now + request.waits + patience, permits, key_in_path, was_lazy, task)
 
-    def _try(self, request: Request, headers: dict[str, str], deadline: float) -> Steps[Reply]:
-        """Sends the same request until a node decides it or the time is over."""
-        routing, count = self._routing.get(), len(self._endpoints)
-        router, patience = routing.router, min(self._timeout, request.timeout) / 5
-        if not router.is_settled:
-            yield from routing.settle(patience)
-        headers = self._access.header | headers | (request.condition or {})
-        found, rounds, latest = _Findings(), 0, None
-        asked: list[int] = []  # in this round
-        again: int | None = None  # the endpoint that is asked once more, because the last try has taught something
-        now = next_at = time.monotonic()
-        tries = Tries(self._endpoints, routing, now)
-        try:
-            while now < deadline:
-                if now >= next_at:
-                    at = again if again is not None else tries.choose(asked) if latest else router.home
-                    permits, again = None, None
-                    # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
-                    if not request.waits and not request.is_urgent:
-                        permits = self._endpoints[at].permits.get()
-                        if not permits.try_acquire():
-                            # A further try would replace the slow one, which helps only if its connection is silent.
-                            slow = next((one for one in tries.open if one.at == at), None)
-                            if slow and now < slow.began + self._timeout / 2:
-                                latest, next_at = slow, min(now + patience, slow.began + self._timeout / 2)
-                                asked.append(at)
-                                continue
-                            found.is_open |= tries.give_up() and request.writes  # they hold permits themselves
-                            tries.stop_watching()
-                            at, permits = yield from self._admit(at, deadline)
-                        if not permits:
-                            found.why = f"{self._endpoints[at].name}: all connections were busy (see max_connections)"
-                            break
-                    latest = self._start(request, headers, at, permits, at == found.lacks_key_route, patience, deadline)
-                    tries.open.append(latest)
-                    asked.append(at)
-                    next_at = latest.overdue_at
-                ended = yield from tries.wait(min(next_at, deadline))
-                if not ended:
-                    if next_at >= deadline or (found.compacted and len(set(asked)) == count):
-                        break
-                    if latest in tries.open:
-                        patience *= 2 ** (1 / count)
-                    now = next_at = time.monotonic()
-                    continue
-                outcome = self._assess(request, headers, ended, found)
-                if isinstance(outcome, Reply):
-                    tries.decided_by(ended)
-                    if request.writes:
-                        router.wrote_at = time.monotonic()
-                    elif ended.began >= router.sample_at and "Tidemark-Session" in headers and request.is_quick_read():
-                        routing.sample(ended.at, ended.began, outcome.headers)
-                    return outcome
-                now = time.monotonic()
-                if outcome is _Next.ELSEWHERE:
-                    tries.failed(ended.at)
-                is_round_over = len(set(asked)) == count and ended is latest and outcome is not _Next.AGAIN
-                if found.outcome or (found.compacted and is_round_over):
-                    tries.decided_by(ended)
-                    break
-                if found.refusal or len(found.untrusted) == count:
-                    # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
-                    if not any(request.writes or one.began < ended.began for one in tries.open):
-                        break
-                    next_at = math.inf
-                elif outcome is _Next.AGAIN:
-                    again, next_at = ended.at, now
-                elif ended is latest:
-                    next_at = now
-                    if is_round_over:
-                        rounds += 1
-                        # If that is past the deadline, there is no try without time, which would leave only doubt.
-                        next_at += max(backoff(rounds), (found.problem or {}).get("retry_after_ms", 0) / 1000)
-            is_cut_short = latest in tries.open and not found.refusal
-            found.is_open |= tries.give_up() and request.writes
-            if latest and is_cut_short:
-                found.why, found.problem = f"{self._endpoints[latest.at].name}: {latest.failure}", None
-        finally:
-            tries.close()
-        raise found.error()
+    def _conclude(self, request: Request, headers: dict[str, str], ended: Try, tries: Tries, found: _Findings,
+                  routing: Routing, now: float) -> Reply | None:
+        """Tells the attempts and the router how the try has ended. Returns the reply if it has succeeded."""
+        reply, may_have_effect = self._assess(request, headers, ended, found)
+        if not isinstance(reply, Reply):
+            tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
+            return None
+        tries.ended(ended, "served", True, 0, now)
+        attempt = ended.attempt
+        if request.writes:
+            routing.router.wrote_at = now
+        elif "tidemark-stale" in reply.headers.lower:
+            with routing.changing() as router:
+                router.found_stale(attempt.at, now)
+        elif attempt.began >= routing.router.sample_at and "Tidemark-Session" in headers and request.is_quick_read():
+            routing.sample(attempt.at, attempt.began, reply.headers)
+        return reply
 
-    def _assess(self, request: Request, headers: dict[str, str], ended: Try, found: _Findings) -> Reply | _Next:
-        """Returns the reply of a try that has succeeded. Otherwise it adds to the findings."""
-        endpoint, result = self._endpoints[ended.at], ended.task.result
-        lacks_key_route, found.lacks_key_route = found.lacks_key_route == ended.at, None
+    def _assess(self, request: Request, headers: dict[str, str], ended: Try,
+                found: _Findings) -> tuple[Reply | Outcome, bool]:
+        """Returns the reply, or else the outcome, and whether the try may have had an effect. Adds to the findings."""
+        endpoint, result = ended.endpoint, ended.task.result
+        lacks_key_route, found.lacks_key_route = found.lacks_key_route is endpoint, None
         if isinstance(result, Broken):
-            found.is_open |= request.writes and result.sent
-            found.why, found.problem = f"{endpoint.name}: {result.error}", None
-            is_default = len(self._endpoints) == 1 and endpoint.name == LOCAL
-            if isinstance(result.error, ConnectionRefusedError) and is_default:
-                found.why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
-            if result.was_kept and not isinstance(result.error, TimeoutError):
-                endpoint.close()
-                return _Next.AGAIN
-            if isinstance(result.error, ssl.SSLCertVerificationError):
-                found.untrusted |= {ended.at}
-            return _Next.ELSEWHERE
+            return self._assess_broken(endpoint, result, found), result.sent
         answer = _understand(result, request.writes)
+        may_have_effect = not isinstance(answer, dict) or answer["effect"] != "none"
         if result.status == 404 and not isinstance(answer, Reply) and request.key is not None and not ended.key_in_path:
-            found.is_open |= request.writes and (not isinstance(answer, dict) or answer["effect"] != "none")
-            found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", ended.at
-            return _Next.AGAIN
+            found.why, found.lacks_key_route = f"{endpoint.name}: it does not know /v1/key", endpoint
+            return "again", may_have_effect
         # A proxy that answers 404 to everything says nothing about the nodes.
         if lacks_key_route and answer is not None:
-            endpoint.lacks_key_route_until = ended.began + _KEY_ROUTE_RETRY_SECONDS
+            endpoint.lacks_key_route_until = ended.attempt.began + _KEY_ROUTE_RETRY_SECONDS
         if isinstance(answer, Reply):
             if "tidemark-lazy" in answer.headers.lower and answer.headers.get("tidemark-lazy"):
                 self.is_lazy = True
-                self._routing.get().router.found_lazy(ended.at)
+                self._routing.get().router.found_lazy(ended.attempt.at)
                 if request.has_soft_bound and not ended.was_lazy:
-                    return _Next.AGAIN
-            return answer
+                    return "again", True
+            return answer, True
         if answer is None:
-            found.is_open |= request.writes
             found.why, found.problem = f"{endpoint.name}: {_describe_foreign(result)}", None
             if result.status >= 500 or result.status in (408, 429):
-                return _Next.ELSEWHERE
-            return found.refuse(NoEffect(found.why, {"status": result.status}))
+                return "busy", True
+            return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
         found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
-            return found.refuse(_UnusableId(found.why, answer))
-        found.is_open |= request.writes and answer["effect"] != "none"
-        if answer.get("reason") == "access_denied" and self._access.renew(headers):
+            return found.refuse(_UnusableId(found.why, answer)), False  # its doubt is about earlier tries
+        return self._assess_problem(result.status, answer, headers, found), may_have_effect
+
+    def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:
+        found.why, found.problem = f"{endpoint.name}: {result.error}", None
+        if isinstance(result.error, ConnectionRefusedError) and self._is_default:
+            found.why += "; start a node with `tidemark-node serve --dev`, or set TIDEMARK_URL"
+        if result.was_kept and not isinstance(result.error, TimeoutError):
+            endpoint.close()
+            return "again"
+        return "untrusted" if isinstance(result.error, ssl.SSLCertVerificationError) else "broken"
+
+    def _assess_problem(self, status: int, problem: dict[str, Any], headers: dict[str, str],
+                        found: _Findings) -> Outcome:
+        if problem.get("reason") == "access_denied" and self._access.renew(headers):
             headers |= self._access.header
-            return _Next.AGAIN
-        if answer.get("reason") == "compacted":
-            found.lack_changes |= {ended.at}
-            found.compacted = Compacted(str(answer.get("detail")), answer)
-            found.compacted._is_partial = len(found.lack_changes) < len(self._endpoints)
-            return _Next.NOT_HERE
-        if answer.get("code") in _BUSY or result.status == 408:
-            return _Next.ELSEWHERE
-        if answer.get("code") in _OUTCOMES:
-            found.outcome = refusal(answer)
-            return _Next.NOT_HERE
-        return found.refuse(refusal(answer))
+            with self._routing.get().changing() as router:
+                router.forget_access()
+            return "again"
+        if problem.get("reason") == "compacted":
+            found.compacted = Compacted(str(problem.get("detail")), problem)
+            return "lacks"
+        if problem.get("code") in _BUSY or status == 408:
+            return "busy"
+        if problem.get("code") in _OUTCOMES:
+            found.outcome = refusal(problem)
+            return "served"
+        return found.refuse(refusal(problem), status in _DENYING)

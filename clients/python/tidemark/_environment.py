@@ -2,9 +2,9 @@
 
 import logging
 import os
-import ssl
 
 from ._access import Access
+from ._trust import Trust
 
 LOCAL = "127.0.0.1:7410"
 ROUTES = ("ordered", "nearest")
@@ -35,10 +35,9 @@ def access() -> Access:
     return Access(None, os.environ.get("TIDEMARK_TOKEN_FILE") or None, "TIDEMARK_TOKEN_FILE")
 
 
-def tls() -> ssl.SSLContext | None:
-    if not (path := os.environ.get("TIDEMARK_CA")):
-        return None
+def trust() -> Trust:
+    path = os.environ.get("TIDEMARK_CA")
     try:
-        return ssl.create_default_context(cafile=path)
+        return Trust(path)
     except OSError as error:
         raise ValueError(f"cannot read TIDEMARK_CA ({path}): {error}") from error

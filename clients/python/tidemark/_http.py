@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import copy
 import dataclasses
 import errno
 import functools
@@ -14,8 +15,9 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._resolver import Resolver
-from ._steps import PerProcess, Ready, Steps, T, is_ready
+from ._resolver import Address, Resolver
+from ._steps import Ready, Steps, T, is_ready
+from ._trust import Trust
 from ._waiting import Semaphore
 
 # For nodes before release 0.4. Later ones name the right port themselves.
@@ -199,9 +201,9 @@ def _take_kept(idle: collections.deque[tuple[float, _Connection]]) -> _Connectio
 
 
 class Endpoint:
-    """A node or a load balancer, with the connections that this process keeps to it."""
+    """One address of a node or a load balancer, with the connections that this process keeps to it."""
 
-    def __init__(self, text: str, has_tls: bool, tls: Callable[[], ssl.SSLContext], max_connections: int) -> None:
+    def __init__(self, text: str, has_tls: bool, trust: Trust, max_connections: int) -> None:
         is_url = "://" in text
         url = urllib.parse.urlsplit(text if is_url else f"{'https' if has_tls else 'http'}://{text}")
         if url.scheme not in ("http", "https") or not url.hostname or re.search(r"[^!-~]|[@?#]", text):
@@ -212,21 +214,35 @@ class Endpoint:
         self.name = text
         self._host, self._authority, self._path = url.hostname, url.netloc, url.path.rstrip("/")
         self._port = url.port or (7410 if not is_url else 443 if url.scheme == "https" else 80)
-        self._tls = tls() if url.scheme == "https" else None
-        self._idle: PerProcess[collections.deque[tuple[float, _Connection]]] = PerProcess(
-            lambda: collections.deque(maxlen=max_connections))
-        self.permits = PerProcess(lambda: Semaphore(max_connections))
-        self.failures = 0  # which also selects among the addresses of the name
+        self._trust = trust if url.scheme == "https" else None
+        self._max_connections = max_connections
+        self.resolver = Resolver(self._host, self._port)
+        self._begin(None)
+
+    def _begin(self, address: Address | None) -> None:
+        self.address = address  # without one, it is the name's first
+        self._idle = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
+        self.permits = Semaphore(self._max_connections)
+        self.failures = [0, 0]  # of reads, and of writes
         self.lacks_key_route_until = 0.0
-        self._resolver = Resolver(self._host, self._port)
+        self._turn = 0  # among the address and its fallbacks
+
+    def twin(self, address: Address | None) -> "Endpoint":
+        """Returns an endpoint of the same name, with connections of its own."""
+        twin = copy.copy(self)
+        twin._begin(address)
+        return twin
+
+    @property
+    def description(self) -> str:
+        return f"{self.name} at {self.address[1][0]}" if self.address and not self.resolver.is_literal else self.name
+
+    @property
+    def has_connection(self) -> bool:
+        return bool(self._idle)
 
     def close(self) -> None:
-        self._idle.get().clear()
-
-    def leave(self) -> None:
-        """The next request gets a new connection, to the next address of the name."""
-        self.failures += 1
-        self.close()
+        self._idle.clear()
 
     def exchange(self, method: str, target: str, headers: dict[str, str], body: bytes | None, deadline: float,
                  on_send: Callable[[], object] | None = None) -> Steps[Response | Broken]:
@@ -236,7 +252,7 @@ class Endpoint:
         if body is not None:
             head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n"
         request = head.encode("ascii") + b"\r\n" + (body or b"")
-        idle = self._idle.get()
+        idle = self._idle
         connection = _take_kept(idle)
         was_kept, keeps = connection is not None, False
         try:
@@ -259,20 +275,38 @@ class Endpoint:
                 connection.sock.close()
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
-        addresses = yield from self._resolver.addresses(deadline)
-        first = self.failures % len(addresses)
-        *others, last = addresses[first:] + addresses[:first]
-        for family, _, _, _, address in others:
-            with contextlib.suppress(OSError):
-                return (yield from self._connect_to(family, address, deadline))
-        return (yield from self._connect_to(last[0], last[4], deadline))
+        yield from self.resolver.find(time.monotonic(), deadline)
+        candidates = self.resolver.candidates(self.address)
+        first = self._turn % len(candidates)
+        *others, last = candidates[first:] + candidates[:first]
+        try:
+            for address in others:
+                try:
+                    return (yield from self._connect_trusting(address, deadline))
+                except (TimeoutError, ssl.SSLCertVerificationError):
+                    raise
+                except OSError:
+                    pass
+            return (yield from self._connect_trusting(last, deadline))
+        except (TimeoutError, GeneratorExit):
+            self._turn = first + 1  # a whole IP family may be silent
+            raise
 
-    def _connect_to(self, family: int, address: tuple, deadline: float) -> Steps[_Connection]:
-        sock = socket.socket(family)
-        connection = _TlsConnection(sock, deadline, self._tls, self._host) if self._tls else _Connection(sock, deadline)
+    def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:
+        context = self._trust.context if self._trust else None
+        try:
+            return (yield from self._connect_to(address, context, deadline))
+        except ssl.SSLCertVerificationError:
+            if not (self._trust and context and self._trust.renew(context)):
+                raise
+            return (yield from self._connect_to(address, self._trust.context, deadline))
+
+    def _connect_to(self, address: Address, tls: ssl.SSLContext | None, deadline: float) -> Steps[_Connection]:
+        sock = socket.socket(address[0])
+        connection = _TlsConnection(sock, deadline, tls, self._host) if tls else _Connection(sock, deadline)
         connection.sock.setblocking(False)
         connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        failure = connection.sock.connect_ex(address)
+        failure = connection.sock.connect_ex(address[1])
         if failure in (errno.EINPROGRESS, errno.EWOULDBLOCK):
             yield from connection.wait(to_write=True)
             failure = connection.sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)

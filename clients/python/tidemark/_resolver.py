@@ -1,15 +1,17 @@
-"""Looks up a host name in a thread, because getaddrinfo has no timeout."""
+"""The addresses of a host name. It is looked up in a thread, because getaddrinfo has no timeout."""
 
 import concurrent.futures
 import contextlib
+import math
 import socket
 import threading
-import time
 from typing import Any
 
 from ._steps import PerProcess, Steps, Wait, may_start_threads
 
-_Lookup = concurrent.futures.Future[list[Any] | Exception]
+Address = tuple[int, tuple[Any, ...]]  # the IP family, and what `connect` takes
+_Lookup = concurrent.futures.Future[Exception | None]
+_LOOK_UP_EVERY, _AFTER_FAILURE = 50, 1
 
 
 class Resolver:
@@ -17,37 +19,72 @@ class Resolver:
         self._host, self._port = host, port
         # All calls share the lookup that is under way, so a name server that hangs takes only one thread.
         self._pending = PerProcess(dict[str, _Lookup])
-        self._literal = None
+        self.addresses: list[Address] = []  # those of one IP family. They survive a failed lookup
+        self._fallbacks: list[Address] = []  # those of the other
+        self.asked_at = -math.inf
+        self.due_at = math.inf  # a name is first looked up when a connection needs it
         with contextlib.suppress(OSError, UnicodeError):
-            self._literal = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+            self._take(socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST))
+        self.is_literal = bool(self.addresses)
 
-    def addresses(self, deadline: float) -> Steps[list[Any]]:
-        if self._literal:
-            return self._literal
-        own = _Lookup()
-        lookup = self._pending.get().setdefault(self._host, own)
-        if lookup is own:
-            self._start(own)
-        yield Wait(lookup, deadline - time.monotonic())
+    @property
+    def pending(self) -> _Lookup | None:
+        return self._pending.get().get(self._host)
+
+    def is_outdated(self, now: float) -> bool:
+        """Whether the client has been idle for so long that the addresses may be another service's by now."""
+        return now >= self.due_at + _LOOK_UP_EVERY
+
+    def hurry(self) -> None:
+        """An address has failed, and may have been replaced."""
+        if self.addresses and not self.is_literal:
+            self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
+
+    def candidates(self, address: Address | None) -> list[Address]:
+        """Returns where to connect: to this address, or by default the first, and failing that to the other family."""
+        addresses, fallbacks = self.addresses, self._fallbacks
+        first = addresses.index(address) % len(fallbacks) if fallbacks and address in addresses else 0
+        return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
+
+    def find(self, now: float, deadline: float) -> Steps[None]:
+        """Waits until there are addresses."""
+        if self.addresses:
+            return
+        lookup = self.look_up(now)
+        yield Wait(lookup, deadline - now)
         if not lookup.done():
             raise TimeoutError("the name server does not answer")
-        if isinstance(result := lookup.result(), Exception):
-            raise result
-        return result
+        if error := lookup.result():
+            raise error
 
-    def _start(self, lookup: _Lookup) -> None:
+    def look_up(self, now: float) -> _Lookup:
+        own = _Lookup()
+        self.asked_at, self.due_at = now, now + _LOOK_UP_EVERY
+        if (lookup := self._pending.get().setdefault(self._host, own)) is not own:
+            return lookup
         with contextlib.suppress(RuntimeError):  # Python 3.12 starts no thread during the exit
             if may_start_threads():
-                threading.Thread(target=self._look_up, args=(lookup,), name="tidemark-dns", daemon=True).start()
-                return
-        self._look_up(lookup)
+                threading.Thread(target=self._ask, args=(own,), name="tidemark-dns", daemon=True).start()
+                return own
+        self._ask(own)
+        return own
 
-    def _look_up(self, lookup: _Lookup) -> None:
-        result: list[Any] | Exception
+    def _ask(self, lookup: _Lookup) -> None:
+        failure = None
         try:
-            result = socket.getaddrinfo(self._host, self._port, type=socket.SOCK_STREAM)
+            self._take(socket.getaddrinfo(self._host, self._port, type=socket.SOCK_STREAM))
         except (OSError, UnicodeError) as error:
-            result = error
+            failure = error
         finally:
             self._pending.get().clear()
-        lookup.set_result(result)
+        lookup.set_result(failure)
+
+    def _take(self, results: list[Any]) -> None:
+        found = list(dict.fromkeys((result[0], result[4]) for result in results))
+        if not found:
+            raise OSError("the name has no address")
+        families = [family for family, _ in found]
+        family = self.addresses[0][0] if self.addresses and self.addresses[0][0] in families else families[0]
+        # In a fixed order, so that an address keeps its fallback.
+        self._fallbacks = sorted(one for one in found if one[0] != family)
+        self.addresses = [one for one in found if one[0] == family]

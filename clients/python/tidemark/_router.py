@@ -1,108 +1,167 @@
 """Which endpoint a client uses. Time and randomness are inputs. docs/internals/clients.md gives the reasons."""
 
-import dataclasses
+import itertools
 import math
 from collections.abc import Callable
 from typing import Literal
 
+from ._cluster_choice import ClusterChoice
+from ._evidence import MARGIN, STALE_HANDICAP, Answer, Backoff, Evidence
+from ._probe_plan import ProbePlan
+
 Reason = Literal["first", "nearest", "failed", "returned", "unready", "faster", "forwards", "congested", "spread"]
 
-MARGIN = 0.015  # endpoints whose round trips differ by no more are equally near
 _PROBE_EVERY = 2
 _DRAW_EVERY = 60
 _QUIET_AFTER_WRITE = 1
 _SAMPLE_EVERY, _SAMPLES, _MOST = 0.1, 20, 12
+_LONG_WAIT, _WAITS = 0.1, 5
 _AVOID_FORWARDER = 10
-_MIN_BACKOFF, _MAX_BACKOFF, _FORGIVE_AFTER = 2, 32, 60
-_DOWN = (math.inf, math.inf)
-
-
-@dataclasses.dataclass(slots=True)
-class _Backoff:
-    until: float = -math.inf
-    seconds: float = 0
-
-    def begin(self, now: float) -> None:
-        is_repeated = now < self.until + _FORGIVE_AFTER
-        self.seconds = min(2 * self.seconds, _MAX_BACKOFF) if is_repeated else _MIN_BACKOFF
-        self.until = now + self.seconds
-
-
-@dataclasses.dataclass(slots=True)
-class _State:
-    times: tuple[float, float]  # of the last two probes, the newer one last; infinite unless it was ready
-    is_probed: bool = False
-    unloaded: float = math.inf  # the shortest time of any answer to a probe
-    lags: bool = False  # the last probe was answered, but not with "ready"
-    forwards_until: float = -math.inf
-    failing: _Backoff = dataclasses.field(default_factory=_Backoff)
-
-    @property
-    def is_ready(self) -> bool:
-        return self.times[1] < math.inf
-
-    def is_usable(self, now: float) -> bool:
-        return self.is_ready and now >= max(self.forwards_until, self.failing.until)
+_FIRST_CHANCE, _CHANCE_GROWTH = 0.04, 1.5
+_LONG_QUEUE, _OVERLOAD_LASTS, _HEDGE_EVERY = 0.5, 30, 5
+_SILENT_AFTER, _SILENT_AFTER_IN_OVERLOAD = 1.5, 10
+_TRUST_ANSWER = 10
+_REMEMBER_DENIAL, _SKIP_SILENT = 30, 5
 
 
 class Router:
     def __init__(self, count: int, is_nearest: bool, random: Callable[[], float]) -> None:
-        self._is_nearest, self._random = is_nearest and count > 1, random
-        self._states = [_State(_DOWN if self._is_nearest else (0, 0)) for _ in range(count)]
+        """Each entry of the list begins as one endpoint."""
+        self._is_nearest, self._random = is_nearest, random
         self.home = 0
         self.reason: Reason = "first"
-        self.is_settled = not self._is_nearest
-        self.probes_at = -math.inf if self._is_nearest else math.inf
+        self.is_settled = not is_nearest  # until then, calls wait for probes
+        self.probes_at = math.inf
         self.sample_at = math.inf  # from then on, `sampled` wants the next token read
         self.wrote_at = -math.inf
+        self._all: dict[int, Evidence] = {}
+        self._ids = itertools.count()
+        self._probes_all = False
+        self._plan, self._clusters = ProbePlan(is_nearest), ClusterChoice()
+        self._moved_at = self._left_silence_at = self._overloaded_until = self._hedge_at = -math.inf
         self._draw_at = math.inf
         self._is_lazy = False
-        self._staying = _Backoff()  # at a near endpoint, because the way to the others is congested
+        self._chance = _FIRST_CHANCE  # of leaving a slow home at its next probe
+        self._has_fled = False  # the client has left its last home because that was slow
+        self._staying = Backoff(2)  # at a near endpoint, because the way to the others is congested
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
+        self._waits: list[float] = []  # of the last sampled reads, if all were long
+        self._denied_twice_at: dict[str, float] = {}  # by the kind of call
+        for rank in range(count):
+            self.add(rank)
+
+    @property
+    def is_agreed(self) -> bool:
+        """Until then, writes wait for probes."""
+        return not self._probes_all or self._clusters.is_agreed
+
+    @property
+    def has_cluster(self) -> bool:
+        """Whether the client keeps to one cluster."""
+        return self._probes_all and self._clusters.cluster is not None
+
+    def add(self, rank: int) -> int:
+        """The entry at this place in the list has one more address. Returns its id, which is never used again."""
+        if self._is_nearest and self.is_settled and len(self._all) == 1:
+            self._clusters.found(self.home)
+        at, time = next(self._ids), math.inf if self._is_nearest else 0
+        self._all[at] = Evidence(at, rank, self._random(), time, time)
+        self._clusters.add(at, rank)
+        if self._is_nearest and len(self._all) > 1:
+            self._probes_all, self.probes_at = True, -math.inf
+        return at
+
+    def remove(self, at: int, now: float) -> None:
+        """Another endpoint must remain."""
+        self._plan.remove(self._all.pop(at))
+        self._clusters.remove(at)
+        self._probes_all &= len(self._all) > 1
+        if at == self.home or self.foreign(self.home):
+            self._leave(now)
+
+    def foreign(self, at: int) -> str | None:
+        """Returns the endpoint's cluster if that is not the client's."""
+        return self._clusters.foreign(at)
 
     def order(self, now: float) -> list[int]:
-        """Returns all endpoints, in the order in which a call tries them."""
-        def rank(at: int) -> tuple[bool, bool, float]:
-            state = self._states[at]
-            is_usable = state.is_usable(now)
-            distance = 0 if not self._is_nearest else min(state.times) if is_usable else state.unloaded
-            return at != self.home, not is_usable, distance
+        """Returns the endpoints that a call may try, in that order."""
+        def key(one: Evidence) -> tuple[bool, bool, float]:
+            is_usable = one.is_usable(now)
+            distance = one.rank if not self._is_nearest else one.best if is_usable else one.unloaded
+            return one.at != self.home, not is_usable, distance
 
-        return sorted(range(len(self._states)), key=rank)
+        return [one.at for one in sorted(self._own(), key=key)]
+
+    def is_overloaded(self, now: float) -> bool:
+        """Whether silence may be a long queue, to which further tries would add."""
+        return now < self._overloaded_until and self._probes_all
+
+    def found_queue(self, now: float) -> None:
+        """An answer has come, but very late. Threads need no lock for this."""
+        self._overloaded_until = now + _OVERLOAD_LASTS
+
+    def silent_after(self, now: float) -> float:
+        """How long to wait for a probe that is sent now."""
+        return _SILENT_AFTER_IN_OVERLOAD if self.is_overloaded(now) else _SILENT_AFTER
+
+    def allow_hedge(self, at: int, now: float) -> bool:
+        """Whether a call may add a try to its slow one at this endpoint."""
+        if not self.is_overloaded(now) or at not in self._all or self._all[at].silent_at > -math.inf:
+            return True
+        if now < self._hedge_at:
+            return False
+        self._hedge_at = now + _HEDGE_EVERY
+        return True
+
+    def needs_check(self, at: int, now: float) -> bool:
+        """Whether a try must first ask for the endpoint's cluster, and tell `checked`."""
+        if not self._clusters.cluster or not self._probes_all:
+            return False
+        one = self._all.get(at)
+        return not one or one.answered_at + _TRUST_ANSWER <= (self._moved_at if at == self.home else now)
+
+    def checked(self, at: int, answer: Answer, now: float) -> None:
+        if one := self._all.get(at):
+            one.answered_at = now
+            self._hear(at, answer, now)
 
     def due(self, now: float) -> list[int]:
         """Returns the endpoints to probe now. A call asks before it takes `home`."""
         if now < self.probes_at:
             return []
-        self.probes_at = now + _PROBE_EVERY
-        if not self._is_nearest:
-            return list(range(self.home))
-        # The next read may need that write, which the present home has first.
-        is_quiet = now >= min(self.wrote_at + _QUIET_AFTER_WRITE, self._draw_at + _DRAW_EVERY)
-        if now >= self._draw_at and is_quiet and self._is_free(now) and self._states[self.home].is_ready:
-            self._plan_draw(now)
-            self._choose("spread", now)
-        return list(range(len(self._states)))
+        home = self._all[self.home]
+        candidates = [one for one in self._all.values() if self._probes_all or one.rank < home.rank]
+        self.probes_at = now + _PROBE_EVERY if candidates else math.inf
+        if self._probes_all:
+            self._clusters.round()
+            # The next read may need that write, which the present home has first.
+            is_quiet = now >= min(self.wrote_at + _QUIET_AFTER_WRITE, self._draw_at + _DRAW_EVERY)
+            if now >= self._draw_at and is_quiet and self._is_free(now) and home.is_ready:
+                self._plan_draw(now)
+                self._choose("spread", self._watched(now), now)
+        return [one.at for one in self._plan.round(candidates, self._all[self.home], now)]
 
-    def probed(self, at: int, is_ready: bool, least: float, most: float, now: float) -> None:
-        """The answer took between `least` and `most` seconds. `most` is infinite if there was none."""
-        if not self._is_nearest and at >= self.home:
-            return  # it was sent before the client returned
-        state = self._states[at]
-        # What was known before still holds unless these bounds contradict it.
-        known = min(state.times) if state.times != _DOWN else state.unloaded
-        time = min(max(known, least), most) if is_ready else math.inf
-        state.times, state.is_probed = (state.times[1] if state.is_probed else time, time), True
-        state.unloaded, state.lags = min(state.unloaded, most), not is_ready and most < math.inf
-        if not self._is_nearest:
-            if state.is_usable(now):
-                self._move(at, "returned", now)
-                for later in self._states[at + 1:]:
-                    later.times = (0, 0)  # no probe would correct an old failure
-        elif self.is_settled and self._is_free(now):
-            home = min(self._states[self.home].times)
-            if any(other.is_usable(now) and max(other.times) + MARGIN < home for other in self._states):
-                self._choose("faster" if home < math.inf else "unready", now)
+    def probed(self, at: int, answer: Answer, now: float) -> list[int]:
+        """Returns the endpoints whose connections for probes are to be closed."""
+        one = self._all.get(at)
+        if not one or (not self._is_nearest and one.rank >= self._all[self.home].rank):
+            return [at]  # the probe was sent before the address was removed, or the client returned
+        one.probed(answer, now)
+        if self._is_nearest:
+            if at == self.home and one.unloaded + _LONG_QUEUE < one.newer < math.inf:
+                self.found_queue(now)
+            self._hear(at, answer, now)
+            if self.is_settled and self._is_free(now):
+                self._compare(one, now)
+            if answer.health == "ready" and not answer.is_closed and self._plan.is_steady(one):
+                return []
+        elif one.is_usable(now):
+            self._move(one, "returned", now)
+            for later in self._all.values():
+                if later.rank >= one.rank:
+                    later.older = later.newer = 0  # no probe would correct an old failure
+        closed = self._plan.probed(one, answer, self._all[self.home], lambda other: self._is_usable(other, now), now)
+        return [other.at for other in closed]
 
     def settle(self, now: float) -> None:
         """The first call has waited long enough for probes."""
@@ -110,54 +169,173 @@ class Router:
             return
         self.is_settled, self.sample_at = True, now
         self._plan_draw(now)
-        if not self._choose("nearest", now):
-            self.home = min(range(len(self._states)), key=lambda at: self._states[at].unloaded)
-        self.reason = "nearest"
+        if self._probes_all:
+            self._leave(now)
+            self.reason = "nearest"
 
-    def failed(self, at: int, now: float) -> None:
-        """A try has failed, or was still without an answer when a later try or the timeout ended its call."""
-        state = self._states[at]
-        if at == self.home and state.is_ready and now >= state.failing.until:
-            state.failing.begin(now)
-        state.times, state.is_probed, state.lags = _DOWN, True, False
+    def agree(self) -> None:
+        """The first write has waited long enough for probes."""
+        self._clusters.is_agreed = True
+
+    def failed(self, at: int, began: float, how: Literal["broken", "slow", "error"], now: float) -> None:
+        """A try has got no answer, or an error that another endpoint did not have."""
+        one = self._all.get(at)
+        if not one or (at == self.home and began < self._moved_at):
+            return
+        if at == self.home and one.is_ready and now >= one.failing.until:
+            one.failing.begin(now)
+        one.older, one.newer, one.is_probed, one.lags = math.inf, math.inf, True, False
+        if how != "error":
+            one.silent_at, one.answered_at = now, -math.inf
         if at == self.home:
-            self._choose("failed", now)
+            self._choose("failed", self._usable(now), now)
+            if how == "slow" and at != self.home:
+                self._left_silence(now)
 
     def rescued(self, at: int, now: float) -> None:
         """This endpoint has served a call that another one had failed."""
-        if not self._states[self.home].is_ready:
-            self._move(at, "failed", now)
+        if at in self._all and not self._all[self.home].is_ready and not self.foreign(at):
+            self._move(self._all[at], "failed", now)
+
+    def accepted(self, at: int, kind: str) -> None:
+        """The endpoint has accepted the access token for this kind of call. Threads need no lock for this."""
+        if (one := self._all.get(at)) and kind not in one.accepted:
+            one.accepted.add(kind)
+            self._denied_twice_at.pop(kind, None)
+
+    def has_accepted(self, at: int, kind: str) -> bool:
+        return at in self._all and kind in self._all[at].accepted
+
+    def denied(self, at: int, kind: str, is_second: bool, now: float) -> bool:
+        """The endpoint has refused access, perhaps as the second in its call. Returns whether that is final."""
+        if one := self._all.get(at):
+            one.denied_at = now
+        if is_second:
+            self._denied_twice_at[kind] = now
+        is_revoked = self.has_accepted(at, kind)
+        return is_revoked or now < self._denied_twice_at.get(kind, -math.inf) + _REMEMBER_DENIAL
+
+    def witnesses(self, kind: str, now: float) -> list[int]:
+        """Returns the endpoints to ask after a refusal of access, in that order."""
+        alive = [one for one in self._own() if kind in one.accepted or now >= one.silent_at + _SKIP_SILENT]
+        alive.sort(key=lambda one: (kind not in one.accepted, one.denied_at, one.is_replica, not one.is_ready,
+                                    one.rank))
+        return [one.at for one in alive]
+
+    def forget_access(self) -> None:
+        """The client has another access token."""
+        self._denied_twice_at.clear()
+        for one in self._all.values():
+            one.accepted.clear()
 
     def found_lazy(self, at: int) -> None:
         """A lazy replica has answered. It is there to lag, so only a failure makes the client leave it."""
         self._is_lazy |= at == self.home
 
+    def found_stale(self, at: int, now: float) -> None:
+        """A reply was marked as stale."""
+        if at == self.home and self._probes_all and self._is_free(now):
+            self._handicap(STALE_HANDICAP, now)
+
     def sampled(self, at: int, seconds: float, waited: float, is_forwarded: bool, now: float) -> None:
-        """A token read has taken so long, of which the node has `waited` for the token."""
+        """A token read has got a fresh answer in so long, of which the node has `waited`."""
         if at != self.home or now < self.sample_at:
             return
-        home, self.sample_at = self._states[at], now + _SAMPLE_EVERY
-        if not self._is_free(now):
+        home, self.sample_at = self._all[at], now + _SAMPLE_EVERY
+        if not self._probes_all or not self._is_free(now):
             return
         is_slow = not is_forwarded and seconds - waited > 2 * home.unloaded + MARGIN
         self._samples.append((seconds if is_forwarded else math.inf, is_slow))
-        if len(self._samples) < _SAMPLES:
+        if len(self._samples) == _SAMPLES:
+            self._judge_samples(home, now)
+        if at != self.home:
             return
+        if waited < _LONG_WAIT:
+            self._waits, home.handicap_seconds = [], 0
+            return
+        self._waits.append(waited)
+        if len(self._waits) == _WAITS:
+            least, self._waits = min(self._waits), []
+            self._handicap(least, now)
+
+    def _judge_samples(self, home: Evidence, now: float) -> None:
         samples, self._samples = self._samples, []
         forwarded = [time for time, _ in samples if time < math.inf]
         if len(forwarded) >= _MOST:
-            others = (other for other in self._states if other is not home and other.is_usable(now))
-            if any(min(other.times) <= min(forwarded) + MARGIN for other in others):
+            others = [other for other in self._usable(now) if other is not home]
+            if any(other.best <= min(forwarded) + MARGIN for other in others):
                 home.forwards_until = now + _AVOID_FORWARDER
-                self._choose("forwards", now)
+                self._choose("forwards", others, now)
         elif sum(is_slow for _, is_slow in samples) >= _MOST:
-            lagging = [(other.unloaded, i) for i, other in enumerate(self._states)
+            lagging = [other for other in self._own()
                        if other.unloaded + MARGIN < home.unloaded and now >= other.failing.until
                        and (other.lags or (other.is_ready and now < other.forwards_until))]
             if lagging:
-                self._move(min(lagging)[1], "congested", now)
-                self._states[self.home].forwards_until = -math.inf
+                self._move(min(lagging, key=lambda other: other.unloaded), "congested", now)
+                self._all[self.home].forwards_until = -math.inf
                 self._staying.begin(now)
+
+    def _handicap(self, seconds: float, now: float) -> None:
+        home = self._all[self.home]
+        home.handicap_seconds = seconds
+        if now >= home.handicapped.until:
+            home.handicapped.begin(now)
+        if self._has_better(home, now):
+            self._choose("unready", self._watched(now), now)
+
+    def _compare(self, one: Evidence, now: float) -> None:
+        """Decides whether to leave the home, after a probe of this endpoint."""
+        home = self._all[self.home]
+        if home.older == home.newer == math.inf or home.handicap:
+            usable = self._watched(now, one)
+            if any(other.worst + MARGIN < home.best for other in usable):
+                self._choose("unready", usable, now)
+                if not home.lags and not home.is_ready:
+                    self._left_silence(now)
+        elif one is not home:
+            is_nearer = one.unloaded + MARGIN < home.unloaded and one.worst + MARGIN < home.best
+            if is_nearer and not self._has_fled and self._is_usable(one, now):
+                self._choose("faster", self._watched(now, one), now)
+        elif home.newer + MARGIN < home.older or not self._has_better(home, now):
+            self._chance = _FIRST_CHANCE  # a queue that shrinks needs nobody else to leave
+        else:
+            # All clients see the same queue. Its growth shows which share of them is too much for the node.
+            growth = max(home.newer - home.older, 0) if home.is_ready else 0
+            chance = self._chance + growth / (growth + _PROBE_EVERY)
+            self._chance *= _CHANCE_GROWTH
+            if self._random() < chance:
+                self._choose("faster", self._watched(now), now)
+                self._has_fled = True
+
+    def _left_silence(self, now: float) -> None:
+        """Two homes in a row rarely hang. More likely, a crowd runs from queue to queue."""
+        if now < self._left_silence_at + _OVERLOAD_LASTS:
+            self._overloaded_until = now + _OVERLOAD_LASTS
+        self._left_silence_at = now
+
+    def _hear(self, at: int, answer: Answer, now: float) -> None:
+        self._clusters.heard(at, answer)
+        if self._clusters.foreign(self.home):
+            self._leave(now)
+
+    def _has_better(self, home: Evidence, now: float) -> bool:
+        limit = home.best - MARGIN
+        return limit > 0 and any(one.worst < limit and self._is_usable(one, now) for one in self._plan.watched)
+
+    def _own(self) -> list[Evidence]:
+        return [one for one in self._all.values() if not self.foreign(one.at)]
+
+    def _is_usable(self, one: Evidence, now: float) -> bool:
+        return one.is_usable(now) and not self._clusters.foreign(one.at)
+
+    def _usable(self, now: float) -> list[Evidence]:
+        return [one for one in self._all.values() if self._is_usable(one, now)]
+
+    def _watched(self, now: float, just_probed: Evidence | None = None) -> list[Evidence]:
+        """Returns the usable endpoints whose times are recent."""
+        return [one for one in self._all.values()
+                if (one in self._plan.watched or one is just_probed or one.at == self.home)
+                and self._is_usable(one, now)]
 
     def _is_free(self, now: float) -> bool:
         return not self._is_lazy and now >= self._staying.until
@@ -165,22 +343,29 @@ class Router:
     def _plan_draw(self, now: float) -> None:
         self._draw_at = now + _DRAW_EVERY * (0.75 + self._random() / 2)
 
-    def _choose(self, reason: Reason, now: float) -> bool:
-        """Returns false, and stays, if no endpoint is usable."""
-        times = {at: min(state.times) for at, state in enumerate(self._states) if state.is_usable(now)}
-        if not times:
-            return False
-        if self._is_nearest:
-            near = [at for at, time in times.items() if time <= min(times.values()) + MARGIN]
-            self._move(near[int(self._random() * len(near))], reason, now)
+    def _leave(self, now: float) -> None:
+        """Takes a new home even if no endpoint is usable."""
+        if usable := self._usable(now):
+            self._choose("unready", usable, now)
         else:
-            self._move(min(times), reason, now)
-        return True
+            self._move(min(self._own(), key=lambda one: one.unloaded if self._is_nearest else one.rank), "unready", now)
 
-    def _move(self, at: int, reason: Reason, now: float) -> None:
-        if at == self.home:
+    def _choose(self, reason: Reason, among: list[Evidence], now: float) -> None:
+        """Draws among the best of these endpoints. Stays if there is none."""
+        if not among:
             return
-        self.home, self.reason, self._is_lazy, self._samples = at, reason, False, []
+        distances = [one.best if self._is_nearest else one.rank for one in among]
+        limit = min(distances) + (MARGIN if self._is_nearest else 0)
+        near = [one for one, distance in zip(among, distances) if distance <= limit]
+        best = [one for one in near if one in self._plan.watched] or near
+        self._move(best[int(self._random() * len(best))], reason, now)
+
+    def _move(self, to: Evidence, reason: Reason, now: float) -> None:
+        if to.at == self.home:
+            return
+        self.home, self.reason, self._moved_at, self._chance = to.at, reason, now, _FIRST_CHANCE
+        self._is_lazy = self._has_fled = False
+        self._samples, self._waits = [], []
         self._staying.until = min(self._staying.until, now)
         if not self._is_nearest:
-            self.probes_at = now + _PROBE_EVERY if at else math.inf
+            self.probes_at = now + _PROBE_EVERY if to.rank else math.inf

@@ -1,7 +1,6 @@
-"""A process's router, with the probes that inform it. There is no thread: calls start and watch the probes."""
+"""A process's router, with its endpoints and the probes that inform it. Calls start and watch the probes."""
 
 import contextlib
-import json
 import logging
 import math
 import random
@@ -10,12 +9,15 @@ import urllib.parse
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+from ._evidence import MARGIN
 from ._http import Broken, Endpoint, Headers, Response
-from ._router import MARGIN, Reason, Router
-from ._steps import Pause, Steps, Task, any_of
+from ._probe import Probe, answer_of, node_of
+from ._resolver import Address
+from ._router import Reason, Router
+from ._steps import Pause, Steps, Task, Wait, any_of
 
-_SILENT_AFTER = 1.5
 _MAX_FIRST_WAIT = 1
+_MAX_LOOKUP_WAIT = 0.25
 _log = logging.getLogger("tidemark")
 
 
@@ -26,103 +28,191 @@ class Route(NamedTuple):
     reason: Reason
 
 
-class _Probe:
-    def __init__(self, endpoint: Endpoint, clock: Callable[[], float]) -> None:
-        sent_at: list[float] = []  # not in `self`, because a cycle would leave the socket to the garbage collector
-        self.sent_at = sent_at
-        self.task: Task[Response | Broken] = Task(
-            endpoint.exchange("GET", "/readyz", {}, None, math.inf, on_send=lambda: sent_at.append(clock())))
-        self.advanced_at = self.unanswered_at = clock()
-
-
-def _node_in(response: Response) -> str | None:
-    try:
-        return json.loads(response.body)["node"]
-    except (ValueError, LookupError, TypeError):
-        return None
-
-
 class Routing:
-    def __init__(self, endpoints: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """The endpoints are for probes only."""
-        self._endpoints, self._is_nearest, self.clock = endpoints, is_nearest, clock
+    def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
+        """The entries of the list are only patterns for the endpoints, of which there is one for each address."""
+        self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
-        self.router = Router(len(endpoints), is_nearest, random.SystemRandom().random)
-        self.look_at = self.router.probes_at  # from then on, a call has to `watch`
-        self._lock = threading.RLock()  # for the router
+        self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
+        self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
+        self.look_at = -math.inf  # from then on, a call has to `prepare` and `watch`
+        self._lock = threading.RLock()  # for the router and the endpoints
         self._watcher = threading.Lock()  # held by the one call that attends to the probes
-        self._probes: dict[int, _Probe] = {}
-        self._nodes: dict[int, str | None] = {}  # who has answered an endpoint's probe
-        self._settle_at = math.inf
+        self._for_probes: dict[int, Endpoint] = {}
+        self._probes: dict[int, Probe] = {}
+        self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
+        self._followed: dict[int, list[Address]] = {}  # the addresses for which each entry has endpoints
+        self._nodes: dict[int, str | None] = {}  # who has answered the probe of an endpoint of release 0.7
+        self._warned: dict[int, str] = {}  # of these endpoints of other clusters
+        self._settle_at = self._agree_at = math.inf
+        self._held_until = -math.inf
+        self.follow_names()
 
     @property
     def route(self) -> Route:
         with self._lock:
-            return Route(self._endpoints[self.router.home].name, self.router.reason)
+            return Route(self.endpoints[self.router.home].name, self.router.reason)
 
     @contextlib.contextmanager
     def changing(self) -> Iterator[Router]:
+        router = self.router
         with self._lock:
-            before = self.route
-            yield self.router
-            after, self.look_at = self.route, min(self.look_at, self.router.probes_at)
-        if after != before:
-            _log.info("now using %s (%s)", *after)
+            before = router.home, router.reason
+            yield router
+            has_moved, self.look_at = before != (router.home, router.reason), min(self.look_at, router.probes_at)
+        if has_moved:
+            self._close_spare()
+            _log.info("now using %s (%s)", *self.route)
 
     def close(self) -> None:
         if self._watcher.acquire(blocking=False):
             self._probes.clear()
             self._watcher.release()
-        for endpoint in self._endpoints:
+        for endpoint in [*self.endpoints.values(), *self._for_probes.values()]:
             endpoint.close()
+
+    def _close_spare(self) -> None:
+        """Otherwise a process would in time keep connections to every endpoint."""
+        for at, endpoint in self.endpoints.copy().items():
+            if at != self.router.home:
+                endpoint.close()
+
+    def awaits_lookup(self, silent: Endpoint, patience: float) -> bool:
+        """Whether the next try should wait a moment, because the name of a silent endpoint may have new addresses."""
+        resolver, now = silent.resolver, self.clock()
+        resolver.hurry()
+        if now >= resolver.due_at:
+            resolver.look_up(now)
+            self.look_at = now
+        return bool(resolver.pending) and now < resolver.asked_at + min(patience / 4, _MAX_LOOKUP_WAIT)
+
+    def follow_names(self) -> None:
+        """Gives each address of an entry an endpoint."""
+        for rank, entry in enumerate(self._entries):
+            if entry.resolver.addresses and entry.resolver.addresses is not self._followed.get(rank):
+                with self.changing():
+                    self._follow(rank, entry)
+                    self.look_at = min(self.look_at, entry.resolver.due_at)
+
+    def _follow(self, rank: int, entry: Endpoint) -> None:
+        addresses = entry.resolver.addresses
+        if rank not in self._followed:
+            self.endpoints[rank].address = addresses[0]
+        self._followed[rank] = addresses
+        known = {one.address: at for at, one in self.endpoints.items() if one.resolver is entry.resolver}
+        for address in addresses:
+            if address not in known:
+                self.endpoints[self.router.add(rank)] = entry.twin(address)
+        # The home goes last, so that the client moves only once.
+        for at in sorted(known.values(), key=lambda at: at == self.router.home):
+            if self.endpoints[at].address not in addresses:
+                self.router.remove(at, self.clock())
+                self.endpoints.pop(at).close()
+                for table in self._for_probes, self._nodes, self._warned:
+                    table.pop(at, None)
+
+    def renew(self, at: int, writes: bool) -> None:
+        """After a failure: a balancer may have a node that is well, and the name may have new addresses."""
+        if endpoint := self.endpoints.get(at):
+            endpoint.failures[writes] += 1
+            endpoint.close()
+            endpoint.resolver.hurry()
+            self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def sample(self, at: int, began: float, headers: Headers) -> None:
         node, served_by = self._nodes.get(at), urllib.parse.unquote(headers.get("tidemark-served-by"))
+        is_forwarded = bool(node != served_by if node and served_by else headers.get("tidemark-forwarded"))
         waited = int(text) / 1000 if (text := headers.get("tidemark-waited-ms")).isdecimal() else 0
         now = self.clock()
         with self.changing() as router:
-            router.sampled(at, now - began, waited, bool(node and served_by and node != served_by), now)
+            router.sampled(at, now - began, waited, is_forwarded, now)
 
-    def settle(self, patience: float) -> Steps[None]:
-        """Waits until the first probes have shown where to go."""
-        self._settle_at = min(self._settle_at, self.clock() + min(patience, _MAX_FIRST_WAIT))
-        while not self.router.is_settled and (left := self._settle_at - self.clock()) > 0:
+    def check(self, at: int, endpoint: Endpoint, deadline: float,
+              exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
+        """Goes on with the exchange unless the endpoint names another cluster."""
+        result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
+        if isinstance(result, Broken):
+            return result._replace(sent=False)
+        with self.changing() as router:
+            router.checked(at, answer_of(result, True), self.clock())
+            is_usable = at in self.endpoints and not router.foreign(at)
+        self._warn()
+        if not is_usable:
+            return Broken(ConnectionError("it is not of this client's cluster"), sent=False, was_kept=False)
+        return (yield from exchange)
+
+    def prepare(self, writes: bool, patience: float, deadline: float) -> Steps[None]:
+        """Waits until lookups and the first probes have shown where to go."""
+        router, now = self.router, self.clock()
+        with self._lock:
+            resolver = self.endpoints[router.home].resolver
+        if not router.is_settled and len(self._entries) == 1:
+            with contextlib.suppress(OSError, UnicodeError):  # the try reports it
+                yield from resolver.find(now, deadline)
+        elif resolver.is_outdated(now):
+            self._held_until = now + _MAX_LOOKUP_WAIT
+            resolver.look_up(now)
+        if now < self._held_until and (lookup := resolver.pending):
+            yield Wait(lookup, min(patience, self._held_until - now))
+        self.follow_names()
+        limit = self.clock() + min(patience, _MAX_FIRST_WAIT)
+        if not router.is_settled:
+            self._settle_at = min(self._settle_at, limit)
+            yield from self._attend(lambda: -math.inf if router.is_settled else self._settle_at)
+            with self.changing():
+                router.settle(self.clock())
+        if writes and not router.is_agreed:
+            self._agree_at = min(self._agree_at, limit)
+            yield from self._attend(lambda: -math.inf if router.is_agreed else self._agree_at)
+            with self.changing():
+                router.agree()
+            self._warn()
+
+    def _attend(self, until: Callable[[], float]) -> Steps[None]:
+        while (left := until() - self.clock()) > 0:
             if not self.watch():
                 yield Pause(min(left, 0.002))
                 continue
             try:
-                while self._probes and (left := self._settle_at - self.clock()) > 0:
-                    yield from self.wait([], left)
-                break
+                if not self._probes:
+                    return
+                yield from self.wait([], until() - self.clock())
             finally:
                 self.unwatch()
-        with self.changing() as router:
-            router.settle(self.clock())
 
     def watch(self) -> bool:
-        """Collects the answers that have come, and starts the probes that are due. If true, `unwatch` must follow."""
+        """Collects the answers that have come, and starts what is due. If true, `unwatch` must follow."""
         if not self._watcher.acquire(blocking=False):
             return False
         try:
             self._look(was_waiting=False)
+            for resolver in self._names:
+                if self.clock() >= resolver.due_at:
+                    resolver.look_up(self.clock())
             with self.changing() as router:
-                due = router.due(self.clock())
-            for at in due:
-                if at not in self._probes:
-                    self._probes[at] = _Probe(self._endpoints[at], self.clock)
-                    self._conclude(at, is_exact=True)
+                due = {at: self._endpoint_for_probes(at) for at in router.due(self.clock()) if at not in self._probes}
+            if due:
+                self._close_spare()
+            for at, endpoint in due.items():
+                self._probes[at] = Probe(endpoint, router.silent_after(self.clock()), self.clock)
+                self._conclude(at, is_exact=True)
         except BaseException:
             self._watcher.release()
             raise
         return True
 
     def unwatch(self) -> None:
-        # The older a probe is, the fewer calls look at it. Otherwise a silent endpoint would make all calls dearer.
+        # The older a probe or lookup is, the fewer calls look at it. A silent one would make all calls dearer.
         now = self.clock()
-        looks = [now + (now - probe.advanced_at) / 4 for probe in self._probes.values()]
-        with self._lock:
-            self.look_at = min([self.router.probes_at, *looks])
-        self._watcher.release()
+        try:
+            began = [probe.advanced_at for probe in self._probes.values()]
+            began += [resolver.asked_at for resolver in self._names if resolver.pending]
+            self.follow_names()
+            with self._lock:
+                self.look_at = min([self.router.probes_at, *(resolver.due_at for resolver in self._names),
+                                    *(now + (now - time) / 4 for time in began)])
+        finally:
+            self._watcher.release()
 
     @property
     def has_probes(self) -> bool:
@@ -130,16 +220,21 @@ class Routing:
 
     def wait(self, tasks: Sequence[Task], seconds: float) -> Steps[None]:
         """For the call that watches. Ends when one of its tasks can go on, or a probe has."""
-        silent_at = min(probe.advanced_at for probe in self._probes.values()) + _SILENT_AFTER
+        silent_at = min(probe.silent_at for probe in self._probes.values())
         yield any_of([*tasks, *(probe.task for probe in self._probes.values())], min(seconds, silent_at - self.clock()))
         self._look(was_waiting=True)
 
+    def _endpoint_for_probes(self, at: int) -> Endpoint:
+        endpoint = self.endpoints[at]
+        if at not in self._for_probes:
+            self._for_probes[at] = endpoint.twin(None)
+        self._for_probes[at].address = endpoint.address
+        return self._for_probes[at]
+
     def _look(self, was_waiting: bool) -> None:
+        self.follow_names()
         for at, probe in list(self._probes.items()):
-            if probe.task.poll():
-                probe.advanced_at = self.clock()
-            elif self.clock() >= probe.advanced_at + _SILENT_AFTER:
-                probe.task.expire()
+            probe.poll()
             self._conclude(at, was_waiting)
 
     def _conclude(self, at: int, is_exact: bool) -> None:
@@ -148,16 +243,25 @@ class Routing:
             probe.unanswered_at = now
             return
         del self._probes[at]
-        result, is_ready, least, most = probe.task.result, False, math.inf, math.inf
-        if isinstance(result, Response):
-            most = now - probe.sent_at[0]
-            least = most if is_exact else probe.unanswered_at - probe.sent_at[0]
-            # A plain list must also return to a proxy that does not pass /readyz on.
-            is_ready = result.status == 200 or (not self._is_nearest and result.status < 500)
-        if isinstance(result, Response) and is_ready:
-            self._nodes[at] = _node_in(result)
+        answer = probe.answer(self._is_nearest, is_exact)
+        if answer.health == "ready":
             self._settle_at = min(self._settle_at, now + MARGIN)
-        else:
-            self._endpoints[at].leave()  # another address of the name, or node behind the balancer, may be well
+        if answer.health == "silent" and at == self.router.home:
+            probe.endpoint.resolver.hurry()
         with self.changing() as router:
-            router.probed(at, is_ready, least, most, now)
+            if isinstance(probe.task.result, Response) and at in self.endpoints:
+                self._nodes[at] = None if answer.cluster else node_of(probe.task.result) or self._nodes.get(at)
+            for needless in router.probed(at, answer, now):
+                if needless in self._for_probes:
+                    self._for_probes[needless].close()
+        self._warn()
+
+    def _warn(self) -> None:
+        if not self.router.is_agreed:
+            return
+        with self._lock:
+            new = [(at, endpoint, cluster) for at, endpoint in self.endpoints.items()
+                   if (cluster := self.router.foreign(at)) not in (None, self._warned.get(at))]
+            self._warned.update((at, str(cluster)) for at, _, cluster in new)
+        for _, endpoint, cluster in new:
+            _log.warning("not using %s, which belongs to another cluster (%s)", endpoint.description, cluster)

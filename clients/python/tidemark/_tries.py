@@ -1,8 +1,9 @@
-"""The tries of one call that are under way. A slow try stays open while the next endpoint is asked."""
+"""The exchanges of one call that are under way. `Attempts` makes the decisions."""
 
 import dataclasses
-from collections.abc import Sequence
+import math
 
+from ._attempts import Attempt, Attempts, Outcome
 from ._http import Broken, Endpoint, Response
 from ._routing import Routing
 from ._steps import Ready, Steps, Task, any_of
@@ -11,9 +12,8 @@ from ._waiting import Semaphore
 
 @dataclasses.dataclass(slots=True, eq=False)
 class Try:
-    at: int
-    began: float
-    overdue_at: float
+    attempt: Attempt
+    endpoint: Endpoint
     permits: Semaphore | None
     key_in_path: bool
     was_lazy: bool
@@ -25,23 +25,56 @@ class Try:
 
 
 class Tries:
-    __slots__ = ("_endpoints", "_has_failure", "_is_watching", "_routing", "open")
+    __slots__ = ("_is_watching", "_routing", "_writes", "attempts", "open")
 
-    def __init__(self, endpoints: Sequence[Endpoint], routing: Routing, now: float) -> None:
-        self._endpoints, self._routing = endpoints, routing
+    def __init__(self, routing: Routing, attempts: Attempts, writes: bool) -> None:
+        self._routing, self.attempts, self._writes = routing, attempts, writes
         self.open: list[Try] = []  # the oldest first
-        self._has_failure = False
-        self._is_watching = now >= routing.look_at and routing.watch()
+        self._is_watching = False
 
-    def choose(self, asked: list[int]) -> int:
-        """Returns the best endpoint that was not asked in this round. If there is none, a new round begins."""
-        if len(set(asked)) == len(self._endpoints):
-            asked.clear()
-        with self._routing.changing() as router:
-            at = next(at for at in router.order(self._routing.clock()) if at not in asked)
-        if any(one.at == at for one in self.open):
-            self._endpoints[at].leave()  # only the connection, or one address of the name, may be silent
-        return at
+    def choose(self, now: float) -> tuple[int, Endpoint] | None:
+        """Returns the endpoint to ask now, if there is one."""
+        routing, attempts = self._routing, self.attempts
+        if self.open and routing.awaits_lookup(self.open[-1].endpoint, now - self.open[-1].attempt.began):
+            attempts.next_at = now + 0.005
+            return None
+        if now >= routing.look_at:
+            self.stop_watching()
+            self._is_watching = routing.watch()
+        if attempts.next_at == -math.inf and (endpoint := routing.endpoints.get(home := routing.router.home)):
+            return home, endpoint  # the first try needs no lock
+        routing.follow_names()
+        with routing.changing():
+            at = attempts.choose(now)
+            if at is not None and at not in routing.endpoints:
+                attempts.skip(at, now)
+            if at is None or not (endpoint := routing.endpoints.get(at)):
+                return None
+        if any(one.endpoint is endpoint for one in self.open):
+            routing.renew(at, self._writes)  # only the connection may be silent
+        return at, endpoint
+
+    def admit(self, at: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
+        """All connections are busy. Returns whether the call has got a permit in time, or None to choose again."""
+        routing, now = self._routing, self._routing.clock()
+        # A further try would replace the slow one, which helps only if its connection is silent.
+        slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
+        if slow and now < slow.began + timeout / 2:
+            self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
+            return None
+        self.give_up()  # those tries hold permits themselves
+        self.stop_watching()
+        failures, was_home = endpoint.failures[self._writes], routing.router.home == at
+        if not (yield from endpoint.permits.acquire(deadline)):
+            return False
+        # If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
+        has_failed = failures != endpoint.failures[self._writes] and len(routing.endpoints) > 1
+        is_left = (was_home and routing.router.home != at) or routing.router.foreign(at)
+        if (now := routing.clock()) < deadline and not has_failed and not is_left:
+            return True
+        endpoint.permits.release()
+        self.attempts.skip(at, now)
+        return None if now < deadline else False
 
     def wait(self, until: float) -> Steps[Try | None]:
         """Returns a try that has ended, or None when the time has come."""
@@ -75,31 +108,29 @@ class Tries:
             self._is_watching = False
             self._routing.unwatch()
 
-    def failed(self, at: int) -> None:
-        self._has_failure = True
-        self._endpoints[at].leave()
-        with self._routing.changing() as router:
-            router.failed(at, self._routing.clock())
+    def ended(self, one: Try, outcome: Outcome, may_have_effect: bool, retry_after: float, now: float) -> None:
+        routing, attempts = self._routing, self.attempts
+        if not one.endpoint.address:
+            routing.follow_names()
+        if outcome == "served" and attempts.is_untroubled:
+            attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
+            return
+        with routing.changing():
+            failed = attempts.ended(one.attempt, outcome, may_have_effect, retry_after, now)
+        for at in failed:
+            routing.renew(at, self._writes)
 
-    def decided_by(self, winner: Try) -> None:
-        """An endpoint that was asked earlier, and is still silent, has failed."""
+    def give_up(self) -> None:
+        """Ends all tries."""
+        was_sent = False
         for one in self.open:
-            if one.began < winner.began and one.at != winner.at:
-                self.failed(one.at)
-        if self._has_failure:
-            with self._routing.changing() as router:
-                router.rescued(winner.at, self._routing.clock())
-
-    def give_up(self) -> bool:
-        """Ends all tries. Returns whether one of them may have arrived."""
-        now, was_sent = self._routing.clock(), False
-        for one in reversed(self.open):  # so that the home stays where it is if all are silent
             one.task.expire()
             was_sent |= not isinstance(one.task.result, Broken) or one.task.result.sent
-            if now >= one.overdue_at:
-                self.failed(one.at)
+        with self._routing.changing():
+            failed = self.attempts.abandon(was_sent, self._routing.clock())
+        for at in failed:
+            self._routing.renew(at, self._writes)
         self._drop()
-        return was_sent
 
     def close(self) -> None:
         if self.open:

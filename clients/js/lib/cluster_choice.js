@@ -1,0 +1,90 @@
+"use strict";
+// Which cluster a client of "nearest" uses, if its endpoints name several.
+
+const { sortedBy } = require("./evidence.js");
+
+const GONE_AFTER_PROBES = 2;
+const LEADERLESS_ROUNDS = 15; // 30 s of calls. Seconds would also pass while the client is idle, and learns nothing
+const FOUNDER_VOTES = 1_000_000;
+
+/**
+ * @typedef {object} Voice
+ * @property {number} rank
+ * @property {number} votes
+ * @property {boolean} [isHeard] a probe has ended
+ * @property {string} [cluster] the last that the endpoint has named
+ * @property {boolean} [hasLeader]
+ * @property {boolean} [isNameless] the endpoint is ready and names no cluster, as in release 0.7
+ * @property {number} misses the probes in a row that have brought no name
+ */
+
+class ClusterChoice {
+  /** @type {string | undefined} */
+  cluster;
+  /** Until then, the choice follows the majority, and writes wait. */
+  isAgreed = false;
+  /** @type {Map<number, Voice>} */
+  #voices = new Map();
+  #leaderlessRounds = 0;
+
+  /** @param {number} at @param {number} rank */
+  add(at, rank) {
+    this.#voices.set(at, { rank, votes: 1, misses: 0 });
+  }
+
+  /** @param {number} at */
+  remove(at) {
+    this.#voices.delete(at);
+    this.#decide();
+  }
+
+  /** The client has used this endpoint alone, so later ones cannot outvote it. @param {number} at */
+  found(at) {
+    if (!this.cluster) /** @type {Voice} */ (this.#voices.get(at)).votes = FOUNDER_VOTES;
+  }
+
+  /** Returns the endpoint's cluster if that is not the chosen one. @param {number} at */
+  foreign(at) {
+    const cluster = this.#voices.get(at)?.cluster;
+    return this.cluster && cluster !== this.cluster ? cluster : undefined;
+  }
+
+  round() {
+    const isLed = [...this.#voices.values()].some((voice) => voice.hasLeader && voice.cluster === this.cluster);
+    this.#leaderlessRounds = isLed ? 0 : this.#leaderlessRounds + 1;
+  }
+
+  /** @param {number} at @param {import("./evidence.js").Answer} answer */
+  heard(at, { health, cluster, hasLeader }) {
+    const voice = /** @type {Voice} */ (this.#voices.get(at));
+    voice.isHeard = true;
+    voice.isNameless = !cluster && health === "ready";
+    voice.hasLeader = Boolean(cluster && hasLeader);
+    voice.misses = cluster ? 0 : voice.misses + 1;
+    if (cluster || voice.isNameless) voice.cluster = cluster;
+    if (this.isAgreed && voice.hasLeader && cluster === this.cluster) this.#leaderlessRounds = 0;
+    else if (this.cluster || cluster || !this.isAgreed) this.#decide();
+  }
+
+  #decide() {
+    const voices = [...this.#voices.values()];
+    if (this.isAgreed && this.cluster) {
+      const isNamed = voices.some((voice) => voice.cluster === this.cluster && voice.misses < GONE_AFTER_PROBES);
+      if (isNamed && this.#leaderlessRounds <= LEADERLESS_ROUNDS) return;
+      for (const voice of voices) voice.votes = 1;
+    }
+    /** @param {(voice: Voice) => unknown} counts */
+    const votesOf = (counts) => voices.filter(counts).reduce((sum, voice) => sum + voice.votes, 0);
+    /** @param {string | undefined} cluster */
+    const votesFor = (cluster) => votesOf((voice) => voice.hasLeader && voice.cluster === cluster);
+    // All processes with the same list break a tie in the same way.
+    const led = sortedBy(voices.filter((voice) => voice.hasLeader), ({ rank, cluster = "" }) => [rank, cluster]);
+    const [first, second] = sortedBy(new Set(led.map((voice) => voice.cluster)), (cluster) => [-votesFor(cluster)]);
+    if (first && first !== this.cluster) [this.cluster, this.#leaderlessRounds] = [first, 0];
+    if (voices.every((voice) => voice.cluster && voice.cluster !== this.cluster)) this.cluster = undefined;
+    const open = votesOf((voice) => !voice.isHeard);
+    this.isAgreed ||= !open || votesFor(first) + votesOf((voice) => voice.isNameless) > votesFor(second) + open;
+  }
+}
+
+module.exports = { ClusterChoice };

@@ -1,0 +1,93 @@
+"use strict";
+// The addresses of a host name.
+
+const { isIP } = require("node:net");
+const { lookUp } = require("./lookups.js");
+
+/** @typedef {import("node:dns").LookupAddress} Address */
+
+const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
+
+class Resolver {
+  /** Those of one IP family. They survive a failed lookup. @type {Address[]} */
+  addresses = [];
+  /** A name is first looked up when a connection needs it. */
+  dueAt = Infinity;
+  askedAt = -Infinity;
+  /** Is called after each lookup. */
+  onEnd = () => {};
+  #host;
+  #family;
+  /** The addresses of the other family. @type {Address[]} */
+  #fallbacks = [];
+  /** @type {{ended: Promise<void>, start: () => void} | undefined} */
+  #pending;
+  /** @type {unknown} */
+  #error;
+  /** Until then, probes take the last error. So names without an answer leave the turn to others. */
+  #restsUntil = -Infinity;
+
+  /** @param {string} host @param {number} [family] */
+  constructor(host, family) {
+    this.#host = host;
+    this.#family = family;
+    this.isLiteral = isIP(host) !== 0;
+    if (this.isLiteral) this.addresses = [{ address: host, family: isIP(host) }];
+  }
+
+  get isPending() {
+    return this.#pending !== undefined;
+  }
+
+  /** Whether the client has been idle for so long that the addresses may be another service's. @param {number} now */
+  isOutdated(now) {
+    return now >= this.dueAt + LOOK_UP_EVERY_MS;
+  }
+
+  /** An address has failed, and may have been replaced. */
+  hurry() {
+    if (this.addresses.length && !this.isLiteral) this.dueAt = Math.min(this.dueAt, this.askedAt + AFTER_FAILURE_MS);
+  }
+
+  /**
+   * Returns where to connect: to this address, or by default the first, and failing that to the other family.
+   * @param {Address | undefined} own @param {boolean} isUrgent whether a call waits
+   */
+  async candidates(own, isUrgent) {
+    if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
+    if (!this.addresses.length) throw this.#error;
+    const place = Math.max(this.addresses.findIndex(({ address }) => address === own?.address), 0);
+    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place) % all.length])];
+  }
+
+  /** All callers share the lookup that is under way. It never rejects. @param {boolean} isUrgent */
+  lookUp(isUrgent) {
+    const began = this.askedAt = performance.now();
+    this.dueAt = began + LOOK_UP_EVERY_MS;
+    if (!this.#pending) {
+      const { result, start } = lookUp(this.#host, this.#family);
+      const ended = result.then((found) => this.#take(found)).catch((error) => {
+        this.#error = error;
+        this.#restsUntil = performance.now() + Math.min(2 * (performance.now() - began), LOOK_UP_EVERY_MS);
+      }).then(() => {
+        this.#pending = undefined;
+        this.onEnd();
+      });
+      this.#pending = { ended, start };
+    }
+    if (isUrgent) this.#pending.start();
+    return this.#pending.ended;
+  }
+
+  /** @param {Address[]} results */
+  #take(results) {
+    const found = [...new Map(results.map((one) => [one.address, one])).values()];
+    if (!found.length) throw new Error("the name has no address");
+    const { family } = found.find((one) => one.family === this.addresses[0]?.family) ?? found[0];
+    this.addresses = found.filter((one) => one.family === family);
+    // In a fixed order, so that an address keeps its fallback.
+    this.#fallbacks = found.filter((one) => one.family !== family).sort((a, b) => a.address.localeCompare(b.address));
+  }
+}
+
+module.exports = { Resolver };

@@ -1,0 +1,47 @@
+"use strict";
+// The options for TLS, with the certificates that a client trusts.
+
+const { X509Certificate } = require("node:crypto");
+const { readFileSync, statSync } = require("node:fs");
+const { resolve } = require("node:path");
+
+/** Node.js would silently trust nothing, or the system's certificates. @param {string} file */
+function readCertificates(file) {
+  const text = readFileSync(file, "utf8");
+  const certificates = text.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN [A-Z0-9 ]*CERTIFICATE/.test(part));
+  try {
+    for (const one of certificates.length ? certificates : [""]) new X509Certificate(one);
+  } catch (cause) {
+    throw new TypeError(`the file ${file} must contain certificates in PEM`, { cause });
+  }
+  return text;
+}
+
+class Trust {
+  #file;
+
+  /** @param {{ca?: string | Uint8Array, caFile?: string, tls?: object}} options `ca` is by default the file's text */
+  constructor({ ca, caFile, tls }) {
+    this.#file = caFile === undefined ? undefined : resolve(caFile);
+    if (this.#file) ca ??= readCertificates(this.#file);
+    /** Of `tls.connect`, if any were given. @type {Record<string, any> | undefined} */
+    this.options = ca ? { ...tls, ca } : tls && { ...tls };
+  }
+
+  /**
+   * Reads the file again. Returns whether there are other options than those that refused a certificate.
+   * @param {object | undefined} refusing
+   */
+  renew(refusing) {
+    try {
+      // Opening a pipe again may block.
+      const ca = this.#file && statSync(this.#file).isFile() && readCertificates(this.#file);
+      if (ca && ca !== this.options?.ca) this.options = { ...this.options, ca };
+    } catch {
+      // An unusable file leaves the old certificates in use.
+    }
+    return this.options !== refusing;
+  }
+}
+
+module.exports = { Trust };

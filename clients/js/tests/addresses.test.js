@@ -1,0 +1,202 @@
+"use strict";
+// One name for several addresses, endpoints of another cluster, and a new CA.
+
+const assert = require("node:assert/strict");
+const { execFileSync } = require("node:child_process");
+const dns = require("node:dns");
+const { once } = require("node:events");
+const { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const http = require("node:http");
+const https = require("node:https");
+const { tmpdir } = require("node:os");
+const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { Client } = require("../index.js");
+const { lookUp } = require("../lib/lookups.js");
+const { CUT, Queue, never, problem } = require("./support.js");
+
+const BUSY = problem(503, 11);
+const BODIES = { GET: "1", PUT: '{"commit_index": 2}', POST: '{"client": 1, "key": "00"}' };
+const served = ({ method }) => ({ status: 200, body: BODIES[method] });
+const naming = (cluster) => (request) => (request.url !== "/readyz" ? served(request)
+  : { status: 200, headers: { "Tidemark-Cluster": cluster.repeat(8), "Tidemark-Leader": "n1" } });
+
+/** Made-up nodes at one port of several addresses. `found` has those of the name. */
+async function world(t, count) {
+  const [real, state] = [performance.now.bind(performance), { nodes: [], found: [], lookups: 0, skippedMs: 0 }];
+  let port = 0;
+  while (state.nodes.length < count) {
+    const address = `127.87.0.${state.nodes.length + 1}`;
+    const node = { address, family: 4, answer: served, seen: [], calls: 0, open: 0 };
+    const server = http.createServer(async (request, response) => {
+      node.seen.push(request);
+      node.calls += request.url !== "/readyz";
+      const answer = await node.answer(request);
+      if (answer === CUT) request.socket.destroy();
+      else response.writeHead(answer.status, answer.headers).end(answer.body);
+    }).on("connection", (socket) => (++node.open, socket.on("close", () => --node.open)));
+    server.keepAliveTimeout = 0;
+    await once(server.listen(port, node.address), "listening");
+    t.after(() => (server.close(), server.closeAllConnections()));
+    ({ port } = server.address());
+    state.nodes.push(node);
+  }
+  t.mock.method(performance, "now", () => real() + state.skippedMs);
+  t.mock.method(dns, "lookup", (_, __, done) => {
+    ++state.lookups;
+    const addresses = state.found.map(({ address, family }) => ({ address, family }));
+    done(addresses.length ? null : new Error("no such name"), addresses);
+  });
+  state.found = state.nodes;
+  state.name = `kv.test:${port}`;
+  state.client = (route, ...more) => {
+    const others = more.map(({ address }) => `${address}:${port}`);
+    const db = new Client([state.name, ...others], { route, timeoutMs: 20_000 });
+    t.after(() => db.close());
+    return db;
+  };
+  state.readsUntil = async (db, condition, stepMs = 500) => {
+    for (let i = 0; !condition(); ++i, state.skippedMs += stepMs) {
+      assert.ok(i < 5000, `never: ${condition}`);
+      await db.get("k");
+      await sleep(2); // so that probes end before the clock jumps
+    }
+  };
+  return state;
+}
+
+test("nearest finds the address that is ready, and keeps the name", async (t) => {
+  const { nodes: [unready, ready], client, readsUntil, name } = await world(t, 2);
+  unready.answer = (request) => (request.url === "/readyz" ? BUSY : served(request));
+  const db = client("nearest");
+  await readsUntil(db, () => ready.calls);
+  assert.deepEqual([db.route.endpoint, ready.seen.at(-1).headers.host], [name, name]);
+});
+
+test("a plain list stays at an address that works, without probes", async (t) => {
+  const all = await world(t, 3);
+  const [broken, working, later] = all.nodes;
+  [all.found, broken.answer] = [[broken, working], () => CUT];
+  await all.readsUntil(all.client("ordered", later), () => all.lookups > 3, 20_000);
+  assert.deepEqual([broken.seen.length, later.seen.length, working.calls], [1, 0, working.seen.length]);
+});
+
+for (const route of ["ordered", "nearest"]) {
+  test(`with ${route}, a client follows the name, and outlives a failed lookup`, async (t) => {
+    const all = await world(t, 2);
+    const [[old, added], db] = [all.nodes, all.client(route)];
+    all.found = [old];
+    await db.get("k");
+    all.found = [];
+    await all.readsUntil(db, () => all.lookups > 2, 20_000);
+    all.found = [added];
+    await all.readsUntil(db, () => added.calls && !old.open, 20_000);
+  });
+}
+
+test("a failure has the name looked up again", async (t) => {
+  const all = await world(t, 2);
+  const [[old, added], db] = [all.nodes, all.client("ordered")];
+  all.found = [old];
+  await db.put("k", 1);
+  [all.found, old.answer] = [[added], () => CUT];
+  await db.put("k", 2);
+});
+
+test("a silent address has the name looked up before the next try", async (t) => {
+  const all = await world(t, 2);
+  const [[old, added], db] = [all.nodes, all.client("ordered")];
+  all.found = [old];
+  await db.get("k");
+  [all.found, old.answer] = [[added], never];
+  await db.get("k");
+  assert.equal(old.calls, 2);
+});
+
+test("the other IP family is only a fallback", async (t) => {
+  const all = await world(t, 1);
+  const [[working], db] = [all.nodes, all.client("nearest")];
+  // An IPv4 address in the form of IPv6, at which nothing listens.
+  all.found = [{ address: "::ffff:127.87.0.2", family: 6 }, working];
+  await db.get("k");
+  assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
+});
+
+test("a long list keeps few connections for probes", async (t) => {
+  const { nodes, client, readsUntil } = await world(t, 20);
+  const probing = () => nodes.reduce((sum, node) => sum + node.open - Math.sign(node.calls), 0);
+  await readsUntil(client("nearest"), () => nodes.every((node) => node.seen.length) && probing() <= 5, 10);
+});
+
+test("a stale reply moves the client", async (t) => {
+  const { nodes: [stale, fresh], client, readsUntil } = await world(t, 2);
+  fresh.answer = () => BUSY;
+  stale.answer = (one) => ({ ...served(one), headers: one.url === "/readyz" ? {} : { "Tidemark-Stale": 5000 } });
+  const db = client("nearest");
+  await readsUntil(db, () => stale.calls);
+  [fresh.calls, fresh.answer] = [0, (request) => sleep(30, served(request))]; // it is farther away
+  await readsUntil(db, () => fresh.calls);
+});
+
+test("no write goes to another cluster, even if that was down at first", async (t) => {
+  const { nodes: [foreign, ...ours], client, readsUntil } = await world(t, 3);
+  const [db, { mock }] = [client("nearest"), t.mock.method(process, "emitWarning", () => {})];
+  foreign.answer = () => CUT;
+  for (const node of ours) node.answer = naming("a");
+  await readsUntil(db, () => ours.every((node) => node.seen.length));
+  await db.put("k", 1);
+  Object.assign(foreign, { answer: naming("b"), seen: [], calls: 0 });
+  const isBusy = ({ method }) => method === "PUT" && !foreign.seen.length;
+  for (const node of ours) node.answer = (one) => (isBusy(one) ? BUSY : naming("a")(one));
+  await db.put("k", 2);
+  await readsUntil(db, () => mock.calls.length);
+  assert.equal(foreign.calls, 0);
+  assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
+});
+
+test("an endpoint that refuses the host name fails no call", async (t) => {
+  const { nodes: [refusing], client } = await world(t, 2);
+  refusing.answer = () => problem(421, 10);
+  await client("ordered").put("k", 1);
+});
+
+test("lookups for probes take turns, unless a call waits or the name server has answered", async (t) => {
+  const [begun, asked, ends] = [[], new Queue(), []];
+  t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));
+  t.mock.method(dns.promises.Resolver.prototype, "resolve4", async (host) => assert.equal(host, "answered"));
+  const alive = setInterval(() => {}, 1000);
+  t.after(() => clearInterval(alive));
+  const lookups = ["silent", "waiting", "answered", "urgent"].map((host) => lookUp(host));
+  lookups[3].start();
+  for (let i = 0; i < 3; ++i) await asked.get();
+  assert.deepEqual(begun, ["silent", "urgent", "answered"]);
+  for (const end of ends.splice(0)) end(null, []);
+  await asked.get();
+  ends[0](null, []);
+  await Promise.all(lookups.map(({ result }) => result));
+});
+
+test("caFile is read again, and an unusable file leaves the old certificates", async (t) => {
+  const folder = mkdtempSync(`${tmpdir()}/tidemark-`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [old, renewed] = ["old", "new"].map((name) => {
+    execFileSync(process.env.NODE_PROGRAM, ["certs", `${folder}/${name}`, "n1=127.0.0.1"], { stdio: "ignore" });
+    const [cert, key] = ["pem", "key"].map((kind) => readFileSync(`${folder}/${name}/n1-client.${kind}`));
+    return { cert, key };
+  });
+  const server = https.createServer(old, (_, response) => response.writeHead(200, { connection: "close" }).end("1"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const [endpoint, caFile] = [`127.0.0.1:${server.address().port}`, `${folder}/ca.pem`];
+  copyFileSync(`${folder}/old/client-ca.pem`, caFile);
+  const db = new Client(endpoint, { caFile, timeoutMs: 100_000 });
+  const readWith = (certificate) => (server.setSecureContext(certificate), db.get("k"));
+  await readWith(old);
+  writeFileSync(caFile, readFileSync(`${folder}/new/client-ca.pem`).subarray(0, 200));
+  await assert.rejects(readWith(renewed), /^Unavailable.*(certificate|signature)/);
+  assert.throws(() => new Client(endpoint, { caFile }), /ca\.pem must contain certificates/);
+  assert.throws(() => new Client(endpoint, { caFile, ca: "text" }), /not both/);
+  await readWith(old);
+  copyFileSync(`${folder}/new/client-ca.pem`, caFile);
+  await readWith(renewed);
+});

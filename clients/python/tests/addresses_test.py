@@ -1,0 +1,173 @@
+"""One name for several addresses, endpoints of another cluster, and a new CA."""
+
+import shutil
+import socket
+import ssl
+import subprocess
+import time
+import unittest
+from unittest import mock
+
+import nodes
+import tidemark
+from loopback import wait_for
+from support import CUT, STACK, Case, Proxy, fake_clock, other_cluster, problem
+
+NAME = "localhost:1"  # which nodes accept as a host
+
+
+def calls(proxy):
+    return sum(one.path != "/readyz" for one in proxy.seen)
+
+
+def naming(cluster):
+    """Answers probes as a node of this cluster does."""
+    ready = 200, {"Tidemark-Cluster": cluster * 8, "Tidemark-Leader": "n1"}, b"{}"
+    return lambda request: ready if request.path == "/readyz" else request.forward()
+
+
+class Names(Case):
+    def setUp(self):
+        super().setUp()
+        self.skipped, self.lookups, self.found, real = 0, 0, [], socket.getaddrinfo
+        self.enterContext(fake_clock(lambda: time.monotonic() + self.skipped))
+
+        def look_up(host, *given, **named):
+            if host != "localhost" or named.get("flags"):
+                return real(host, *given, **named)
+            self.lookups += 1
+            if not self.found:
+                raise socket.gaierror("no such name")
+            return [one if isinstance(one, tuple) else (socket.AF_INET, 0, 0, "", one.server_address)
+                    for one in self.found]
+
+        self.enterContext(mock.patch("socket.getaddrinfo", look_up))
+
+    def reads_until(self, db, condition, step=0.5):
+        def read():
+            self.skipped += step
+            db.get(self.key)
+            return condition()
+
+        wait_for(read)
+
+    def test_nearest_finds_the_address_that_is_ready_and_keeps_the_name(self):
+        self.found = unready, ready = self.proxy(), self.proxy()
+        unready.meddle = lambda request: problem(503, 11) if request.path == "/readyz" else request.forward()
+        db = self.client(NAME, route="nearest")
+        self.reads_until(db, lambda: calls(ready))
+        self.assertEqual((db.route.endpoint, set(ready.headers("GET", "Host"))), (NAME, {NAME}))
+
+    def test_a_plain_list_stays_at_an_address_that_works_without_probes(self):
+        self.found = broken, working = self.proxy(), self.proxy()
+        broken.meddle, later = lambda _: CUT, self.proxy()
+        db = self.client([NAME, later.endpoint])
+        self.reads_until(db, lambda: self.lookups > 3, step=20)
+        self.assertEqual((len(broken.seen), len(later.seen), calls(working)), (1, 0, len(working.seen)))
+
+    def test_a_client_follows_the_name_and_outlives_a_failed_lookup(self):
+        for route in "ordered", "nearest":
+            old, new = self.proxy(), self.proxy()
+            self.found, self.lookups = [old], 0
+            db = self.client(NAME, route=route)
+            db.get(self.key)
+            self.found = []
+            self.reads_until(db, lambda: self.lookups > 2, step=20)
+            self.found = [new]
+            self.reads_until(db, lambda new=new: calls(new), step=20)
+
+    def test_a_failure_has_the_name_looked_up_again(self):
+        old, new = self.proxy(), self.proxy()
+        self.found, db = [old], self.client(NAME, timeout=20)
+        db.put(self.key, 1)
+        self.found, old.meddle = [new], lambda _: CUT
+        db.put(self.key, 2)
+
+    def test_a_silent_address_has_the_name_looked_up_before_the_next_try(self):
+        old, new, never = self.proxy(), self.proxy(), self.gate()
+        self.found, db = [old], self.client(NAME, timeout=10)
+        db.get(self.key)
+        self.found, old.meddle = [new], lambda _: never.wait() and CUT
+        db.get(self.key)
+        self.assertEqual(len(old.seen), 2)
+
+    def test_the_other_ip_family_is_only_a_fallback(self):
+        self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]
+        db = self.client(NAME, route="nearest")
+        db.get(self.key)
+        self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
+
+    def test_a_long_list_keeps_few_connections_for_probes(self):
+        self.found = [self.proxy() for _ in range(9)]
+        db = self.client(NAME, route="nearest")
+        routing = getattr(db, "_inner", db)._operations.caller._routing.get()
+        self.reads_until(db, lambda: all(one.seen for one in self.found) and not routing.has_probes, step=0.1)
+        self.assertLessEqual(sum(one.has_connection for one in routing._for_probes.values()), 5)
+
+    def test_a_stale_reply_moves_the_client(self):
+        self.found = stale, fresh = self.proxy(), self.proxy()
+        fresh.meddle = lambda _: problem(503, 11)
+        stale.meddle = lambda one: (200, {} if one.path == "/readyz" else {"Tidemark-Stale": "5000"}, b"1")
+        db = self.client(NAME, route="nearest")
+        self.reads_until(db, lambda: calls(stale))
+        fresh.seen, fresh.meddle = [], lambda one: time.sleep(0.03) or one.forward()  # it is farther away
+        self.reads_until(db, lambda: calls(fresh))
+
+    def test_no_write_goes_to_another_cluster_even_if_that_was_down_at_first(self):
+        ours, foreign = [self.proxy(), self.proxy()], self.proxy(other_cluster().endpoints[0])
+        self.found, foreign.meddle = [foreign, *ours], lambda _: CUT
+        for one in ours:
+            one.meddle = naming("a")
+        db = self.client(NAME, route="nearest")
+        self.reads_until(db, lambda: all(one.seen for one in ours))
+        db.put(self.key, 1)
+        foreign.seen, foreign.meddle = [], naming("b")
+        for one in ours:
+            one.meddle = lambda one: problem(503, 11) if one.command == "PUT" and not foreign.seen else naming("a")(one)
+        with self.assertLogs("tidemark", "WARNING") as logs:
+            db.put(self.key, 2)
+            self.reads_until(db, lambda: logs.output)
+        self.assertEqual(calls(foreign), 0)
+        self.assertRegex(logs.output[0], "not using localhost:1 at 127.0.0.1, .* another cluster .bbbbbbbb")
+
+    def test_an_endpoint_that_refuses_the_host_name_fails_no_call(self):
+        self.found = refusing, _ = self.proxy(), self.proxy()
+        refusing.meddle = lambda _: problem(421, 10)
+        self.client(NAME).put(self.key, 1)
+
+
+class AsyncNames(Names):
+    is_async = True
+
+
+class Certificates(Case):
+    def test_the_ca_is_read_again_and_an_unusable_file_leaves_the_old_one(self):
+        folder = self.enterContext(type(STACK)()).dir
+        contexts = {}
+        for name in "old", "new":
+            subprocess.run([nodes.NODE, "certs", folder / name, "n1=127.0.0.1"], check=True, capture_output=True)
+            contexts[name] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            contexts[name].load_cert_chain(folder / name / "n1-client.pem", folder / name / "n1-client.key")
+        proxy, shown = self.proxy(), ["old"]
+
+        def accept():
+            sock, address = Proxy.get_request(proxy)
+            return contexts[shown[0]].wrap_socket(sock, server_side=True), address
+
+        def read_with(certificate):
+            shown[0] = certificate
+            db.close()
+            db.get(self.key)
+
+        proxy.get_request, ca = accept, shutil.copy(folder / "old/client-ca.pem", folder / "ca.pem")
+        db = self.client(proxy.endpoint, ca=ca)
+        read_with("old")
+        ca.write_text("half a file")
+        self.assertRaisesRegex(tidemark.Unavailable, "CERTIFICATE", read_with, "new")
+        read_with("old")
+        shutil.copy(folder / "new/client-ca.pem", ca)
+        read_with("new")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,206 @@
+"""Decides which endpoints get a request, when, and what the call reports. Time and randomness are inputs."""
+
+import dataclasses
+import math
+from collections.abc import Callable
+from typing import Literal
+
+from ._router import Router
+
+Kind = Literal["read", "write", "open"]  # the last asks for an id for writes, and may be repeated at will
+Outcome = Literal[
+    "served",  # with a success, or an error from the log, which is the outcome of all tries
+    "again",  # the try has taught something, so the same endpoint is asked once more
+    "broken",  # without an answer
+    "untrusted",  # the endpoint's certificate was refused
+    "busy",  # with an error that another endpoint, or a later try, may not have
+    "lacks",  # the endpoint no longer has the changes that were asked for
+    "denied",  # the endpoint refuses access
+    "refused",  # with any other error
+]
+# Only "unknown" says that a write which was not served may have taken effect.
+Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
+
+_OVERLOAD_STRETCH = 2.5
+_AWAIT_WITNESS = 5  # that has served such calls, and may only be restarting
+_ERRORS_BEFORE_PAUSE = 5  # otherwise a long list would multiply the load of a cluster that is in trouble
+
+
+@dataclasses.dataclass(slots=True, eq=False)
+class Attempt:
+    at: int
+    began: float
+    overdue_at: float
+
+
+class Attempts:
+    # Most calls never set these, and so do not pay for them.
+    next_at = -math.inf  # when the next endpoint is asked
+    latest: Attempt | None = None
+    _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
+    _pauses = _errors = 0
+    _again: int | None = None
+    _suspects: tuple[Attempt, ...] = ()  # the tries that were answered with an error
+    _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
+    _denied_at = math.inf
+    _unreachable: frozenset[int] = frozenset()  # since then
+    _lacking: frozenset[int] = frozenset()
+    _untrusted: frozenset[int] = frozenset()
+
+    def __init__(self, router: Router, kind: Kind, deadline: float, patience: float, waits: float,
+                 random: Callable[[], float], is_urgent: bool = False) -> None:
+        """A node may hold the request for `waits`. After `patience` more, the next endpoint is asked as well.
+
+        An urgent request is rare and must not wait behind a queue, as a lock's renewal.
+        """
+        self._is_urgent = is_urgent
+        self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
+        self._patience = self._first_patience = patience
+        self.open: list[Attempt] = []  # the oldest first
+        self._asked: list[int] = []  # in this round
+
+    @property
+    def verdict(self) -> Verdict:
+        if self._is_served:
+            return "served"
+        if self._kind == "write" and (self._may_have_effect or self.open):
+            return "unknown"
+        return "refused" if self._is_refused or self._denying else "lacks" if self._lacking else "unavailable"
+
+    @property
+    def is_untroubled(self) -> bool:
+        """Whether one try is open and none has failed, so that its success cannot move the client."""
+        return len(self.open) == 1 and not self._suspects and not self._has_failure
+
+    def is_over(self, now: float) -> bool:
+        return self._is_over or now >= self._deadline
+
+    def may_find_changes(self, now: float) -> bool:
+        """Whether an endpoint may have the changes that others lack."""
+        return not self._lacking.issuperset(self._router.order(now))
+
+    def choose(self, now: float) -> int | None:
+        """Is called once `next_at` has come. Returns the endpoint to ask, for which `begin` or `skip` follows.
+
+        If there is none, the call is over, or waits for its open tries.
+        """
+        if not self._asked:
+            return self._router.home
+        if self._again is not None and not self._router.foreign(self._again):
+            return self._again
+        if self.open and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
+            self.next_at = now + self._patience / 4
+            return None
+        candidates = self._candidates(now)
+        if self.latest in self.open:
+            self._patience *= 2 ** (1 / max(len(candidates), 1))
+        unasked = [at for at in candidates if at not in self._asked]
+        self._is_over |= bool(self._lacking and not unasked) or not (candidates or self.open)
+        self.next_at = math.inf
+        if self._is_over or not candidates:
+            return None
+        if not unasked:
+            self._asked = candidates[:1]
+        return (unasked or candidates)[0]
+
+    def begin(self, at: int, now: float) -> Attempt:
+        stretch = _OVERLOAD_STRETCH if self._router.is_overloaded(now) and not (self.latest or self._is_urgent) else 1
+        self.next_at, self._again = now + self._waits + stretch * self._patience, None
+        self.latest = Attempt(at, now, self.next_at)
+        self._asked.append(at)
+        self.open.append(self.latest)
+        return self.latest
+
+    def skip(self, at: int, until: float) -> None:
+        """The endpoint is not asked in this round, and the next one not before `until`."""
+        self._asked.append(at)
+        self._again, self.next_at = None, until
+
+    def ended(self, one: Attempt, outcome: Outcome, may_have_effect: bool, retry_after: float,
+              now: float) -> list[int]:
+        """Returns the endpoints that have failed, whose connections are to be renewed."""
+        if outcome == "served":
+            return self._served_by(one, now)
+        self.open.remove(one)
+        self._may_have_effect |= may_have_effect
+        self._note(one, outcome, now)
+        if self._is_refused:
+            # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
+            self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
+            self.next_at = math.inf
+        elif outcome == "again":
+            self._again, self.next_at = one.at, now
+        elif self._untrusted and not self.open and self._untrusted.issuperset(self._candidates(now)):
+            self._is_over = True
+        elif one is self.latest or not self.open:
+            self.next_at = now + self._pause(outcome, retry_after, now)
+        return [one.at] if outcome in ("broken", "untrusted", "busy") else []
+
+    def abandon(self, was_sent: bool, now: float) -> list[int]:
+        """The caller has closed all open tries, of which one may have been sent. Returns those that have failed."""
+        self._may_have_effect |= was_sent
+        # The newest first, so that the home stays where it is if all are silent.
+        overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
+        for one in overdue:
+            self._blame(one, "slow", now)
+        return [one.at for one in overdue]
+
+    def _note(self, one: Attempt, outcome: Outcome, now: float) -> None:
+        if outcome in ("broken", "untrusted"):
+            self._blame(one, "broken", now)
+            is_awaited = self._router.has_accepted(one.at, self._kind) and now < self._denied_at + _AWAIT_WITNESS
+            if self._denying and not is_awaited:
+                self._unreachable |= {one.at}
+        if outcome in ("busy", "denied") and all(other.at != one.at for other in self._suspects):
+            self._suspects += (one,)
+        if outcome == "untrusted":
+            self._untrusted |= {one.at}
+        elif outcome == "lacks":
+            self._lacking |= {one.at}
+        elif outcome == "refused":
+            self._is_refused = True
+        elif outcome == "denied":
+            is_second = bool(self._denying) and one.at not in self._denying
+            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now)
+            self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
+
+    def _served_by(self, winner: Attempt, now: float) -> list[int]:
+        self._is_served = self._is_over = True
+        self._router.accepted(winner.at, self._kind)
+        if now > winner.began + self._waits + self._first_patience and self._kind == "read":
+            self._router.found_queue(now)
+        if self.is_untroubled:
+            return []
+        overtaken = [one for one in self.open if one.began < winner.began and one.at != winner.at]
+        for one in overtaken:
+            self._blame(one, "slow", now)
+        # If the winner has had an error too, the trouble was the whole cluster's.
+        if all(one.at != winner.at for one in self._suspects):
+            for one in self._suspects:
+                self._blame(one, "error", now)
+        if self._has_failure:
+            self._router.rescued(winner.at, now)
+        return [one.at for one in overtaken]
+
+    def _blame(self, one: Attempt, how: Literal["broken", "slow", "error"], now: float) -> None:
+        self._has_failure = True
+        self._router.failed(one.at, one.began, how, now)
+
+    def _candidates(self, now: float) -> list[int]:
+        if not self._denying or (self._kind == "write" and self._may_have_effect):
+            return [at for at in self._router.order(now) if at not in self._denying]
+        unwanted = self._denying | self._unreachable | {one.at for one in self.open}
+        return [at for at in self._router.witnesses(self._kind, now) if at not in unwanted]
+
+    def _pause(self, outcome: Outcome, retry_after: float, now: float) -> float:
+        """If the pause ends after the deadline, no try follows, which would leave only doubt."""
+        candidates = self._candidates(now)
+        if all(at in self._asked for at in candidates):
+            needs_pause = bool(candidates) and not self._lacking
+        else:
+            self._errors += outcome == "busy"
+            needs_pause = outcome == "busy" and self._errors % _ERRORS_BEFORE_PAUSE == 0
+        if not needs_pause:
+            return 0
+        self._pauses += 1
+        return max(min(0.01 * 2 ** min(self._pauses, 6), 0.5) * (0.5 + self._random() / 2), retry_after)

@@ -1,0 +1,82 @@
+"""Which cluster a client of "nearest" uses, if its endpoints name several."""
+
+import collections
+import dataclasses
+
+from ._evidence import Answer
+
+_GONE_AFTER_PROBES = 2
+_LEADERLESS_ROUNDS = 15  # 30 s of calls. Seconds would also pass while the client is idle, and learns nothing
+_FOUNDER_VOTES = 1_000_000
+
+
+@dataclasses.dataclass(slots=True)
+class _Voice:
+    rank: int
+    votes: int = 1
+    is_heard: bool = False  # a probe has ended
+    cluster: str | None = None  # the last that the endpoint has named
+    has_leader: bool = False
+    is_nameless: bool = False  # the endpoint is ready and names no cluster, as in release 0.7
+    misses: int = 0  # the probes in a row that have brought no name
+
+
+class ClusterChoice:
+    def __init__(self) -> None:
+        self.cluster: str | None = None
+        self.is_agreed = False  # until then, the choice follows the majority, and writes wait
+        self._voices: dict[int, _Voice] = {}
+        self._leaderless_rounds = 0
+
+    def add(self, at: int, rank: int) -> None:
+        self._voices[at] = _Voice(rank)
+
+    def remove(self, at: int) -> None:
+        del self._voices[at]
+        self._decide()
+
+    def found(self, at: int) -> None:
+        """The client has used this endpoint while it was the only one, so later ones cannot outvote it."""
+        if not self.cluster:
+            self._voices[at].votes = _FOUNDER_VOTES
+
+    def foreign(self, at: int) -> str | None:
+        """Returns the endpoint's cluster if that is not the chosen one."""
+        voice = self._voices.get(at)
+        return voice.cluster if voice and self.cluster and voice.cluster != self.cluster else None
+
+    def round(self) -> None:
+        is_led = any(voice.has_leader and voice.cluster == self.cluster for voice in self._voices.values())
+        self._leaderless_rounds = 0 if is_led else self._leaderless_rounds + 1
+
+    def heard(self, at: int, answer: Answer) -> None:
+        voice, cluster = self._voices[at], answer.cluster
+        voice.is_heard, voice.is_nameless = True, not cluster and answer.health == "ready"
+        voice.has_leader, voice.misses = bool(cluster and answer.has_leader), 0 if cluster else voice.misses + 1
+        if cluster or voice.is_nameless:
+            voice.cluster = cluster
+        if self.is_agreed and voice.has_leader and cluster == self.cluster:
+            self._leaderless_rounds = 0
+        elif self.cluster or cluster or not self.is_agreed:
+            self._decide()
+
+    def _decide(self) -> None:
+        voices = self._voices.values()
+        if self.is_agreed and self.cluster:
+            is_named = any(voice.cluster == self.cluster and voice.misses < _GONE_AFTER_PROBES for voice in voices)
+            if is_named and self._leaderless_rounds <= _LEADERLESS_ROUNDS:
+                return
+            for voice in voices:
+                voice.votes = 1
+        votes = collections.Counter[str | None]()
+        # All processes with the same list break a tie in the same way.
+        for voice in sorted((voice for voice in voices if voice.has_leader), key=lambda one: (one.rank, one.cluster)):
+            votes[voice.cluster] += voice.votes
+        (first, most), (_, second), *_ = *votes.most_common(2), (None, 0), (None, 0)
+        if first and first != self.cluster:
+            self.cluster, self._leaderless_rounds = first, 0
+        if all(voice.cluster and voice.cluster != self.cluster for voice in voices):
+            self.cluster = None
+        unheard = sum(voice.votes for voice in voices if not voice.is_heard)
+        nameless = sum(voice.votes for voice in voices if voice.is_nameless)
+        self.is_agreed |= not unheard or most + nameless > second + unheard

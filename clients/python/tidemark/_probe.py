@@ -1,0 +1,76 @@
+"""One request for /readyz, and what its answer says."""
+
+import contextlib
+import json
+import math
+import re
+import socket
+import struct
+import sys
+from collections.abc import Callable
+
+from ._evidence import Answer, Health
+from ._http import Broken, Endpoint, Response
+from ._steps import Ready, Task
+
+_KERNEL_TICK = 0.005
+
+
+def answer_of(response: Response, is_nearest: bool) -> Answer:
+    """Leaves out the times."""
+    get = response.headers.get
+    # A plain list must also return to a proxy that does not pass /readyz on.
+    is_ready = response.status == 200 or (not is_nearest and response.status < 500)
+    health: Health = "unready" if not is_ready else "stale" if is_nearest and get("tidemark-stale") else "ready"
+    cluster = get("tidemark-cluster")
+    return Answer(health, cluster=cluster if re.fullmatch("[0-9a-f]+", cluster) else None,
+                  has_leader=bool(get("tidemark-leader")) and health != "stale",
+                  is_replica=bool(get("tidemark-replica")))
+
+
+def node_of(response: Response) -> str | None:
+    try:
+        return json.loads(response.body)["node"]
+    except (ValueError, LookupError, TypeError):
+        return None
+
+
+def _seconds_since_input(sock: socket.socket) -> float:
+    """Only Linux tells. No thread waits for a probe, so its answer may be found long after it came."""
+    with contextlib.suppress(OSError, struct.error):
+        if sys.platform == "linux":
+            last_data_recv, = struct.unpack_from("I", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 56), 52)
+            return max(last_data_recv / 1000 - _KERNEL_TICK, 0)
+    return 0
+
+
+class Probe:
+    def __init__(self, endpoint: Endpoint, patience: float, clock: Callable[[], float]) -> None:
+        sent_at: list[float] = []  # not in `self`, because a cycle would leave the socket to the garbage collector
+        self.endpoint, self._patience, self._clock, self._sent_at = endpoint, patience, clock, sent_at
+        self.task: Task[Response | Broken] = Task(
+            endpoint.exchange("GET", "/readyz", {}, None, math.inf, on_send=lambda: sent_at.append(clock())))
+        self.advanced_at = self.unanswered_at = clock()
+        self._found_late_by = 0.0
+
+    @property
+    def silent_at(self) -> float:
+        return self.advanced_at + self._patience
+
+    def poll(self) -> None:
+        step = self.task.step
+        if self.task.poll():
+            self.advanced_at = self._clock()
+            if not self.task.step and isinstance(step, Ready):
+                self._found_late_by = _seconds_since_input(step.sock)
+        elif self._clock() >= self.silent_at:
+            self.task.expire()
+
+    def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
+        """The task must have ended. It `is_exact` if a call was waiting for it."""
+        if not isinstance(self.task.result, Response):
+            return Answer("silent")
+        most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)
+        least = most if is_exact else min(self.unanswered_at - self._sent_at[0], most)
+        answer = answer_of(self.task.result, is_nearest)
+        return answer._replace(least=least, most=most, is_closed=not self.endpoint.has_connection)

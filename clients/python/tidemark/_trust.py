@@ -1,0 +1,30 @@
+"""The certificates that a client trusts."""
+
+import contextlib
+import os
+import pathlib
+import ssl
+
+
+class Trust:
+    def __init__(self, file: str | os.PathLike | None = None, context: ssl.SSLContext | None = None) -> None:
+        """With neither, it trusts the system's certificates."""
+        self.is_given = bool(file or context)
+        self._file = pathlib.Path(os.fsdecode(file)).absolute() if file else None
+        self._content = self._read()
+        self._context = ssl.create_default_context(cafile=file) if file else context
+
+    @property
+    def context(self) -> ssl.SSLContext:
+        self._context = self._context or ssl.create_default_context()
+        return self._context
+
+    def renew(self, refusing: ssl.SSLContext) -> bool:
+        """Reads the file again. Returns whether there is another context than the one that refused a certificate."""
+        with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
+            if (content := self._read()) and content != self._content:
+                self._context, self._content = ssl.create_default_context(cafile=self._file), content
+        return self._context is not refusing
+
+    def _read(self) -> bytes | None:
+        return self._file.read_bytes() if self._file and self._file.is_file() else None  # a pipe can be read only once

@@ -1,0 +1,164 @@
+"""The tries of a call, as one table for all languages. router_world.py has the verbs.
+
+A case is a script. `0:busy` means that endpoint 0 is asked next, and answers so. `0?` means that it is asked, and stays
+silent until `0=busy`. `=unknown` is the verdict, `@1` the home, and `+31` lets so many seconds pass. `read` and `write`
+begin a call. The lengths of pauses differ between the languages, so the table leaves them out.
+"""
+
+import contextlib
+import random
+import re
+import unittest
+
+from router_world import World, programs, started
+
+PLAIN = "ordered", 1, 1, 1
+SIDECARS = "nearest", ("ready", 1, "-", "replica"), ("ready", 1, "-", "replica"), 60
+CASES = {
+    "the home serves": (PLAIN, "write 0:served =served @0"),
+    "a broken connection moves the client at once": (PLAIN, "read 0:unsent @1 1:cut @2 2:served =served @2"),
+    "an error counts if another endpoint serves": (PLAIN, "write 0:busy @0 1:served =served @1"),
+    "an error of all endpoints counts against none": (PLAIN, "write 0:busy 1:busy 2:busy +10 =unavailable @0"),
+    "an error does not count if the winner had it too": (PLAIN, "write 0:busy 1:busy 2:busy 0:busy 1:served @0"),
+    "a slow try stays open, and may win": (PLAIN, "write 0? 1? 0=served =served @0"),
+    "a slow try that is overtaken has failed": (PLAIN, "read 0? 1:served =served @1"),
+    "the home stays if all are silent": (PLAIN, "read 0? 1? 2? +10 =unavailable @0"),
+    "a write that was never sent had no effect": (PLAIN, "write 0:unsent 1:busy 2:refused =refused"),
+    "a write that was cut stays in doubt": (PLAIN, "write 0:cut 1:refused +10 =unknown"),
+    "an unknown outcome outlasts later errors": (PLAIN, "write 0:unknown 1:busy 2:unsent +10 =unknown"),
+    "a write without an answer stays in doubt": (PLAIN, "write 0? 1:refused +10 =unknown"),
+    "a later outcome ends the doubt": (PLAIN, "write 0:cut 1:unknown 2:served =served"),
+    "a read is never in doubt": (PLAIN, "read 0:cut 1:unknown 2? +10 =unavailable"),
+    "a refusal does not fail a slow try": (PLAIN, "read 0? 1:refused =open 0=served =served @0"),
+    "a refusal holds once the slow try has failed": (PLAIN, "write 0? 1:refused 0=busy =refused"),
+    "each endpoint is asked once for changes": (PLAIN, "read 0:lacks 1:lacks 2:lacks =lacks @0"),
+    "a lack of changes is no failure": (PLAIN, "read 0:lacks 1:served =served @0"),
+    "a refusal of access needs a witness": (PLAIN, "write 0:denied 1:served =served @1"),
+    "a refusal of access is final after a success": (PLAIN, "write 0:served write 0:denied =refused @0"),
+    "the right to read says nothing about writes": (PLAIN, "read 0:served write 0:denied 1:served =served"),
+    "a new token has no successes": (PLAIN, "write 0:served new_token write 0:denied 1:served =served"),
+    "a second refusal is remembered for 30 s": (
+        PLAIN, "read 0:denied 1:denied =refused @0 +29 read 0:denied =refused +2 read 0:denied 2:served =served"),
+    "a witness that is down is not waited for": (PLAIN, "write 0:denied 1:unsent 2:unsent =refused"),
+    "a witness that has served such calls is waited for a while": (
+        ("ordered", 1, 1), "write 0:served write 0:unsent 1:denied 0:unsent 0:served =served "
+                           "write 0:unsent 1:denied +5 0:unsent =refused"),
+    "a write in doubt goes on after a refusal of access": (
+        ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
+    "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
+    "a refusal of access leaves the doubt": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
+    "a voter is a better witness than a replica": (SIDECARS, "write 0:denied 2:served =served"),
+}
+
+
+def wait_for_try(world):
+    for _ in range(100):
+        if asked := world("next"):
+            return asked
+        world.now += 100
+    return None
+
+
+def play(world, script):
+    for step in script.split():
+        at, sign, word = re.fullmatch(r"([0-9]*)([:?=@+]?)(.*)", step).groups()
+        if at and sign != "=":
+            world.assertEqual(wait_for_try(world), [int(at)], step)
+        if at and word:
+            world.now += 1
+            world("ended", at, word)
+        elif sign == "=":
+            world.assertEqual((world("next"), world("verdict")), ([], [word]), step)
+        elif sign == "@":
+            world.assertEqual(world.home, int(word), step)
+        elif sign == "+":
+            world.now += 1000 * int(word)
+        elif not at:
+            world(*([word] if word == "new_token" else ["call", word, 10_000]))
+
+
+def random_write(world, draw):
+    """Returns the verdict, and those that would be true."""
+    world("call", "write", 10_000)
+    waiting, ends = [], []
+    while True:
+        waiting += world("next")
+        if (verdict := world("verdict")[0]) != "open":
+            break
+        if waiting and draw.random() < 0.6:
+            ends.append(draw.choice(("served", "cut", "unknown", "denied", "refused", *("unsent", "busy") * 3)))
+            world("ended", waiting.pop(draw.randrange(len(waiting))), ends[-1])
+        else:
+            world.now += draw.choice((10, 1000, 4000))
+    if "served" in ends:
+        return verdict, ["served"]
+    return verdict, ["unknown"] if waiting or {"cut", "unknown"} & set(ends) else ["refused", "unavailable"]
+
+
+def overloaded(world):
+    """Returns when each of three calls that begin together asks a second endpoint, if it does."""
+    world.begin("nearest", 1, 1)
+    world("random", 99)
+    world.answers[0] = 600
+    world.probes()
+    began, hedges = world.now, []
+    for _ in range(3):
+        world.now = began
+        world("call", "read", 10_000)
+        world("next")
+        while not (asked := world("next")) and world.now < began + 9000:
+            world.now += 100
+        hedges.append(world.now - began if asked else None)
+    return hedges
+
+
+class Attempts(unittest.TestCase):
+    def worlds(self):
+        for language, words in programs("router_user").items():
+            yield language, World(started(self.enterContext(contextlib.ExitStack()), words), language)
+
+    def test_each_language_passes_each_case(self):
+        for language, world in self.worlds():
+            for name, (endpoints, script) in CASES.items():
+                with self.subTest((name, language)):
+                    world.begin(*endpoints)
+                    play(world, script)
+
+    def test_a_write_that_may_have_been_applied_is_never_reported_as_failed(self):
+        for language, world in self.worlds():
+            verdicts = set()
+            for seed in range(150):
+                draw = random.Random(seed)
+                world.begin(draw.choice(("ordered", "nearest")), *[1] * draw.randint(1, 4))
+                for _ in range(3):
+                    verdict, possible = random_write(world, draw)
+                    self.assertIn(verdict, possible, f"seed {seed} in {language}")
+                    verdicts.add(verdict)
+            self.assertEqual(verdicts, {"served", "unknown", "refused", "unavailable"})
+
+    def test_at_a_long_queue_one_call_asks_another_endpoint_after_half_of_the_timeout(self):
+        for language, world in self.worlds():
+            with self.subTest(language):
+                first, *others = overloaded(world)
+                self.assertIn(first, (5000, 5100))
+                self.assertEqual(others, [None, None])
+
+    def test_a_read_that_is_served_late_shows_a_long_queue(self):
+        for language, world in self.worlds():
+            for kind, ms in ("write", 1500), ("read", 10_000):
+                with self.subTest((kind, language)):
+                    world.begin("nearest", 1, 1)
+                    play(world, f"{kind} 0? 1? 0=served")
+                    self.assertEqual(world("silent_after"), [ms])
+
+    def test_a_call_pauses_after_five_errors(self):
+        for language, world in self.worlds():
+            with self.subTest(language):
+                world.begin("ordered", *[1] * 8)
+                play(world, "write 0:busy 1:busy 2:busy 3:busy")
+                self.assertEqual((world("next"), world("ended", 4, "busy"), world("next")), ([4], [], []))
+                play(world, "5:served =served")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,442 @@
+"""The rules of routing, as one table for all languages. docs/internals/clients.md has a row for each scenario."""
+
+import contextlib
+import unittest
+
+from router_world import ROUND_MS, SILENT, World, programs, started
+
+RULES = {}
+
+
+def scenario(name):
+    return lambda function: RULES.setdefault(name, function)
+
+
+def led(cluster, ms=1):
+    return "ready", ms, cluster * 8, "leader"
+
+
+def leaderless(cluster):
+    return "unready", 1, cluster * 8
+
+
+@scenario("There is one endpoint")
+def one_endpoint(world):
+    world.begin("nearest", 5)
+    world.fail_at(0)
+    world.assertEqual(world.probes(3), [])
+    world.is_at(0, "first")
+
+
+@scenario("The first endpoint is far away")
+def far_first(world):
+    world.begin("ordered", 200, 1)
+    world.assertEqual(world.probes(40), [])
+    world.is_at(0, "first")
+    world.begin("nearest", 200, 80, 1)
+    world.is_at(2, "nearest")
+    world.assertEqual((world("due"), world("order"), world.probes()), ([], [2, 1, 0], [0, 1, 2]))
+
+
+@scenario("Several endpoints are about equally near")
+def equally_near(world):
+    for random, home in (0, 1), (49, 1), (51, 3), (99, 3):
+        world.begin("nearest", 17, 15, ("unready", 1), 1, SILENT, random=random)
+        world.probes(20)
+        world.is_at(home, "nearest")
+
+
+@scenario("A minute has passed")
+def new_draw(world):
+    for random, rounds in (0, 23), (40, 29):
+        world.begin("nearest", 1, 1, 80, random=random)
+        world("random", 99)
+        world.assertEqual(world.rounds_until(1), rounds)
+        world.is_at(1, "spread")
+
+
+@scenario("The client has just written")
+def draw_after_write(world):
+    def probes_after_writes(rounds):
+        for _ in range(rounds):
+            world.now += ROUND_MS - 900
+            world("wrote")
+            world.now -= ROUND_MS - 900
+            world.probes()
+
+    for rounds, step in (30, world.probes), (52, lambda: probes_after_writes(1)):
+        world.begin("nearest", 1, 1)
+        world("random", 99)
+        probes_after_writes(rounds)
+        world.is_at(0, "nearest")
+        step()
+        world.is_at(1, "spread")
+
+
+@scenario("One probe is slow or fails")
+def one_bad_probe(world):
+    world.begin("nearest", 1, 30)
+    for answer in 500, 1, SILENT, 1, ("unready", 1), 1:
+        world.answers[0] = answer
+        world.probes()
+        world.is_at(0, "nearest")
+
+
+@scenario("The home gets slow or lags, and recovers")
+def slow_home(world):
+    for answer, reason in (96, "faster"), (("unready", 1), "unready"), (SILENT, "unready"):
+        world.begin("nearest", 1, 80, 200)
+        world.answers[0] = 94
+        world.probes(3)
+        world.is_at(0, "nearest")
+        world.answers[0] = 1
+        world.probes()
+        world.answers[0] = answer
+        world.assertEqual((world.rounds_until(1), world.reason), (2, reason))
+        world.answers[0] = 1
+        world.assertEqual((world.rounds_until(0), world.reason), (2, "faster"))
+
+
+@scenario("A call fails at the home")
+def failure(world):
+    world.begin("nearest", 200, 1, 80)
+    world.fail_at(0)
+    world.is_at(1, "nearest")
+    world.fail_at(1)
+    world.is_at(2, "failed")
+    world.assertEqual((world("order"), world.rounds_until(1)), ([2, 1, 0], 2))
+
+    world.begin("ordered", SILENT, ("unready", 1), 80, 1)
+    world.fail_at(0)
+    world.fail_at(1)
+    world.assertEqual((world("due"), world("order"), world.probes(3)), ([], [2, 3, 0, 1], [0, 1]))
+    world.is_at(2, "failed")
+    world.answers[0] = 300
+    world.assertEqual((world.rounds_until(0), world.reason, world.probes()), (1, "returned", []))
+    world.fail_at(0)
+    world.is_at(1, "failed")
+
+
+@scenario("An endpoint is ready, but its calls keep failing")
+def back_off(world):
+    for route, least in ("ordered", 1), ("nearest", 2):
+        world.begin(route, 1, 80)
+        away = []
+        for quiet_rounds in 0, 0, 0, 0, 0, 0, 31:
+            if quiet_rounds:
+                world.probes(quiet_rounds)
+            world.fail_at(0)
+            world.fail_at(0)  # another call that was under way
+            away.append(world.rounds_until(0))
+        world.assertEqual(away, [least, 2, 4, 8, 16, 16, least])
+
+
+@scenario("No endpoint is ready")
+def outage(world):
+    world.begin("nearest", SILENT, ("unready", 80), ("unready", 1))
+    world.probes(40)
+    world.fail_at(2)
+    world.is_at(2, "nearest")
+    world.assertEqual(world("order"), [2, 1, 0])
+    world("rescued", 1)
+    world.is_at(1, "failed")
+    world.answers[1] = 80
+    world.probes()
+    world("rescued", 0)
+    world.is_at(1, "failed")
+
+
+@scenario("The home forwards most token reads")
+def forwarding(world):
+    world.begin("nearest", 1, 80)
+    world.reads(9, 1)
+    world.reads(11, 82, "forwarded")
+    world.reads(200, 82, "forwarded", every=1)  # two of these count
+    world.reads(8, 1)
+    world.reads(9, 82, "forwarded")
+    world.is_at(0, "nearest")
+    world.reads(3, 82, "forwarded")
+    world.is_at(1, "forwards")
+    world.assertEqual(world.rounds_until(0), 5)
+
+
+@scenario("A near load balancer looks like a node that forwards")
+def balancer(world):
+    world.begin("nearest", 1, 80)
+    world.reads(60, 2, "forwarded")
+    world.is_at(0, "nearest")
+
+
+@scenario("Reads at a farther endpoint congest the link")
+def congestion(world):
+    world.begin("nearest", ("unready", 1), 80, SILENT)
+    world.reads(20, 170)
+    world.reads(20, 900, waited=800)
+    world.is_at(1, "nearest")
+    stays = []
+    for _ in range(6):
+        world.reads(20, 180)
+        world.is_at(0, "congested")
+        stays.append(world.rounds_until(1))
+    world.assertEqual(stays, [1, 2, 4, 8, 16, 16])
+    world.answers[0] = SILENT
+    world.probes()
+    world.reads(20, 900)
+    world.is_at(1, "unready")
+
+
+@scenario("The home is a lazy replica")
+def lazy(world):
+    world.begin("nearest", 1, 1)
+    world("lazy", 0)
+    world("random", 99)
+    world.answers[0] = 500
+    world.reads(20, 82, "forwarded")
+    world.probes(40)
+    world.is_at(0, "nearest")
+    world.fail_at(0)
+    world.is_at(1, "failed")
+
+
+@scenario("The home is slow, as a node under a crowd is")
+def crowd(world):
+    def rounds_to_leave(random, *times):
+        world.begin("nearest", 1, 1)
+        world("random", random)
+        for rounds, world.answers[0] in enumerate(times, 1):
+            world.probes()
+            if world.home:
+                return rounds
+        return None
+
+    world.assertEqual([rounds_to_leave(random, *[200] * 12) for random in (3, 5, 50, 99)], [2, 3, 9, 10])
+    world.assertEqual([rounds_to_leave(random, 100, 600) for random in (23, 25)], [2, None])
+    world.assertIsNone(rounds_to_leave(0, *range(400, 160, -20)))
+
+    world.begin("nearest", 1, 80)
+    world.answers[0] = 300
+    world.rounds_until(1)
+    world.answers[0] = 1
+    world("random", 50)
+    world.assertEqual((world.rounds_until(0), world.reason), (9, "faster"))
+
+
+@scenario("The home has a long queue")
+def overload(world):
+    world.begin("nearest", 1, 1, 1)
+    world("random", 99)
+    for answers, ms in ([490, 900, 1], 1500), ([510, 1, 1], 10_000):
+        world.answers = answers
+        world.probes()
+        world.assertEqual(world("silent_after"), [ms])
+    world.now += 30_001
+    for ms in 1500, 10_000:
+        world.fail_at(world.home, "slow")
+        world.assertEqual(world("silent_after"), [ms])
+
+
+@scenario("A try fails that began before the last move")
+def old_failure(world):
+    world.begin("nearest", 1, 1, 1)
+    world.fail_at(0)
+    world.fail_at(1, ago=1)
+    world.is_at(1, "failed")
+    world.fail_at(1)
+    world.is_at(2, "failed")
+
+
+@scenario("The home serves stale data")
+def stale(world):
+    world.begin("nearest", 1, 40)
+    world.answers[0] = "stale", 1
+    world.assertEqual((world.rounds_until(1), world.reason), (1, "unready"))
+    world.probes(40)
+    world.is_at(1, "unready")
+    world.answers[1] = "stale", 40
+    world.assertEqual(world.rounds_until(0), 1)
+    world.probes(40)
+    world.assertEqual(world.home, 0)
+
+    world.begin("nearest", 1, 40)  # the probes of release 0.7 do not tell
+    away = []
+    for _ in range(3):
+        world("stale", 0)
+        world.is_at(1, "unready")
+        away.append(world.rounds_until(0))
+    world.assertEqual(away, [8, 16, 16])
+    world("stale", 0)
+    world("stale", 1)
+    world("stale", 0)
+    world.assertEqual(world.home, 0)
+
+    world.begin("ordered", ("stale", 1), 40)
+    world("stale", 0)
+    world.is_at(0, "first")
+    world.fail_at(0)
+    world.assertEqual(world.rounds_until(0), 1)
+
+
+@scenario("Reads keep waiting at the home")
+def waits(world):
+    world.begin("nearest", 1, 80)
+    for count, waited in (4, 600), (1, 0), (20, 90), (4, 600):
+        world.reads(count, waited + 1, waited=waited)
+    world.is_at(0, "nearest")
+    world.reads(1, 601, waited=600)
+    world.is_at(1, "unready")
+    world.reads(5, 680, waited=600)
+    world.reads(10, 601, waited=600)
+    world.assertEqual(world.home, 0)
+
+
+@scenario("A name gains or loses addresses")
+def addresses(world):
+    world.begin("nearest", 80)
+    world.add(0, 1)
+    world.assertEqual((world.rounds_until(1), world.reason), (1, "faster"))
+    world.add(0, 200)
+    world("remove", 1)
+    world.is_at(0, "unready")
+    world.assertEqual((world("order"), world.probes()), ([0, 2], [0, 2]))
+    world.fail_at(1)  # a try that was under way
+    world.assertEqual(world("probed", 1, "ready", 1, "-"), [1])
+    world("remove", 0)
+    world.assertEqual((world.home, world.probes()), (2, []))
+
+
+@scenario("A plain list has a name with several addresses")
+def equal_ranks(world):
+    world.begin("ordered", 1, 1)
+    world.add(0, 1)
+    world.add(0, 1)
+    world.assertEqual(world("order"), [0, 2, 3, 1])
+    world("random", 99)
+    world.fail_at(0)
+    world.assertEqual(world.probes(20), [])
+    world.is_at(3, "failed")
+    world.fail_at(3)
+    world.fail_at(2)
+    world.is_at(1, "failed")
+    world.assertEqual((world.probes(), world.home, world.probes(), world.connected), ([0, 2, 3], 0, [], set()))
+
+
+@scenario("The list is long")
+def long_list(world):
+    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP limits a connection's age
+    for other in 1, 80, SILENT, ("unready", 1), *closing:
+        world.begin("nearest", 1, *[other] * 49)
+        world.opened, probed = 0, []
+        for _ in range(60):
+            probed += world.probes()
+            world.assertLessEqual(len(world.connected), 5)
+            world.assertIn(world.home, probed[-6:])
+        world.assertLessEqual(len(probed), 60 * 6)
+        world.assertLessEqual(world.opened, 12)
+        world.assertGreater(len(set(probed)), 9)
+
+    world.begin("nearest", *[80] * 49, ("unready", 1))
+    world.probes(20)
+    world.answers[49] = 1
+    world.assertLessEqual(world.rounds_until(49), 13)
+    world.add(0, 1)
+    world.assertIn(50, world.probes())
+
+    world.begin("ordered", *[SILENT] * 49, 1)
+    for at in range(49):
+        world.fail_at(at)
+    world.answers[0] = 1
+    world.assertLessEqual(world.rounds_until(0), 12)
+
+
+@scenario("An endpoint stays unready")
+def renewal(world):
+    world.begin("nearest", 1, ("unready", 80))
+    renewed = [rounds for rounds in range(1, 50) if world.probes() and 1 not in world.connected]
+    world.assertEqual(renewed, [2, 6, 14, 30, 46])
+
+
+@scenario("The list names two clusters")
+def two_clusters(world):
+    world.new("nearest", led("b"), led("a", 80), led("a", 80), led("a", 80), SILENT)
+    world("due")
+    world.answer(0)
+    world("settle")
+    agreed = []
+    for at in 1, 2, 3:
+        agreed += world("agreed")
+        world.answer(at)
+    world.assertEqual((agreed, world("agreed"), world.home, world("order")), ([0, 0, 0], [1], 1, [1, 2, 3, 4]))
+    world.answers[1:4] = [leaderless("a")] * 3
+    world.probes(10)
+    world("rescued", 0)
+    world.assertNotIn(0, world("order"))
+
+    for answers, home in [((led("b", 80), led("a")), 0), ((leaderless("a"), leaderless("a"), led("b")), 2),
+                          ((led("a", 80), led("a", 80), led("b"), 20), 3)]:
+        world.begin("nearest", *answers)
+        world.assertEqual((world.home, world("agreed")), (home, [1]))
+
+    world.new("nearest", led("a"), SILENT)
+    world.answer(0)
+    world.assertEqual((world("agreed"), world("agree"), world("agreed")), ([0], [], [1]))
+
+    world.begin("nearest", led("b", 80))
+    for _ in range(3):
+        world.add(0, led("a"))
+    for at in 1, 2, 3, 0:
+        world.assertEqual(world("agreed"), [0])
+        world.answer(at)
+    world.assertEqual((world("agreed"), world("order")), ([1], [0]))
+
+    world.begin("ordered", led("a"), led("b"))
+    world.fail_at(0)
+    world.assertEqual((world.home, world("agreed"), world("needs_check", 1)), (1, [1], [0]))
+
+
+@scenario("A call fails over to an endpoint without a recent probe")
+def check(world):
+    world.begin("nearest", led("a"), led("a", 80), SILENT)
+    world.assertEqual([world("needs_check", at) for at in range(3)], [[0], [0], [1]])
+    world.now += 10_001
+    world.assertEqual([world("needs_check", at) for at in range(3)], [[0], [1], [1]])
+    world.fail_at(0)
+    world.assertEqual((world.home, world("needs_check", 1)), (1, [1]))
+    world("checked", 1, *led("a"))
+    world("checked", 2, *led("b"))
+    world.assertEqual((world("needs_check", 1), world("order")), ([0], [1, 0]))
+
+    world.begin("nearest", 1, SILENT)
+    world.assertEqual(world("needs_check", 1), [0])
+
+
+@scenario("The cluster is restored")
+def restore(world):
+    for old, rounds in (SILENT, 2), (leaderless("a"), 17), (led("b", 80), 2):
+        world.begin("nearest", led("a"), led("a"), led("b"))
+        world.answers[:2] = [old] * 2
+        world.assertEqual(world.rounds_until(2), rounds)
+        world.answers[:2] = [led("a")] * 2
+        world.probes(3)
+        world.assertEqual(world("order"), [2])
+
+    world.begin("nearest", led("a"), led("a"), led("b"))
+    world.answers[:2] = [leaderless("a")] * 2
+    world.probes()
+    world.now += 60_000  # the client is idle
+    world.probes()
+    world.assertNotIn(2, world("order"))
+
+
+class Rules(unittest.TestCase):
+    def test_each_router_keeps_each_rule(self):
+        for language, words in programs("router_user").items():
+            ask = started(self.enterContext(contextlib.ExitStack()), words)
+            for name, rule in RULES.items():
+                if language == "c++" and rule is lazy:
+                    continue  # the line protocol does not say that a replica is lazy
+                with self.subTest((name, language)):
+                    rule(World(ask, language))
+
+
+if __name__ == "__main__":
+    unittest.main()

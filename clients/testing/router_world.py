@@ -1,0 +1,105 @@
+"""Plays the world of a router, and of a call's attempts, on a virtual clock.
+
+Each language has a program around these classes. It reads lines of the form `NOW_MS VERB ARGUMENTS`, and answers each
+with `HOME REASON`, followed by the verb's result. AT is an endpoint, and a truth value is 0 or 1.
+
+    new ordered|nearest COUNT    random PERCENT    settle    agree    wrote    lazy AT    stale AT    rescued AT
+    add RANK -> AT               remove AT         due -> AT...       order -> AT...
+    agreed -> TRUTH              needs_check AT -> TRUTH              silent_after -> MS
+    probed AT ANSWER -> the ATs to close                              checked AT ANSWER
+    failed AT broken|slow|error BEGAN_MS                              read AT MS WAITED_MS own|forwarded
+
+An ANSWER is `ready|stale|unready|silent MS CLUSTER|-`, followed by any of `leader`, `replica` and `closed`.
+The verbs for attempts follow. All calls use the same router, and a try is sent at once.
+
+    call read|write TIMEOUT_MS   next -> AT, if one is to be asked now             new_token
+    ended AT served|unsent|cut|busy|unknown|lacks|denied|refused      (the oldest open try at that endpoint)
+    verdict -> open|served|unknown|refused|lacks|unavailable          (it ends a call that is over)
+"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+HERE = pathlib.Path(__file__).absolute().parent
+SILENT = "silent", 0
+ROUND_MS = 2010  # a little more than the time between probes
+
+
+def programs(name):
+    """$LANGUAGES selects among them, as in "python,javascript"."""
+    known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
+             "c++": [f"client/testing/{name}"]}
+    return {language: known[language] for language in os.environ.get("LANGUAGES", ",".join(known)).split(",")}
+
+
+def started(stack, words, **options):
+    """Returns a function that sends a line to the program, and returns its answer."""
+    child = stack.enter_context(subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                                 **options))
+    stack.callback(child.kill)
+
+    def ask(line):
+        print(line, file=child.stdin, flush=True)
+        return child.stdout.readline()
+
+    return ask
+
+
+class World(unittest.TestCase):
+    """`answers` has each endpoint's answer to a probe: its time if it is ready, and otherwise a tuple of words."""
+
+    def __init__(self, ask, language):
+        super().__init__()
+        self._ask, self.language, self.now = ask, language, 0
+
+    def __call__(self, *words):
+        home, self.reason, *result = self._ask(" ".join(map(str, (self.now, *words)))).split()
+        self.home = int(home)
+        return [int(word) if word.isdecimal() else word for word in result]
+
+    def new(self, route, *answers, random=0):
+        self.answers, self.connected, self.opened = list(answers), set(), 0
+        self("new", route, len(answers))
+        self("random", random)
+
+    def begin(self, route, *answers, random=0):
+        self.new(route, *answers, random=random)
+        self.probes()
+        self("settle")
+
+    def add(self, rank, answer):
+        self.answers.append(answer)
+        self.assertEqual(self("add", rank), [len(self.answers) - 1])
+
+    def answer(self, at):
+        words = self.answers[at] if isinstance(self.answers[at], tuple) else ("ready", self.answers[at])
+        self.opened += at not in self.connected
+        self.connected.add(at)
+        self.connected -= set(self("probed", at, *words, *["-"] * (len(words) == 2)))
+        self.connected -= {at} if words[0] == "silent" or "closed" in words else set()
+
+    def probes(self, rounds=1):
+        """Returns the endpoints of the last round."""
+        for _ in range(rounds):
+            self.now += ROUND_MS
+            for at in (due := self("due")):
+                self.answer(at)
+        return due
+
+    def fail_at(self, at, how="broken", ago=0):
+        self("failed", at, how, self.now - ago)
+
+    def reads(self, count, ms, by="own", waited=0, every=101):
+        at = self.home
+        for _ in range(count):
+            self.now += every
+            self("read", at, ms, waited, by)
+
+    def is_at(self, home, reason):
+        self.assertEqual((self.home, self.reason), (home, reason))
+
+    def rounds_until(self, home):
+        return next(rounds for rounds in range(1, 300) if self.probes() is not None and self.home == home)
