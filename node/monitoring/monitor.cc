@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -14,6 +15,7 @@
 #include "node/monitoring/probes.h"
 #include "node/net/clients/request_counts.h"
 #include "node/net/http/problem.h"
+#include "node/net/http/translation.h"
 
 namespace tidemark::monitoring {
 namespace {
@@ -45,17 +47,26 @@ std::string WhyNotAMember(const server::Server& server) {
 
 void FinishProbe(const Parts* parts, Readiness wanted, protocol::Reply&& reply,
                  http::Exchange* exchange) {
-  auto* const error = std::get_if<protocol::Error>(&reply.body);
-  if (error != nullptr && error->code != protocol::ErrorCode::kKeyMissing) {
-    return exchange->Fail({503, std::move(*error)});
+  std::optional<protocol::Error> failure;
+  if (auto* const error = std::get_if<protocol::Error>(&reply.body)) {
+    // An overloaded core is not given more to do.
+    if (error->reason == protocol::Reason::kOverloaded) return exchange->Fail({503, *error});
+    http::SetStaleHeader(error->bounds, exchange);
+    if (error->code != protocol::ErrorCode::kKeyMissing) failure = std::move(*error);
+  } else if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) {
+    http::SetStaleHeader(ok->bounds, exchange);
   }
-  if (wanted == Readiness::kServes) return RespondWith("ready", exchange);
-  // After the read, so that the configuration is fresh too.
-  parts->core->Put([parts, resume = exchange->Suspend()] {
-    resume([why = WhyNotAMember(parts->node->server())](http::Exchange* resumed) {
-      if (why.empty()) return RespondWith("ready", resumed);
-      resumed->Fail({503, {.code = protocol::ErrorCode::kUnavailable, .text = why}});
-    });
+  // After the read, so that the leader and the configuration are fresh too.
+  parts->core->Put([parts, wanted, failure, resume = exchange->Suspend()] {
+    const server::Server& server = parts->node->server();
+    resume(
+        [failure, cluster = server.raft().cluster(), leader = server.raft().leader(),
+         why = wanted == Readiness::kMember ? WhyNotAMember(server) : ""](http::Exchange* resumed) {
+          SetClusterHeaders(cluster, leader, resumed);
+          if (failure) return resumed->Fail({503, *failure});
+          if (why.empty()) return RespondWith("ready", resumed);
+          resumed->Fail({503, {.code = protocol::ErrorCode::kUnavailable, .text = why}});
+        });
   });
 }
 

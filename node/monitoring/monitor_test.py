@@ -59,6 +59,36 @@ class Health(unittest.TestCase):
         follower.relay.flows.set()
         wait_for(replica.is_ready)
 
+    def test_readiness_names_the_cluster_and_its_leader_while_there_is_one(self):
+        cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
+        leader, follower = cluster.nodes
+        strict = cluster.replica(follower)
+        name = leader.send({"type": "status"})["cluster"]
+
+        def says(node):
+            status, _, headers = node.get("/readyz")
+            return status, headers["Tidemark-Cluster"], headers["Tidemark-Leader"]
+
+        for node in leader, follower, strict:
+            wait_for(lambda node=node: says(node) == (200, name, "n1"))
+        self.assertEqual([node.get("/readyz")[2]["Tidemark-Replica"] for node in (follower, strict)], [None, "true"])
+        follower.relay.flows.clear()
+        wait_for(lambda: says(follower)[:2] == (503, name))
+        wait_for(lambda: says(strict) == (503, name, None))
+
+    def test_readiness_is_marked_if_it_relies_on_stale_if_error(self):
+        cluster = self.enterContext(Cluster(["n1", "n2"], ["--bootstrap", "--stale-if-error-ms=1h"], one_voter=True))
+        follower = cluster.nodes[1]
+        nodes = follower, cluster.replica(follower, "--stale-if-error-ms=1h")
+
+        def says(node):
+            status, _, headers = node.get("/readyz")
+            return status, "Tidemark-Stale" in headers
+
+        wait_for(lambda: all(says(node) == (200, False) for node in nodes))
+        follower.relay.flows.clear()
+        wait_for(lambda: all(says(node) == (200, True) for node in nodes))
+
     def test_a_removed_node_says_so(self):
         leader, _, removed = self.enterContext(Cluster(one_voter=True)).nodes
         self.assertEqual(leader.send({"type": "remove_member", "node": "n3"})["type"], "remove_member_ok")
@@ -69,6 +99,7 @@ class Health(unittest.TestCase):
     def test_a_forgotten_bootstrap_is_named(self):
         node, _ = self.enterContext(Cluster(["n1", "n2"], ["--request-timeout-ms=100"])).nodes
         self.assertIn("--bootstrap", why_not_ready(node)["detail"])
+        self.assertNotIn("Tidemark-Cluster", node.get("/readyz")[2])
         self.assertIn("--bootstrap", node.send({"type": "write", "key": "x", "value": 1})["text"])
         wait_for(lambda: "--bootstrap" in node.log())
 

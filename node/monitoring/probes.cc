@@ -5,6 +5,7 @@
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/page_files.h"
 #include "node/net/http/problem.h"
+#include "node/net/http/url.h"
 #include "protocol/replica_tree/replica_tree.h"
 
 namespace tidemark::monitoring {
@@ -58,6 +59,16 @@ std::string JsonString(std::string_view text) {
   std::string quoted;
   json::AppendQuoted(text, &quoted);
   return quoted;
+}
+
+void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* exchange) {
+  if (!cluster) return;
+  std::string* const headers = exchange->headers();
+  headers->append("Tidemark-Cluster: ");
+  AppendHex(cluster.value(), 8, headers);
+  if (!leader.empty()) headers->append("\r\nTidemark-Leader: ");
+  http::AppendEscaped(leader, headers);
+  headers->append("\r\n");
 }
 
 void RespondWith(std::string_view status, http::Exchange* exchange) {

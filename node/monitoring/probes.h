@@ -12,6 +12,7 @@
 #include "node/net/http/routes.h"
 #include "node/net/mailbox.h"
 #include "node/net/security.h"
+#include "protocol/ids.h"
 
 namespace tidemark::monitoring {
 
@@ -32,6 +33,8 @@ struct Probes {
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
 
+// Adds the headers by which clients keep to one cluster. Either value may be unknown.
+void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* exchange);
 // Answers a probe that has succeeded.
 void RespondWith(std::string_view status, http::Exchange* exchange);
 std::string JsonString(std::string_view text);

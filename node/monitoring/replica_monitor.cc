@@ -11,6 +11,7 @@
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
 #include "node/net/http/problem.h"
+#include "node/net/http/translation.h"
 #include "node/net/memory_guard.h"
 
 namespace tidemark::monitoring {
@@ -83,7 +84,18 @@ void ServeReplicaReadiness(const ReplicaParts& parts, http::Exchange* exchange, 
   protocol::ReadBounds bounds = DefaultBounds(exchange->site());
   if (wanted == Readiness::kMember) bounds.stale_if_error.reset();
   parts.core->Put([replica = parts.replica, bounds, resume = exchange->Suspend()] {
-    resume([why = replica->WhyNotReady(bounds, net::Now())](http::Exchange* resumed) {
+    const Time now = net::Now();
+    const std::optional<std::string> why = replica->WhyNotReady(bounds, now);
+    protocol::ReadBounds mark;
+    if (!why && replica->WhyNotReady({.max_staleness = bounds.max_staleness}, now)) {
+      mark.stale = protocol::Staleness{replica->statistics(now).age};
+    }
+    const replica::Copy* const copy = replica->copy();
+    const ClusterId cluster(copy != nullptr ? copy->position()->cluster : 0);
+    resume([why, mark, cluster, leader = replica->leader()](http::Exchange* resumed) {
+      SetClusterHeaders(cluster, leader, resumed);
+      http::SetStaleHeader(mark, resumed);
+      resumed->headers()->append("Tidemark-Replica: true\r\n");
       if (!why) return RespondWith("ready", resumed);
       resumed->Fail({503,
                      {.code = protocol::ErrorCode::kUnavailable,

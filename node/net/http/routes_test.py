@@ -53,6 +53,7 @@ class Routes(unittest.TestCase):
         self.assertGreaterEqual(int(read.headers["Tidemark-Waited-Ms"]), 0)
         led = self.node.get("/v1/keys/own?prefer_follower=false", written.session)
         self.assertEqual(led.headers["Tidemark-Served-By"], self.leader.get("/v1/status").json["node_id"])
+        self.assertEqual([one.headers.get("Tidemark-Forwarded") for one in (read, led)], [None, "true"])
 
     def test_a_missing_key_is_404_with_a_token(self):
         self.node.put("gone", 1)

@@ -262,6 +262,7 @@ void SetServedHeaders(const protocol::Served& served, Exchange* exchange) {
   const auto* const follower = std::get_if<protocol::ServedByFollower>(&served);
   ConcatTo(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
            "\r\n");
+  if (NodeOf(served) != exchange->site().node) headers->append("Tidemark-Forwarded: true\r\n");
   if (exchange->site().is_lazy) headers->append("Tidemark-Lazy: true\r\n");
   if (exchange->site().prefix.empty()) return;
   headers->append("Tidemark-Prefix: ");

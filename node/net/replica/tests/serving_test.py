@@ -22,6 +22,7 @@ class Serving(FleetTest):
                          [(2, "r1"), (1, "r1"), (None, "r1")])
         here, there = (one.web.get("/v1/keys/bob", {"Tidemark-Session": as_text(new)}) for one in (replica, node))
         self.assertEqual((here.json, here.headers["Tidemark-Served-By"]), (2, "r1"))
+        self.assertNotIn("Tidemark-Forwarded", here.headers)
         self.assertEqual(here.headers["ETag"], there.headers["ETag"])
         self.assertEqual(replica.metrics()['replica_forwards_total{kind="read"}'], 0)
         self.assertEqual([member["node"] for member in replica.ask(type="members")["members"]], ["n1"])
