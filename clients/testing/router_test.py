@@ -211,7 +211,8 @@ def crowd(world):
 
     world.assertEqual([rounds_to_leave(random, *[200] * 12) for random in (3, 5, 50, 99)], [2, 3, 9, 10])
     world.assertEqual([rounds_to_leave(random, 100, 600) for random in (23, 25)], [2, None])
-    world.assertIsNone(rounds_to_leave(0, *range(400, 160, -20)))
+    world.assertIsNone(rounds_to_leave(0, 400, 320, 250, 190, 140, 90))
+    world.assertEqual([rounds_to_leave(99, *times * 6) for times in ((500, 540), (540, 500), (600, 400))], [10, 10, 11])
 
     world.begin("nearest", 1, 80)
     world.answers[0] = 300

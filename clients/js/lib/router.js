@@ -16,7 +16,7 @@ const QUIET_AFTER_WRITE_MS = 1000;
 const [SAMPLE_EVERY_MS, SAMPLES, MOST] = [100, 20, 12];
 const [LONG_WAIT_MS, WAITS] = [100, 5];
 const AVOID_FORWARDER_MS = 10_000;
-const [FIRST_CHANCE, CHANCE_GROWTH] = [0.04, 1.5];
+const [FIRST_CHANCE, CHANCE_GROWTH, SHRUNK] = [0.04, 1.5, 0.9];
 const [LONG_QUEUE_MS, OVERLOAD_MS] = [500, 30_000];
 const HEDGE_EVERY_MS = 5000;
 const [SILENT_AFTER_MS, SILENT_IN_OVERLOAD_MS] = [1500, 10_000];
@@ -342,14 +342,15 @@ class Router {
     } else if (one !== home) {
       const isNearer = one.unloaded + MARGIN_MS < home.unloaded && one.worst + MARGIN_MS < home.best;
       if (isNearer && !this.#hasFled && this.#isUsable(one, now)) this.#choose("faster", this.#watched(now, one), now);
-    } else if (!this.#hasBetter(now) || home.newer + MARGIN_MS < home.older) {
-      this.#chance = FIRST_CHANCE; // a queue that shrinks needs nobody else to leave
+    } else if (!this.#hasBetter(now)) {
+      this.#chance = FIRST_CHANCE;
     } else {
       // All clients see the same queue. Its growth shows which share of them is too much for the node.
       const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
       const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
-      this.#chance *= CHANCE_GROWTH;
-      if (this.#random() >= chance) return;
+      this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
+      const isShrinking = home.newer + MARGIN_MS < SHRUNK * home.older;
+      if (isShrinking || this.#random() >= chance) return;
       this.#choose("faster", this.#watched(now), now);
       this.#hasFled = true;
     }

@@ -304,14 +304,18 @@ class Endpoint:
     def _connect_to(self, address: Address, tls: ssl.SSLContext | None, deadline: float) -> Steps[_Connection]:
         sock = socket.socket(address[0])
         connection = _TlsConnection(sock, deadline, tls, self._host) if tls else _Connection(sock, deadline)
-        connection.sock.setblocking(False)
-        connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        failure = connection.sock.connect_ex(address[1])
-        if failure in (errno.EINPROGRESS, errno.EWOULDBLOCK):
-            yield from connection.wait(to_write=True)
-            failure = connection.sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-        if failure:
-            raise OSError(failure, os.strerror(failure))
-        if isinstance(connection, _TlsConnection):
-            yield from connection.handshake()
+        try:
+            sock.setblocking(False)
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            failure = sock.connect_ex(address[1])
+            if failure in (errno.EINPROGRESS, errno.EWOULDBLOCK):
+                yield from connection.wait(to_write=True)
+                failure = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+            if failure:
+                raise OSError(failure, os.strerror(failure))
+            if isinstance(connection, _TlsConnection):
+                yield from connection.handshake()
+        except BaseException:
+            sock.close()  # the error's traceback would keep it open
+            raise
         return connection

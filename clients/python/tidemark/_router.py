@@ -17,7 +17,7 @@ _QUIET_AFTER_WRITE = 1
 _SAMPLE_EVERY, _SAMPLES, _MOST = 0.1, 20, 12
 _LONG_WAIT, _WAITS = 0.1, 5
 _AVOID_FORWARDER = 10
-_FIRST_CHANCE, _CHANCE_GROWTH = 0.04, 1.5
+_FIRST_CHANCE, _CHANCE_GROWTH, _SHRUNK = 0.04, 1.5, 0.9
 _LONG_QUEUE, _OVERLOAD_LASTS, _HEDGE_EVERY = 0.5, 30, 5
 _SILENT_AFTER, _SILENT_AFTER_IN_OVERLOAD = 1.5, 10
 _TRUST_ANSWER = 10
@@ -296,14 +296,15 @@ class Router:
             is_nearer = one.unloaded + MARGIN < home.unloaded and one.worst + MARGIN < home.best
             if is_nearer and not self._has_fled and self._is_usable(one, now):
                 self._choose("faster", self._watched(now, one), now)
-        elif home.newer + MARGIN < home.older or not self._has_better(home, now):
-            self._chance = _FIRST_CHANCE  # a queue that shrinks needs nobody else to leave
+        elif not self._has_better(home, now):
+            self._chance = _FIRST_CHANCE
         else:
             # All clients see the same queue. Its growth shows which share of them is too much for the node.
             growth = max(home.newer - home.older, 0) if home.is_ready else 0
             chance = self._chance + growth / (growth + _PROBE_EVERY)
-            self._chance *= _CHANCE_GROWTH
-            if self._random() < chance:
+            self._chance = min(self._chance * _CHANCE_GROWTH, 1)
+            is_shrinking = home.newer + MARGIN < _SHRUNK * home.older
+            if not is_shrinking and self._random() < chance:
                 self._choose("faster", self._watched(now), now)
                 self._has_fled = True
 
