@@ -15,6 +15,8 @@ constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kMaxPause = Duration::Millis(1'000);
 // The next endpoint does not wait longer for a look-up or a connection.
 constexpr Duration kConnectTimeout = Duration::Millis(1'000);
+// Otherwise a long list would multiply the load of a cluster that is in trouble.
+constexpr int kErrorsBeforePause = 5;
 
 Duration PauseAfter(int failures) {
   constexpr int kDoublings = 6;
@@ -23,7 +25,9 @@ Duration PauseAfter(int failures) {
 
 }  // namespace
 
-Attempts::Attempts(AttemptsPlan plan, Time now) : plan_(std::move(plan)), begun_at_(now) {
+Attempts::Attempts(AttemptsPlan plan, Time now, Router* router, CallKind kind)
+    : plan_(std::move(plan)), begun_at_(now), router_(router), kind_(kind), paused_until_(now) {
+  TM_ASSERT(plan_.is_routed == (router_ != nullptr));
   TM_ASSERT(!plan_.endpoints.empty());
   for (const size_t endpoint : plan_.endpoints) {
     TM_ASSERT(std::none_of(candidates_.begin(), candidates_.end(),
@@ -37,6 +41,10 @@ bool Attempts::IsOver(Time now) const {
 }
 
 void Attempts::Add(size_t endpoint, Time now) {
+  if (router_ != nullptr) {
+    next_turn_ = std::min(next_turn_, EndOfShare(router_->size(), now));
+    return;
+  }
   plan_.endpoints.push_back(endpoint);
   candidates_.push_back({endpoint, now});
   next_turn_ = std::min(next_turn_, EndOfShare(candidates_.size() + 1, now));
@@ -44,7 +52,9 @@ void Attempts::Add(size_t endpoint, Time now) {
 
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
-  const Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
+  Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
+  // Otherwise a short queue at each of many endpoints would send the request to all of them.
+  if (router_ != nullptr) share = std::max(share, FifthOfTimeout());
   return from + std::min(plan_.attempt_timeout, share);
 }
 
@@ -56,11 +66,17 @@ Time Attempts::NextTurn() const {
 std::optional<size_t> Attempts::Next(Time now) {
   // No endpoint is asked again before its answer is here.
   TM_ASSERT(asked_.size() + candidates_.size() <= plan_.endpoints.size());
-  if (IsOver(now) || held_refusal_ || (!asked_.empty() && now < NextTurn())) return std::nullopt;
+  if (router_ != nullptr) FollowRouter(now);
+  if (IsOver(now) || held_refusal_ || now < paused_until_) return std::nullopt;
+  if (!asked_.empty() && now < NextTurn()) return std::nullopt;
   const auto next = std::find_if(candidates_.begin(), candidates_.end(),
                                  [now](const Candidate& one) { return one.not_before <= now; });
   if (next == candidates_.end()) return std::nullopt;
-  next_turn_ = EndOfShare(candidates_.size(), now);
+  if (router_ == nullptr) {
+    next_turn_ = EndOfShare(candidates_.size(), now);
+  } else if (!TakeRoutedTurn(now)) {
+    return std::nullopt;
+  }
   const size_t endpoint = next->endpoint;
   asked_.push_back({*next, now});
   candidates_.erase(next);
@@ -71,8 +87,9 @@ Time Attempts::NextTime() const {
   if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();
   for (const Candidate& candidate : candidates_) next = std::min(next, candidate.not_before);
-  if (!candidates_.empty() && !asked_.empty()) next = std::max(next, NextTurn());
-  return std::min(next, plan_.deadline);
+  if (router_ != nullptr && !follows_router_ && router_->size() > 1) next = begun_at_;
+  if (!asked_.empty()) next = std::max(next, NextTurn());
+  return std::min(std::max(next, paused_until_), plan_.deadline);
 }
 
 std::vector<size_t> Attempts::Awaited() const {
@@ -115,6 +132,14 @@ void Attempts::OnReply(Reply reply, Time now) {
   const Asked asked = TakeAsked(reply.endpoint, now);
   std::erase_if(result_.problems,
                 [&reply](const Problem& one) { return one.endpoint == reply.endpoint; });
+  if (router_ != nullptr) {
+    NoteReply(asked, reply.typed, now);
+    if (IsFailureOfNode(reply.typed) && ++errors_ % kErrorsBeforePause == 0 &&
+        router_->size() > kErrorsBeforePause) {
+      paused_until_ = now + PauseAfter(errors_ / kErrorsBeforePause - 1);
+    }
+    if (DoubtDenial(reply, now)) return TakeHeldRefusal();
+  }
   if (IsLackOfOneNode(reply.typed)) {
     TakeLack(std::move(reply), now);
     return TakeHeldRefusal();
@@ -125,6 +150,7 @@ void Attempts::OnReply(Reply reply, Time now) {
     held_refusal_ = std::move(reply);
     return;
   }
+  if (refused && plan_.is_routed && MayHaveEffect()) refusal_ = reply;
   result_.decided = certainty == Certainty::kDecided || (refused && !MayHaveEffect());
   result_.uncertain |= certainty == Certainty::kUnknown;
   const auto pause = IsError(reply.typed) ? ErrorIn(reply.typed)->retry_after_ms.value_or(0) : 0;
@@ -149,6 +175,7 @@ void Attempts::TakeLack(Reply reply, Time now) {
 }
 
 void Attempts::TakeHeldRefusal() {
+  if (refusal_ && asked_.empty() && !MayHaveEffect()) held_refusal_ = std::exchange(refusal_, {});
   if (!held_refusal_ || result_.decided || !asked_.empty()) return;
   // An earlier attempt of a write may have been sent since.
   result_.decided = !MayHaveEffect();
@@ -161,7 +188,9 @@ void Attempts::OnFailure(Problem problem, Time now) {
   TM_ASSERT(problem.kind != Problem::Kind::kSilent);
   TM_ASSERT(asked.sent == (problem.kind == Problem::Kind::kDisconnected));
   result_.uncertain |= asked.sent;
-  if (problem.kind != Problem::Kind::kDenied && problem.kind != Problem::Kind::kTooOld) {
+  if (router_ != nullptr) NoteFailure(asked, problem.kind, now);
+  if (problem.kind != Problem::Kind::kDenied && problem.kind != Problem::Kind::kTooOld &&
+      !GivesUpOn(problem.endpoint, now)) {
     Repeat(asked.candidate, Duration{0}, now);
   }
   AddProblem(std::move(problem));
@@ -183,12 +212,14 @@ void Attempts::AddProblem(Problem problem) {
 }
 
 AttemptsResult Attempts::Finish(Time now, bool cancelled) {
+  if (router_ != nullptr && !cancelled) NoteEnd(now);
   for (const Asked& asked : std::exchange(asked_, {})) {
     // Without an answer to the attempt to connect, nothing was sent.
     const auto kind = asked.sent ? Problem::Kind::kSilent : Problem::Kind::kUnreachable;
     AddProblem({asked.candidate.endpoint, kind, asked.sent ? "" : "no answer"});
     result_.uncertain |= asked.sent;
   }
+  if (!held_refusal_) held_refusal_ = std::move(denial_);
   if (!cancelled) TakeHeldRefusal();
   result_.cancelled = cancelled;
   result_.took = now - begun_at_;

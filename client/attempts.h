@@ -4,10 +4,12 @@
 #define TIDEMARK_CLIENT_ATTEMPTS_H_
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/router.h"
 #include "common/base/time.h"
 #include "common/json/json.h"
 #include "protocol/requests.h"
@@ -32,12 +34,15 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
-  // The core's router gives the order of all endpoints, in place of `endpoints`, and learns how
+  // The core's router chooses the endpoints, in place of `endpoints`, and learns how
   // they fare. A refusal does not end the attempts while an earlier one may still succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
   Duration history_timeout = {};
+  // The request is rare and must not wait behind a queue, as the renewal of a lock. So it goes to
+  // further endpoints even in an overload.
+  bool is_urgent = false;
 };
 
 struct Reply {
@@ -75,10 +80,11 @@ struct AttemptsResult {
 
 class Attempts {
  public:
-  // REQUIRES: the plan names at least one endpoint, and none twice.
-  Attempts(AttemptsPlan plan, Time now);
+  // REQUIRES: the plan names at least one endpoint, and none twice. A routed plan needs a `router`,
+  // which names the endpoints after the first.
+  Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
-  // One more endpoint is asked, after the others. REQUIRES: it is a new one.
+  // One more endpoint may be asked. REQUIRES: it is a new one.
   void Add(size_t endpoint, Time now);
   // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
   // called until it returns nullopt, after each of the following functions and at NextTime().
@@ -98,6 +104,8 @@ class Attempts {
   std::vector<size_t> Awaited() const;
   // Ends the attempts. REQUIRES: it has not been called before.
   AttemptsResult Finish(Time now, bool cancelled);
+  // The endpoints that have failed although their connections are open.
+  const std::vector<size_t>& to_renew() const { return to_renew_; }
 
  private:
   struct Candidate {
@@ -123,6 +131,21 @@ class Attempts {
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
 
+  // attempts_routing.cc: these need a router.
+  void FollowRouter(Time now);
+  // Sets the next turn. Returns whether an endpoint may be asked now.
+  bool TakeRoutedTurn(Time now);
+  Duration FifthOfTimeout() const;
+  Time OverdueAt(const Asked& asked) const;
+  void NoteReply(const Asked& asked, const protocol::Reply& reply, Time now);
+  void NoteFailure(const Asked& asked, Problem::Kind kind, Time now);
+  // Returns whether another endpoint is asked before this refusal of access decides.
+  bool DoubtDenial(const Reply& reply, Time now);
+  bool AsksWitnesses() const;
+  bool GivesUpOn(size_t unreachable, Time now) const;
+  void NoteEnd(Time now);
+  void Blame(size_t endpoint, Time asked_at, Router::Failure failure, Time now);
+
   AttemptsPlan plan_;
   const Time begun_at_;
   std::vector<Candidate> candidates_;
@@ -131,6 +154,20 @@ class Attempts {
   std::vector<Asked> asked_;  // have neither answered nor failed; the one asked last is the last
   Time next_turn_;            // when the next endpoint is asked although others have not answered
   AttemptsResult result_;
+
+  Router* const router_;  // null unless the plan is routed
+  const CallKind kind_;
+  // Most calls end at their first endpoint, so the router's order is taken only when it is needed.
+  bool follows_router_ = false;
+  std::optional<Reply> denial_;      // decides, unless another endpoint does
+  Time denied_at_;                   // first
+  std::optional<Reply> refusal_;     // decides if the earlier attempts turn out to have no effect
+  std::map<size_t, Time> suspects_;  // have answered with an error; when each was first asked
+  std::vector<size_t> to_renew_;
+  bool has_blamed_ = false;
+  bool is_revoked_ = false;  // an endpoint no longer lets this client in, so no other one is asked
+  int errors_ = 0;
+  Time paused_until_;
 };
 
 }  // namespace tidemark::client

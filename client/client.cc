@@ -327,4 +327,8 @@ void Client::OnRouteChange(std::function<void(const RouteInUse&)> on_change) {
   impl_->OnRouteChange(std::move(on_change));
 }
 
+void Client::OnWarning(std::function<void(const std::string&)> on_warning) {
+  impl_->OnWarning(std::move(on_warning));
+}
+
 }  // namespace tidemark::client

@@ -40,8 +40,9 @@ struct Tls {
 };
 
 struct Options {
-  // HOST:PORT or HOST, which means port 7411. IPv6 addresses are in brackets: [::1]:7411. Requests
-  // go to the first endpoint that works, unless the client has another Client::Route.
+  // HOST:PORT or HOST, which means port 7411. IPv6 addresses are in brackets: [::1]:7411. A name
+  // stands for all its addresses, and is looked up again from time to time. Requests go to the
+  // first endpoint that works, unless the client has another Client::Route.
   std::vector<std::string> endpoints;
   std::optional<Tls> tls = {};
   std::string token = {};  // ID.SECRET, if the nodes ask for one
@@ -250,8 +251,8 @@ class Client {
     kNearest,  // one of those that are ready and answer fastest
   };
   struct RouteInUse {
-    std::string endpoint;
-    std::string reason;  // why the client went there: one of the words in docs/regions.md
+    std::string endpoint;  // as it stands in Options::endpoints
+    std::string reason;    // why the client went there: one of the words in docs/regions.md
   };
 
   // Connects when the first call needs it. If the options are wrong, each call fails and says why.
@@ -277,9 +278,12 @@ class Client {
 
   // Where calls go first.
   RouteInUse route() const;
-  // From now on, `on_change` is called whenever route() has changed. It runs in the client's own
+  // From now on, `on_change` is called whenever the client has moved. It runs in the client's own
   // thread, and must not block.
   void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
+  // From now on, warnings go to this function instead of stderr. The client warns of an endpoint
+  // that belongs to another cluster. The function runs as that of OnRouteChange does.
+  void OnWarning(std::function<void(const std::string&)> on_warning);
 
  private:
   std::unique_ptr<ClientImpl> impl_;

@@ -1,6 +1,7 @@
 #include "client/client_impl.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <future>
 #include <random>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
+#include "common/text/one_line.h"
 #include "common/text/trimmed.h"
 
 namespace tidemark::client {
@@ -122,6 +124,10 @@ void ClientImpl::OnRouteChange(std::function<void(const Client::RouteInUse&)> on
   thread_.loop()->Post([this, on_change = std::move(on_change)] { on_route_change_ = on_change; });
 }
 
+void ClientImpl::OnWarning(std::function<void(const std::string&)> on_warning) {
+  thread_.loop()->Post([this, on_warning = std::move(on_warning)] { on_warning_ = on_warning; });
+}
+
 void ClientImpl::Refuse(const std::function<void(Failure)>& refuse, Failure why) {
   refuses_for_good_ = ends_;
   refuse(std::move(why));
@@ -145,8 +151,11 @@ void ClientImpl::StartNow(Call call, Duration timeout, Pending pending) {
         {Failure::Kind::kUnavailable, "nothing was done, because this client is being destroyed"});
   }
   const Time now = net::Now();
-  call.plan = {
-      .deadline = now + timeout, .attempt_timeout = kTimeout, .repeat = true, .is_routed = true};
+  call.plan = {.deadline = now + timeout,
+               .attempt_timeout = kTimeout,
+               .repeat = true,
+               .is_routed = true,
+               .is_urgent = call.plan.is_urgent};
   pending_.emplace(core_.Start(std::move(call), now), std::move(pending));
   CarryOut();
 }
@@ -154,11 +163,13 @@ void ClientImpl::StartNow(Call call, Duration timeout, Pending pending) {
 void ClientImpl::PublishRoute() {
   const Router& router = core_.routing()->router();
   const std::string_view reason = NameOf(router.reason());
-  const std::string_view endpoint =
-      words_.names.empty() ? std::string_view() : Trimmed(words_.names[router.home()]);
+  const std::string_view endpoint = options_.endpoints.empty()
+                                        ? std::string_view()
+                                        : Trimmed(options_.endpoints[router.rank_of_home()]);
+  const bool has_moved = std::exchange(published_home_, router.home()) != router.home();
   {
     const MutexLock lock(mutex_);
-    if (route_.endpoint == endpoint && route_.reason == reason) return;
+    if (!has_moved && route_.endpoint == endpoint && route_.reason == reason) return;
     route_ = {std::string(endpoint), std::string(reason)};
   }
   if (on_route_change_) on_route_change_(route());
@@ -191,6 +202,13 @@ void ClientImpl::CarryOut() {
   }
   alarm_.Set(core_.NextTime());
   PublishRoute();
+  for (const std::string& warning : core_.routing()->TakeWarnings(words_)) {
+    if (on_warning_) {
+      on_warning_(warning);
+    } else {
+      std::fprintf(stderr, "tidemark: warning: %s\n", OneLine(warning).c_str());
+    }
+  }
   for (const CallResult& result : output.results) Finish(result);
 }
 

@@ -43,8 +43,8 @@ class ClientImpl {
   // See Client::~Client.
   ~ClientImpl();
 
-  // `call` needs no plan. Zero as `timeout` means Options::timeout. `session` is kept alive until
-  // the call has ended.
+  // `call` needs no plan, except for `is_urgent`. Zero as `timeout` means Options::timeout.
+  // `session` is kept alive until the call has ended.
   void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
              Callbacks callbacks);
   // Returns how long a call with this timeout may take.
@@ -57,6 +57,7 @@ class ClientImpl {
   // See Client.
   Client::RouteInUse route() const;
   void OnRouteChange(std::function<void(const Client::RouteInUse&)> on_change);
+  void OnWarning(std::function<void(const std::string&)> on_warning);
 
  private:
   struct Pending {
@@ -104,6 +105,8 @@ class ClientImpl {
   bool releases_soon_ = false;
   uint64_t successes_ = 0;  // of calls; without one, a release is not repeated
   std::function<void(const Client::RouteInUse&)> on_route_change_;
+  std::function<void(const std::string&)> on_warning_;
+  size_t published_home_ = 0;
 };
 
 }  // namespace tidemark::client

@@ -42,9 +42,10 @@ bool HasDeletedValue(const protocol::Reply& reply) {
 }
 
 // The endpoint that has just answered gets the next request first.
-void BeginWith(size_t endpoint, std::vector<size_t>* endpoints) {
-  std::rotate(endpoints->begin(), std::find(endpoints->begin(), endpoints->end(), endpoint),
-              endpoints->end());
+void BeginWith(size_t endpoint, AttemptsPlan* plan) {
+  std::vector<size_t>& endpoints = plan->endpoints;
+  if (plan->is_routed) endpoints = {endpoint};
+  std::rotate(endpoints.begin(), std::ranges::find(endpoints, endpoint), endpoints.end());
 }
 
 // A position is a token, too. Only the request `changes` has one.
@@ -109,10 +110,10 @@ uint64_t ClientCore::Start(Call call, Time now) {
 void ClientCore::Launch(Running* call, Time now) {
   AttemptsPlan& plan = call->call.plan;
   if (plan.is_routed) {
-    plan.endpoints = routing_->router().Order(now);
+    plan.endpoints = {routing_->router().home()};
     plan.then_all = true;
   }
-  for (size_t i = 0; plan.then_all && i < endpoints_.size(); ++i) {
+  for (size_t i = 0; plan.then_all && !plan.is_routed && i < endpoints_.size(); ++i) {
     if (std::ranges::count(plan.endpoints, i) == 0) plan.endpoints.push_back(i);
   }
   call->validation ? Judge(call, now) : Begin(call, now);
@@ -120,10 +121,7 @@ void ClientCore::Launch(Running* call, Time now) {
 
 void ClientCore::Judge(Running* call, Time now) {
   call->stage = Stage::kJudges;
-  AttemptsPlan plan = call->call.plan;
-  plan.is_write = false;
-  call->attempts.emplace(std::move(plan), now);
-  Advance(call, now);
+  BeginAttempts(call, /*is_write=*/false, now);
 }
 
 // The session does not take in these replies: its user has not seen them, and they may come from a
@@ -135,7 +133,7 @@ void ClientCore::TakeJudgement(Running* call, AttemptsResult result, Time now) {
     return Finish(call, std::move(result), now);
   }
   ForgetRequests(call);
-  BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
+  BeginWith(result.reply->endpoint, &call->call.plan);
   call->validation->Accepted(result.reply->typed.session.value());
   if (!call->validation->is_done()) return Judge(call, now);
   call->call.session->MergeValidated(call->validation->tokens(), accepts_restored_);
@@ -147,8 +145,7 @@ void ClientCore::Begin(Running* call, Time now) {
   if (call->call.is_write) return BeginWrite(call, now);
   call->stage = Stage::kSends;
   call->call.plan.quiet_until = call->begun_at + call->call.wait;
-  call->attempts.emplace(call->call.plan, now);
-  Advance(call, now);
+  BeginAttempts(call, call->call.plan.is_write, now);
 }
 
 void ClientCore::BeginWrite(Running* call, Time now) {
@@ -167,9 +164,16 @@ void ClientCore::BeginWrite(Running* call, Time now) {
     await_client_id_.insert(call->number);
     return Schedule(call, call->call.plan.deadline);
   }
+  BeginAttempts(call, /*is_write=*/call->write.has_value(), now);
+}
+
+void ClientCore::BeginAttempts(Running* call, bool is_write, Time now) {
   AttemptsPlan plan = call->call.plan;
-  plan.is_write = call->write.has_value();
-  call->attempts.emplace(std::move(plan), now);
+  plan.is_write = is_write;
+  Router* const router = plan.is_routed ? &routing_->router() : nullptr;
+  auto kind = is_write ? CallKind::kWrite : CallKind::kRead;
+  if (call->stage == Stage::kGetsClientId) kind = CallKind::kOpen;
+  call->attempts.emplace(std::move(plan), now, router, kind);
   Advance(call, now);
 }
 
@@ -194,6 +198,8 @@ void ClientCore::Ask(Running* call, size_t endpoint, Time now) {
   call->requests.push_back(number);
   Endpoint& to = endpoints_.at(endpoint);
   to.requests.insert(number);
+  to.used_at = now;
+  if (call->call.plan.is_routed) routing_->StartProbes(now, &output_);
   to.state == LinkState::kConnected ? Send(number, now) : Connect(endpoint);
 }
 
@@ -211,6 +217,12 @@ void ClientCore::Send(uint64_t number, Time now) {
   TM_ASSERT(!request.sent);
   TM_ASSERT(!request.unsettled);
   Running& call = calls_.at(request.call);
+  if (KeepsToCluster(call, request.endpoint)) {
+    if (MustIdentify(call, request.endpoint, now)) return Hold(number, request.endpoint);
+    // Behind a balancer, the node of this connection may differ from that of the probes.
+    const Endpoint& to = endpoints_.at(request.endpoint);
+    if (!to.knows_level && to.asks_level == 0) AskStatus(request.endpoint);
+  }
   if (call.stage == Stage::kSends && call.call.level > 0) {
     const size_t endpoint = request.endpoint;
     const std::optional<uint32_t> known = endpoints_.at(endpoint).knows_level;
@@ -229,12 +241,14 @@ void ClientCore::Send(uint64_t number, Time now) {
 
 void ClientCore::Hold(uint64_t number, size_t endpoint) {
   Endpoint& to = endpoints_.at(endpoint);
-  if (to.held.empty()) {
-    to.asks_level = ++last_request_;
-    output_.messages.push_back(
-        {endpoint, Concat("{\"msg_id\": ", to.asks_level, R"(, "type": "status", "meta": true})")});
-  }
+  if (to.held.empty()) AskStatus(endpoint);
   to.held.insert(number);
+}
+
+void ClientCore::AskStatus(size_t endpoint) {
+  const uint64_t number = endpoints_.at(endpoint).asks_level = ++last_request_;
+  output_.messages.push_back(
+      {endpoint, Concat("{\"msg_id\": ", number, R"(, "type": "status", "meta": true})")});
 }
 
 // A node that refuses to tell its status refuses the requests that wait for it.
@@ -243,10 +257,18 @@ void ClientCore::TakeLevel(const Reply& reply, Time now) {
   const auto* const status = std::get_if<protocol::StatusOk>(&reply.typed.body);
   if (!IsError(reply.typed)) endpoint.knows_level = status == nullptr ? 0 : status->knows_level;
   endpoint.asks_level = 0;
+  if (status != nullptr && routing_ != nullptr) {
+    endpoint.cluster = status->cluster;
+    endpoint.node = status->node.id;
+    routing_->OnStatus(reply.endpoint, *status, now);
+  }
   for (const uint64_t number : std::exchange(endpoint.held, {})) {
     Running& call = calls_.at(requests_.at(number).call);
     if (IsError(reply.typed)) {
       TakeCallOf(number)->attempts->OnReply(reply, now);
+    } else if (IsForeign(call, reply.endpoint)) {
+      TakeCallOf(number)->attempts->OnFailure(
+          {reply.endpoint, Problem::Kind::kUnreachable, "it belongs to another cluster"}, now);
     } else {
       Send(number, now);
     }
@@ -289,7 +311,7 @@ void ClientCore::AppendMembers(const Running& call, const Endpoint& to, Time now
 void ClientCore::EndAttempts(Running* call, Time now, bool cancelled) {
   TM_ASSERT(call->attempts);
   AttemptsResult result = call->attempts->Finish(now, cancelled);
-  NoteEnd(call, result, now);
+  NoteEnd(*call, now);
   if (call->stage == Stage::kJudges) return TakeJudgement(call, std::move(result), now);
   if (call->stage == Stage::kGetsClientId) return TakeClientId(call, std::move(result), now);
   const bool needs_client_id = IsClientIdForgotten(result) || IsClientIdShared(result);
@@ -311,7 +333,7 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
       result.reply ? std::get_if<protocol::OpenOk>(&result.reply->typed.body) : nullptr;
   if (opened == nullptr || opened->client == 0) return Finish(call, std::move(result), now);
   writer_.Open(opened->client, opened->key);
-  BeginWith(result.reply->endpoint, &call->call.plan.endpoints);
+  BeginWith(result.reply->endpoint, &call->call.plan);
   BeginWrite(call, now);
 }
 
@@ -404,9 +426,14 @@ std::vector<size_t> ClientCore::AwaitedBy(uint64_t call) const {
 
 void ClientCore::Handle(const Event& event, Time now) {
   const auto of_link = [this, now](const auto& one) {
+    if constexpr (requires { one.has_new_token; }) {
+      if (one.has_new_token && routing_ != nullptr) routing_->router().ForgetAccess();
+    }
     IsProbeLink(one.endpoint) ? routing_->On(one, now, &output_) : On(one, now);
   };
-  std::visit(Overloaded{[this, now](const Found& found) { On(found, now); }, of_link}, event);
+  std::visit(Overloaded{[this, now](const Found& found) { On(found, now); },
+                        [this, now](const Lost& lost) { On(lost, now); }, of_link},
+             event);
   ContinueRouted(now);
   ContinueWrites(now);
 }
@@ -415,6 +442,7 @@ void ClientCore::On(const Connected& event, Time now) {
   Endpoint& endpoint = endpoints_.at(event.endpoint);
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
+  endpoint.has_failed = false;
   TM_ASSERT(!endpoint.knows_level);  // so no request fails here
   for (const uint64_t number : endpoint.requests) Send(number, now);
   if (routing_ != nullptr) routing_->OnLookedUp(now);
@@ -427,7 +455,13 @@ void ClientCore::On(const Disconnected& event, Time now) {
   endpoint.knows_level.reset();
   endpoint.held.clear();
   endpoint.asks_level = 0;
+  endpoint.cluster = {};
+  endpoint.node.clear();
   const std::string complaint = std::exchange(endpoint.complaint, {});
+  if (std::exchange(endpoint.is_closing, false)) {
+    if (!endpoint.requests.empty()) Connect(event.endpoint);
+    return;
+  }
   const std::string& detail = complaint.empty() ? event.detail : complaint;
   const auto not_sent = event.denied ? Problem::Kind::kDenied : Problem::Kind::kUnreachable;
   for (const uint64_t number : std::exchange(endpoint.requests, {})) {
@@ -441,7 +475,6 @@ void ClientCore::On(const Disconnected& event, Time now) {
     Running& call = calls_.at(request.call);
     std::erase(call.requests, number);
     const auto kind = request.sent ? Problem::Kind::kDisconnected : not_sent;
-    NoteFailure(&call, event.endpoint, now);
     call.attempts->OnFailure({event.endpoint, kind, detail}, now);
     Advance(&call, now);
   }
@@ -475,11 +508,8 @@ void ClientCore::On(const LineReceived& event, Time now) {
   if (request.unsettled) return TakeLateReply(*request.unsettled, std::move(reply), now);
   Running& call = calls_.at(request.call);
   std::erase(call.requests, *number);
-  call.answered = *number;
-  if (IsFailureOfNode(reply.typed)) {
-    NoteFailure(&call, event.endpoint, now);
-  } else if (call.call.plan.is_routed && call.call.is_token_read && !judges) {
-    routing_->OnRead(reply, request.asked_at, now);
+  if (call.call.plan.is_routed && !judges) {
+    routing_->OnReply(reply, call.call.is_token_read, endpoint.node, request.asked_at, now);
   }
   call.attempts->OnReply(std::move(reply), now);
   Advance(&call, now);
@@ -509,16 +539,22 @@ std::optional<std::string> ClientCore::WithoutOperations(std::string_view line) 
 
 void ClientCore::On(const Found& event, Time now) {
   TM_ASSERT(event.endpoint <= endpoints_.size());
-  if (event.endpoint < endpoints_.size()) return;
-  AddEndpoint();
-  if (routing_ != nullptr) routing_->AddEndpoint(now, &output_);
+  const bool is_new = event.endpoint == endpoints_.size();
+  if (is_new) AddEndpoint();
+  if (routing_ != nullptr) routing_->OnFound(event, now, &output_);
   for (auto& [number, call] : calls_) {
-    if (!call.call.plan.then_all || call.stage == Stage::kAwaitsRoute) continue;
-    call.call.plan.endpoints.push_back(event.endpoint);
+    AttemptsPlan& plan = call.call.plan;
+    if (!plan.then_all || call.stage == Stage::kAwaitsRoute) continue;
+    if (!is_new && !plan.is_routed) continue;
+    if (!plan.is_routed) plan.endpoints.push_back(event.endpoint);
     if (call.stage == Stage::kAwaitsClientId) continue;
     call.attempts->Add(event.endpoint, now);
     Schedule(&call, now);
   }
+}
+
+void ClientCore::On(const Lost& event, Time now) {
+  if (routing_ != nullptr) routing_->router().Remove(event.endpoint, now);
 }
 
 void ClientCore::DisconnectStranger(const LineReceived& event) {

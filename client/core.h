@@ -43,12 +43,14 @@ enum class LinkState { kDisconnected, kConnecting, kConnected, kDisconnecting };
 
 struct Connected {
   size_t endpoint = 0;
+  bool has_new_token = false;  // the file of the access token has changed
 };
 // The connection has ended, or could not be established. Comes once for each Output::to_connect.
 struct Disconnected {
   size_t endpoint = 0;
   std::string detail;   // Problem::detail
   bool denied = false;  // the endpoint does not let this client in
+  bool has_new_token = false;
 };
 struct LineReceived {
   size_t endpoint = 0;
@@ -59,8 +61,13 @@ struct LineReceived {
 struct Found {
   size_t endpoint = 0;
   std::string name;  // for EndpointWords
+  size_t rank = 0;   // the first endpoint of that host
 };
-using Event = std::variant<Connected, Disconnected, LineReceived, Found>;
+// The endpoint's host no longer has its address, and has another one.
+struct Lost {
+  size_t endpoint = 0;
+};
+using Event = std::variant<Connected, Disconnected, LineReceived, Found, Lost>;
 
 // --- Calls ---
 
@@ -97,6 +104,8 @@ struct Call {
   // It is a read that a node serves by itself if it has what the session needs.
   bool is_token_read = false;
   bool awaits_history = false;  // the plan's timeout is also its history_timeout
+  // If it is routed, it waits for the choice of a cluster, as a write does.
+  bool awaits_cluster = false;
 };
 struct CallResult {
   uint64_t call = 0;
@@ -187,8 +196,6 @@ class ClientCore {
     bool has_new_client_id = false;  // the first client id had been forgotten
     std::vector<uint64_t> requests = {};
     Time due = {};
-    uint64_t answered = 0;     // the request whose reply came last
-    bool has_failure = false;  // the router has been told of one
   };
   struct Request {
     uint64_t call = 0;
@@ -205,6 +212,11 @@ class ClientCore {
     std::optional<uint32_t> knows_level = {};
     std::set<uint64_t> held = {};  // requests that wait until that is known
     uint64_t asks_level = 0;       // the number of the `status` that is to tell it
+    ClusterId cluster = {};        // as that `status` has told
+    std::string node = {};
+    Time used_at = {};
+    bool has_failed = false;  // behind a balancer, a new connection may lead to a better node
+    bool is_closing = false;  // it was idle, so the requests since then wait for a new connection
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {
@@ -216,8 +228,11 @@ class ClientCore {
 
   void Route(Running* call, Time now);
   void ContinueRouted(Time now);
-  void NoteFailure(Running* call, size_t endpoint, Time now);
-  void NoteEnd(Running* call, const AttemptsResult& result, Time now);
+  void NoteEnd(const Running& call, Time now);
+  void CloseIdleConnections(Time now);
+  bool KeepsToCluster(const Running& call, size_t endpoint) const;
+  bool IsForeign(const Running& call, size_t endpoint) const;
+  bool MustIdentify(const Running& call, size_t endpoint, Time now) const;
 
   void Launch(Running* call, Time now);
   void Connect(size_t endpoint);
@@ -225,10 +240,12 @@ class ClientCore {
   void TakeJudgement(Running* call, AttemptsResult result, Time now);
   void Begin(Running* call, Time now);
   void BeginWrite(Running* call, Time now);
+  void BeginAttempts(Running* call, bool is_write, Time now);
   void Advance(Running* call, Time now);
   void Ask(Running* call, size_t endpoint, Time now);
   void Send(uint64_t number, Time now);
   void Hold(uint64_t number, size_t endpoint);
+  void AskStatus(size_t endpoint);
   void TakeLevel(const Reply& reply, Time now);
   Running* TakeCallOf(uint64_t request);
   void AppendMembers(const Running& call, const Endpoint& to, Time now, std::string* body) const;
@@ -243,6 +260,7 @@ class ClientCore {
   void On(const Disconnected& event, Time now);
   void On(const LineReceived& event, Time now);
   void On(const Found& event, Time now);
+  void On(const Lost& event, Time now);
   std::optional<std::string> WithoutOperations(std::string_view line) const;
   void DisconnectStranger(const LineReceived& event);
   void TakeLateReply(const WriteId& id, Reply reply, Time now);
@@ -256,6 +274,7 @@ class ClientCore {
   std::vector<Endpoint> endpoints_;
   std::unique_ptr<Routing> routing_;
   std::set<uint64_t> await_route_;
+  Time closes_idle_at_;
   Writer writer_;
   std::map<uint64_t, Running> calls_;
   std::set<std::pair<Time, uint64_t>> schedule_;

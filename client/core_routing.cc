@@ -1,12 +1,22 @@
-// ClientCore: gives routed calls their endpoints, and tells the router how they fare.
-#include <algorithm>
+// ClientCore: holds routed calls until their route is chosen, and keeps them to one cluster.
 #include <memory>
+#include <set>
 
 #include "client/core.h"
 #include "client/routing.h"
 #include "common/base/assert.h"
 
 namespace tidemark::client {
+namespace {
+
+// After this time without a request, a connection is closed unless it leads to the home.
+constexpr Duration kMaxIdle = Duration::Millis(10'000);
+
+bool AwaitsCluster(const Call& call) {
+  return call.is_write || call.plan.is_write || call.awaits_cluster;
+}
+
+}  // namespace
 
 void ClientCore::UseRouting(Client::Route route, uint64_t seed) {
   routing_ = std::make_unique<Routing>(endpoints_.size(), route, seed);
@@ -15,42 +25,66 @@ void ClientCore::UseRouting(Client::Route route, uint64_t seed) {
 void ClientCore::Route(Running* call, Time now) {
   TM_ASSERT(routing_ != nullptr);
   if (endpoints_.front().state == LinkState::kConnected) routing_->OnLookedUp(now);
-  routing_->OnCall(call->call.plan.deadline - call->call.wait - now, now, &output_);
-  if (!routing_->holds_calls()) return Launch(call, now);
+  const bool awaits_cluster = AwaitsCluster(call->call);
+  routing_->OnCall(call->call.plan.deadline - call->call.wait - now, awaits_cluster, now, &output_);
+  if (now >= closes_idle_at_) CloseIdleConnections(now);
+  ContinueRouted(now);  // so that this call overtakes none
+  if (!routing_->Holds(awaits_cluster)) return Launch(call, now);
   if (routing_->awaits_lookup()) Connect(0);
   call->stage = Stage::kAwaitsRoute;
   await_route_.insert(call->number);
 }
 
 void ClientCore::ContinueRouted(Time now) {
-  while (!await_route_.empty() && !routing_->holds_calls()) {
-    Launch(&calls_.at(await_route_.extract(await_route_.begin()).value()), now);
+  if (await_route_.empty() || routing_->Holds(/*awaits_cluster=*/false)) return;
+  for (const uint64_t number : std::set<uint64_t>(await_route_)) {
+    Running& call = calls_.at(number);
+    if (routing_->Holds(AwaitsCluster(call.call))) continue;
+    await_route_.erase(number);
+    Launch(&call, now);
   }
 }
 
-void ClientCore::NoteFailure(Running* call, size_t endpoint, Time now) {
-  if (!call->call.plan.is_routed) return;
-  call->has_failure = true;
-  routing_->router().Failed(endpoint, now);
+void ClientCore::NoteEnd(const Running& call, Time now) {
+  if (!call.call.plan.is_routed) return;
+  for (const size_t endpoint : call.attempts->to_renew()) {
+    endpoints_.at(endpoint).has_failed = true;
+    closes_idle_at_ = now;
+  }
+  if (call.call.is_write) routing_->router().Wrote(now);
 }
 
-// An attempt that is still open has failed if a later one has ended the call, or if it was overdue
-// at the timeout. The newest goes first, so that the home stays where it is if all have failed.
-void ClientCore::NoteEnd(Running* call, const AttemptsResult& result, Time now) {
-  const AttemptsPlan& plan = call->call.plan;
-  if (!plan.is_routed || result.cancelled) return;
-  const Duration timeout = plan.deadline - call->call.wait - call->begun_at;
-  const Duration patience = std::min(plan.attempt_timeout, Duration{timeout.us / 5});
-  for (size_t i = call->requests.size(); i-- > 0;) {
-    const auto open = requests_.find(call->requests[i]);
-    if (open == requests_.end()) continue;
-    const bool is_overdue = now >= std::max(open->second.asked_at, plan.quiet_until) + patience;
-    if (result.decided ? open->first < call->answered : is_overdue) {
-      NoteFailure(call, open->second.endpoint, now);
-    }
+// Otherwise each process would in time hold a connection to every endpoint.
+void ClientCore::CloseIdleConnections(Time now) {
+  closes_idle_at_ = now + Duration::Millis(1'000);
+  for (size_t i = 0; i < endpoints_.size(); ++i) {
+    Endpoint& endpoint = endpoints_[i];
+    if (endpoint.state != LinkState::kConnected || !endpoint.requests.empty()) continue;
+    const bool is_unused = i != routing_->router().home() && now >= endpoint.used_at + kMaxIdle;
+    if (!is_unused && !endpoint.has_failed) continue;
+    endpoint.state = LinkState::kDisconnecting;
+    endpoint.is_closing = true;
+    output_.to_disconnect.push_back(i);
   }
-  if (result.decided && call->has_failure) routing_->router().Rescued(result.reply->endpoint, now);
-  if (call->call.is_write) routing_->router().Wrote(now);
+}
+
+// A call that is not routed goes to its first endpoint in any case, because a user has named it.
+bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
+  if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
+  return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();
+}
+
+bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
+  const ClusterId cluster = endpoints_.at(endpoint).cluster;
+  return KeepsToCluster(call, endpoint) && cluster && cluster != routing_->router().cluster();
+}
+
+// A foreign node is asked again, because a replica follows its upstream to a restored cluster.
+bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
+  if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
+  const Router& router = routing_->router();
+  return call.write || call.call.plan.is_write || router.Foreign(endpoint) ||
+         router.NeedsCheck(endpoint, now);
 }
 
 }  // namespace tidemark::client

@@ -60,20 +60,27 @@ size_t Host::AddEndpoint() {
 void Host::AddLink(size_t link) {
   links_[link] = std::make_unique<EndpointLink>(
       context_->io, address_, context_->tls, context_->options,
-      EndpointLink::Callbacks{.on_connected = [this, link] { context_->on_event(Connected{link}); },
-                              .on_disconnected =
-                                  [this, link](const std::string& detail, bool denied) {
-                                    context_->on_event(Disconnected{link, detail, denied});
-                                  },
-                              .on_line =
-                                  [this, link](std::string_view line) {
-                                    has_served_ =
-                                        has_served_ || (!IsProbeLink(link) && Serves(line));
-                                    context_->on_event(LineReceived{link, std::string(line)});
-                                  }});
+      EndpointLink::Callbacks{
+          .on_connected =
+              [this, link] {
+                sound_.insert(link);
+                context_->on_event(Connected{link, links_.at(link)->TakeHasNewToken()});
+              },
+          .on_disconnected =
+              [this, link](const std::string& detail, bool denied) {
+                context_->on_event(
+                    Disconnected{link, detail, denied, links_.at(link)->TakeHasNewToken()});
+              },
+          .on_line =
+              [this, link](std::string_view line) {
+                has_served_ = has_served_ || (!IsProbeLink(link) && Serves(line));
+                context_->on_event(LineReceived{link, std::string(line)});
+              }});
 }
 
 void Host::Connect(size_t link) {
+  const bool is_sound = sound_.erase(link) > 0 && !addresses_.at(EndpointOf(link)).empty();
+  if (IsProbeLink(link) && is_sound && is_fresh_) return Dial(link, "");
   const uint64_t connect = waiting_[link] = ++connects_;
   context_->io.loop->RunAfter(kLookupTimeout, [this, link, connect] {
     const auto waits = waiting_.find(link);
@@ -85,6 +92,7 @@ void Host::Connect(size_t link) {
 
 void Host::Send(size_t link, const std::string& body) {
   links_.at(link)->Send(body);
+  if (!is_fresh_) LookUp();
   if (IsProbeLink(link) || std::exchange(watches_, true)) return;
   has_served_ = false;
   context_->io.loop->RunAfter(kDoubtAfter, [this] {
@@ -93,13 +101,16 @@ void Host::Send(size_t link, const std::string& body) {
   });
 }
 
-// While the name server fails, the last addresses stay in use.
+// While the name server fails, or even denies the name, the last addresses stay in use.
 void Host::LookUp() {
   if (std::exchange(looks_up_, true)) return;
   context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
     looks_up_ = false;
     if (found.ok()) Assign(ByNode(*found));
-    if (absl::IsNotFound(found.status())) Assign({});
+    is_fresh_ = true;
+    context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = ++lookups_] {
+      if (lookup == lookups_) is_fresh_ = false;
+    });
     const std::string problem = found.ok() ? Concat(address_.host, " no longer has this address")
                                            : std::string(found.status().message());
     while (!waiting_.empty()) Dial(waiting_.begin()->first, problem);
@@ -109,8 +120,10 @@ void Host::LookUp() {
 // An endpoint keeps its address as long as the name has it, or a connection for calls leads there.
 // Endpoints that have lost theirs get the new ones, so their number does not grow with each change.
 void Host::Assign(std::vector<Addresses> nodes) {
-  const bool several = nodes.size() > 1;
+  const bool several = nodes.size() > 1 || addresses_.size() > 1;
+  const bool is_first = addresses_.size() == 1 && addresses_.begin()->second.empty();
   std::vector<size_t> unused;
+  std::set<size_t> gone;
   for (auto& [endpoint, addresses] : addresses_) {
     const auto same = std::ranges::find_if(nodes, [&own = addresses](const Addresses& node) {
       return !own.empty() && std::find(node.begin(), node.end(), own.front()) != node.end();
@@ -118,19 +131,33 @@ void Host::Assign(std::vector<Addresses> nodes) {
     if (same != nodes.end()) {
       addresses = std::move(*same);
       nodes.erase(same);
-    } else if (links_.at(endpoint)->is_idle()) {
-      addresses.clear();
-      Disconnect(ProbeLinkOf(endpoint));
-      // One that a call is waiting for comes first.
-      unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
+      if (lost_.contains(endpoint)) Announce(endpoint, several);
+      continue;
     }
+    gone.insert(endpoint);
+    Disconnect(ProbeLinkOf(endpoint));
+    if (!links_.at(endpoint)->is_idle()) continue;
+    addresses.clear();
+    // One that a call is waiting for comes first.
+    unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
   }
   for (size_t i = 0; i < nodes.size(); ++i) {
     const size_t endpoint = i < unused.size() ? unused[i] : AddEndpoint();
     addresses_.at(endpoint) = nodes[i];
-    if (!several && addresses_.size() == 1) continue;
-    context_->on_event(Found{endpoint, Concat(address_.host, "/", nodes[i].front().ToString())});
+    gone.erase(endpoint);
+    if (several || !is_first) Announce(endpoint, several || addresses_.size() > 1);
   }
+  for (const size_t endpoint : gone) {
+    if (lost_.insert(endpoint).second) context_->on_event(Lost{endpoint});
+  }
+}
+
+void Host::Announce(size_t endpoint, bool has_several) {
+  lost_.erase(endpoint);
+  std::string name = has_several
+                         ? Concat(address_.host, "/", addresses_.at(endpoint).front().ToString())
+                         : net::ToString(address_);
+  context_->on_event(Found{endpoint, std::move(name), addresses_.begin()->first});
 }
 
 void Host::Dial(size_t link, const std::string& problem) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct HostContext {
   std::function<void(Event)> on_event;
   std::function<void(const net::Address&, net::EventLoop::ResolveCallback)> resolve;
   std::vector<Host*> hosts = {};  // by endpoint
+  // A name is looked up again at the first request after this time.
+  Duration max_age_of_addresses = Duration::Millis(50'000);
 };
 
 // For the loop's thread only, which must have been stopped when the host is destroyed.
@@ -37,7 +40,8 @@ class Host {
   Host(HostContext* context, net::Address address);
   ~Host();
 
-  // These require one of its endpoints, or its ProbeLinkOf. Connect looks the name up again.
+  // These require one of its endpoints, or its ProbeLinkOf. Connect looks the name up again,
+  // except for a probe of an endpoint that has not failed.
   void Connect(size_t link);
   void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
   void Send(size_t link, const std::string& body);
@@ -49,6 +53,7 @@ class Host {
   void AddLink(size_t link);
   void LookUp();
   void Assign(std::vector<Addresses> nodes);
+  void Announce(size_t endpoint, bool has_several);
   void Dial(size_t link, const std::string& problem);
 
   HostContext* const context_;
@@ -57,8 +62,12 @@ class Host {
   std::map<size_t, Addresses> addresses_;
   std::map<size_t, std::unique_ptr<EndpointLink>> links_;
   std::map<size_t, uint64_t>
-      waiting_;  // by link: the number of the Connect that awaits the look-up
+      waiting_;             // by link: the number of the Connect that awaits the look-up
+  std::set<size_t> lost_;   // endpoints whose Lost event is the last
+  std::set<size_t> sound_;  // links whose last Connect has succeeded
   uint64_t connects_ = 0;
+  uint64_t lookups_ = 0;  // that have ended
+  bool is_fresh_ = false;
   bool looks_up_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;

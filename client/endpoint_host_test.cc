@@ -31,6 +31,7 @@ class HostTest : public ::testing::Test {
           Overloaded{[](const Connected& one) { return Concat(one.endpoint, " connected"); },
                      [](const Disconnected& one) { return Concat(one.endpoint, ": ", one.detail); },
                      [](const LineReceived& one) { return one.line; },
+                     [](const Lost& one) { return Concat(one.endpoint, " is lost"); },
                      [](const Found& one) {
                        return Concat(one.endpoint, " is ", one.name.substr(0, one.name.rfind(':')));
                      }},
@@ -84,7 +85,7 @@ TEST_F(HostTest, EachAddressIsAnEndpointAndNewOnesTakeThePlacesOfOldOnes) {
   host_->Disconnect(1);
   host_->Connect(1);
   Answer(std::vector{At(2)});
-  EXPECT_EQ(Told(2), (Lines{"1: ", "1: kv no longer has this address"}));
+  EXPECT_EQ(Told(3), (Lines{"1: ", "1 is lost", "1: kv no longer has this address"}));
 }
 
 TEST_F(HostTest, TheTwoAddressesOfLocalhostAreOneEndpoint) {
@@ -99,6 +100,20 @@ TEST_F(HostTest, TheNameIsLookedUpAgainIfItsNodeIsSilent) {
   EXPECT_EQ(Told(1), Lines{"0 connected"});
   host_->Send(0, "{}");
   Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(2), (Lines{"1 is kv/127.0.2.2", "0 is lost"}));
+}
+
+TEST_F(HostTest, ARequestLooksTheNameUpAgainOnceItsAddressesAreOld) {
+  context_.max_age_of_addresses = Duration::Millis(1);
+  const size_t probes = ProbeLinkOf(0);
+  host_->Connect(probes);
+  Answer(std::vector{At(1)});
+  Told(1);
+  RunUntil([&] {
+    host_->Send(probes, "{}");
+    return !questions_.empty();
+  });
+  Answer(std::vector{At(1), At(2)});
   EXPECT_EQ(Told(1), Lines{"1 is kv/127.0.2.2"});
 }
 
@@ -108,7 +123,7 @@ TEST_F(HostTest, TheLastAddressIsUsedWhileTheNameServerIsSilent) {
   EXPECT_EQ(Told(1), Lines{"0 connected"});
 }
 
-TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsButNotIfTheNameIsGone) {
+TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDeniesTheName) {
   ConnectToFirstAndLeave();
   host_->Connect(0);
   Answer(absl::UnavailableError("try again"));
@@ -116,7 +131,7 @@ TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsButNotIfTheNameIsGone) 
   host_->Disconnect(0);
   host_->Connect(0);
   Answer(absl::NotFoundError("no such name"));
-  EXPECT_EQ(Told(2), (Lines{"0: ", "0: no such name"}));
+  EXPECT_EQ(Told(2), (Lines{"0: ", "0 connected"}));
 }
 
 TEST_F(HostTest, TheLinkOfProbesFollowsItsEndpointToAnotherAddress) {
@@ -126,7 +141,7 @@ TEST_F(HostTest, TheLinkOfProbesFollowsItsEndpointToAnotherAddress) {
   EXPECT_EQ(Told(1), Lines{Concat(probes, " connected")});
   host_->Connect(0);
   Answer(std::vector{At(2)});
-  EXPECT_EQ(Told(2), (Lines{Concat(probes, ": "), "0 connected"}));
+  EXPECT_EQ(Told(3), (Lines{Concat(probes, ": "), "0 is kv", "0 connected"}));
 }
 
 }  // namespace

@@ -67,7 +67,10 @@ void EndpointLink::GiveUpLater() {
                      });
 }
 
-bool EndpointLink::RenewToken() { return RereadAccessToken(options_.token_file, &options_.token); }
+bool EndpointLink::RenewToken() {
+  if (!RereadAccessToken(options_.token_file, &options_.token)) return false;
+  return has_new_token_ = true;
+}
 
 void EndpointLink::OnClosed(const net::Endpoint& to, const std::string& reason) {
   TM_ASSERT(connection_ != nullptr);

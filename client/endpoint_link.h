@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/endpoint_connection.h"
@@ -38,6 +39,8 @@ class EndpointLink {
   void ConnectTo(std::vector<net::Endpoint> addresses);
   bool is_idle() const { return !connecting_ && connection_ == nullptr; }
   void Disconnect();
+  // Returns whether the link has taken another token from its file since the last call.
+  bool TakeHasNewToken() { return std::exchange(has_new_token_, false); }
   // Sends the body of a request. It is lost if there is no connection.
   void Send(const std::string& body);
 
@@ -54,6 +57,7 @@ class EndpointLink {
   ConnectionOptions options_;
   const Callbacks callbacks_;
   bool connecting_ = false;
+  bool has_new_token_ = false;
   std::vector<net::Endpoint> untried_;  // resolved addresses, the next one last
   std::shared_ptr<EndpointConnection> connection_;
   bool flushes_soon_ = false;

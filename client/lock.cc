@@ -16,6 +16,7 @@
 #include "client/client.h"
 #include "client/client_impl.h"
 #include "client/request_text.h"
+#include "client/results.h"
 #include "client/signals_blocked.h"
 #include "common/base/concat.h"
 #include "common/base/mutex.h"
@@ -104,6 +105,7 @@ class LockHolder {
   Outcome SendIfOurs(bool deletes, Time deadline);
   std::chrono::milliseconds TimeUntil(Time deadline) const;
 
+  WriteResult CallUrgently(const WriteRequest& request, Time deadline);
   void KeepRenewing();
   // Returns false if the lock is released or lost before this time.
   bool SleepUntil(Time time, MutexLock* lock) TM_REQUIRES(mutex_);
@@ -281,10 +283,25 @@ LockHolder::Outcome LockHolder::Look(Time deadline) {
   return true;
 }
 
+WriteResult LockHolder::CallUrgently(const WriteRequest& request, Time deadline) {
+  ClientImpl* const client = session_.client_;
+  Call call = CallOf(request, session_.state_.get());
+  call.plan.is_urgent = true;
+  // Shared, because set_value may still use the promise when the result has been taken.
+  auto result = std::make_shared<std::promise<WriteResult>>();
+  client->Start(
+      std::move(call), TimeUntil(deadline), session_.state_,
+      {[=](const CallResult& ended) { result->set_value(ToWriteResult(ended, client->words())); },
+       [=](Failure failure) { result->set_value(std::move(failure)); }});
+  return result->get_future().get();
+}
+
 // False: the condition does not hold.
 LockHolder::Outcome LockHolder::Send(WriteRequest request, Time deadline) {
   const bool deletes = std::holds_alternative<Delete>(request);
-  const WriteResult written = session_.Call(std::move(request), TimeUntil(deadline));
+  const WriteResult written = fencing_token_ == 0
+                                  ? session_.Call(std::move(request), TimeUntil(deadline))
+                                  : CallUrgently(request, deadline);
   if (const auto* ok = std::get_if<WriteOk>(&written)) {
     in_doubt_ = false;
     version_ = deletes ? 0 : ok->commit_index;

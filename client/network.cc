@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<Network>> Network::Create(const net::IoContext& i
 }
 
 void Network::Add(net::Address address) {
-  Found found{context_.hosts.size(), net::ToString(address)};
+  Found found{context_.hosts.size(), net::ToString(address), context_.hosts.size()};
   hosts_.push_back(std::make_unique<Host>(&context_, std::move(address)));
   context_.on_event(std::move(found));
 }

@@ -3,18 +3,21 @@
 #ifndef TIDEMARK_CLIENT_ROUTER_H_
 #define TIDEMARK_CLIENT_ROUTER_H_
 
-#include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <functional>
-#include <optional>
+#include <map>
 #include <string_view>
 #include <vector>
 
+#include "client/cluster_choice.h"
+#include "client/evidence.h"
+#include "client/probe_plan.h"
 #include "common/base/time.h"
+#include "protocol/ids.h"
 
 namespace tidemark::client {
 
+// Reports about an endpoint that has been removed are ignored.
 class Router {
  public:
   // Why the home is where it is.
@@ -29,65 +32,94 @@ class Router {
     kCongested,
     kSpread,
   };
-  // Endpoints whose round trips differ by no more are equally near.
-  static constexpr Duration kMargin = Duration::Millis(15);
+  enum class Failure {
+    kBroken,  // the connection has ended, or could not be made
+    kSlow,    // a later attempt or the timeout has ended the call
+    kError,   // the endpoint has answered with an error that another one did not have
+  };
 
-  // Without `wants_nearest`, the endpoints are in the order of priority. `random` returns a number
-  // from 0 to below 1.
-  Router(size_t count, bool wants_nearest, std::function<double()> random);
+  // Each of the list's `count` entries begins as one endpoint. Without `is_nearest`, they are in
+  // the order of priority. `random` returns a number from 0 to below 1.
+  Router(size_t count, bool is_nearest, std::function<double()> random);
   ~Router();
+  Router(const Router&) = delete;
+  Router& operator=(const Router&) = delete;
 
+  size_t size() const { return all_.size(); }
   size_t home() const { return home_; }
+  size_t rank_of_home() const { return Home().rank; }
   Reason reason() const { return reason_; }
-  // False while the first call has to wait for probes.
+  // Until then, calls wait for probes.
   bool is_settled() const { return is_settled_; }
+  // Until then, writes wait for probes.
+  bool is_agreed() const { return !probes_all() || clusters_.is_agreed(); }
   bool WantsSample(Time now) const { return now >= sample_at_; }
 
-  // There is one more endpoint from now on.
-  void AddEndpoint();
-  // Returns all endpoints, in the order in which a call tries them.
+  // --- Endpoints ---
+
+  // `at` stands for a new address of the entry at this place in the list.
+  void Add(size_t at, size_t rank, Time now);
+  // The last endpoint stays.
+  void Remove(size_t at, Time now);
+  // Returns the endpoints that a call may try, in that order.
   std::vector<size_t> Order(Time now) const;
-  // Returns the endpoints to probe now. A call asks before it takes the order.
+
+  // --- One cluster ---
+
+  bool keeps_to_cluster() const { return probes_all() && clusters_.cluster(); }
+  ClusterId cluster() const { return clusters_.cluster(); }
+  // Returns the endpoint's cluster if that is not the client's, and otherwise zero.
+  ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
+  // Whether an attempt must first ask for the endpoint's cluster, and tell Checked.
+  bool NeedsCheck(size_t at, Time now) const;
+  void Checked(size_t at, const ProbeAnswer& answer, Time now);
+  // The first write has waited long enough for probes.
+  void Agree() { clusters_.Agree(); }
+
+  // --- Probes ---
+
+  // Returns the endpoints to probe now. A call asks before it takes the home.
   std::vector<size_t> Due(Time now);
-  // `round_trip` is nullopt if there was no answer.
-  void Probed(size_t at, bool is_ready, std::optional<Duration> round_trip, Time now);
+  // How long to wait for the answer to a probe that is sent now.
+  Duration SilentAfter(Time now) const;
+  // A probe has shown the endpoint's distance, but not yet its health.
+  void Measured(size_t at, Duration round_trip);
+  // Returns the endpoints whose connections for probes are to be closed.
+  std::vector<size_t> Probed(size_t at, const ProbeAnswer& answer, Time now);
   // The first call has waited long enough for probes.
   void Settle(Time now);
-  // An attempt has failed, or had no answer when a later one or the timeout ended its call.
-  void Failed(size_t at, Time now);
+
+  // --- Calls ---
+
+  // Whether silence may be a long queue, to which further attempts would add.
+  bool IsOverloaded(Time now) const { return now < overloaded_until_ && probes_all(); }
+  // A read was served, but only after its attempt was overdue.
+  void FoundQueue(Time now);
+  // Whether a call may add an attempt to its slow one at this endpoint.
+  bool AllowHedge(size_t at, Time now);
+  void Failed(size_t at, Time asked_at, Failure failure, Time now);
   // This endpoint has served a call that another one had failed.
   void Rescued(size_t at, Time now);
   void Wrote(Time now) { wrote_at_ = now; }
-  // A token read has taken so long, of which the node has `waited` for the token.
+  // A reply was marked as stale.
+  void FoundStale(size_t at, Time now);
+  // A token read has got a fresh answer in so long, of which the node has `waited`.
   void Sampled(size_t at, Duration took, Duration waited, bool is_forwarded, Time now);
 
+  // --- Access ---
+
+  void Accepted(size_t at, CallKind kind);
+  bool HasAccepted(size_t at, CallKind kind) const;
+  // The endpoint has refused access, perhaps as the second in its call. Returns whether that is
+  // final.
+  bool Denied(size_t at, CallKind kind, bool is_second, Time now);
+  // Returns the endpoints to ask after a refusal of access, in that order.
+  std::vector<size_t> Witnesses(CallKind kind, Time now) const;
+  // The client has another access token.
+  void ForgetAccess();
+
  private:
-  // Sums with these do not overflow.
-  static constexpr Duration kEndless{INT64_MAX / 4};
-  static constexpr Time kLongAgo{INT64_MIN / 4};
-
-  struct Backoff {
-    Time until = kLongAgo;
-    Duration length;
-    void Begin(Time now);
-  };
-  struct State {
-    // The round trips of the last two probes; kEndless unless the endpoint was ready.
-    Duration older = kEndless;
-    Duration newer = kEndless;
-    bool is_probed = false;
-    Duration unloaded = kEndless;  // the shortest round trip of any probe
-    bool lags = false;             // it has answered the last probe, but was not ready
-    Time forwards_until = kLongAgo;
-    Backoff failing;
-
-    Duration best() const { return std::min(older, newer); }
-    Duration worst() const { return std::max(older, newer); }
-    bool is_ready() const { return newer < kEndless; }
-    bool IsUsable(Time now) const {
-      return is_ready() && now >= std::max(forwards_until, failing.until);
-    }
-  };
+  using Endpoints = ProbePlan::Endpoints;
   struct Samples {
     int count = 0;
     int forwarded = 0;
@@ -95,27 +127,57 @@ class Router {
     Duration fastest_forwarded = kEndless;
   };
 
-  bool MayMove(Time now) const { return now >= staying_.until; }
-  void PlanDraw(Time now);
+  bool probes_all() const { return is_nearest_ && all_.size() > 1; }
+  const Evidence& Home() const { return all_.at(home_); }
+  Evidence& Home() { return all_.at(home_); }
+  Evidence* Find(size_t at);
+  bool IsUsable(const Evidence& one, Time now) const {
+    return one.IsUsable(now) && !Foreign(one.at);
+  }
+  Endpoints Own() const;
+  Endpoints Usable(Time now) const;
+  // Returns the usable endpoints whose round trips are recent.
+  Endpoints Watched(Time now, const Evidence* just_probed = nullptr) const;
+  bool HasBetter(Time now) const;
+  bool MayMove(Time now) const { return now >= staying_.until(); }
+
+  void Hear(size_t at, const ProbeAnswer& answer, Time now);
+  void Compare(const Evidence& probed, Time now);
+  void ConsiderFleeing(Time now);
+  void LeftSilence(Time now);
+  void Handicap(Duration handicap, Time now);
   void LeaveForwarder(Duration fastest_forwarded, Time now);
   void LeaveCongestedLink(Time now);
-  // Returns false, and stays, if no endpoint is usable.
-  bool Choose(Reason reason, Time now);
-  void Move(size_t to, Reason reason, Time now);
+  void PlanDraw(Time now);
+  // Takes a new home even if no endpoint is usable.
+  void Leave(Time now);
+  // Draws among the best of these endpoints. Stays if there is none.
+  void Choose(Reason reason, Endpoints among, Time now);
+  void Move(const Evidence& to, Reason reason, Time now);
 
-  const bool wants_nearest_;
+  const bool is_nearest_;
   const std::function<double()> random_;
-  bool is_nearest_ = false;  // which takes several endpoints
-  std::vector<State> states_;
+  std::map<size_t, Evidence> all_;
+  ProbePlan plan_;
+  ClusterChoice clusters_;
   size_t home_ = 0;
   Reason reason_ = Reason::kFirst;
-  bool is_settled_ = true;
+  bool is_settled_;
   Time probes_at_ = Time::Never();
   Time sample_at_ = Time::Never();
   Time draw_at_ = Time::Never();
   Time wrote_at_ = kLongAgo;
-  Backoff staying_;  // at a near endpoint, because the way to the others is congested
+  Time moved_at_ = kLongAgo;
+  Time left_silence_at_ = kLongAgo;
+  Time overloaded_until_ = kLongAgo;
+  Time hedge_at_ = kLongAgo;
+  double chance_;          // of leaving a slow home at its next probe
+  bool has_fled_ = false;  // the client has left its last home because that was slow
+  // At a near endpoint, because the way to the others is congested.
+  Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
+  std::vector<Duration> waits_;  // of the last sampled reads, if all were long
+  std::map<CallKind, Time> denied_twice_at_;
 };
 
 // Returns the word that users see.

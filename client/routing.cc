@@ -1,6 +1,7 @@
 #include "client/routing.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -11,7 +12,6 @@
 namespace tidemark::client {
 namespace {
 
-constexpr Duration kProbeStepTimeout = Duration::Millis(1'500);
 constexpr Duration kMaxFirstWait = Duration::Millis(1'000);
 constexpr char kStatusProbe[] = R"("type": "status")";
 
@@ -33,6 +33,20 @@ const protocol::Served* ServedIn(const protocol::Reply& reply) {
   return error != nullptr && error->served ? &*error->served : nullptr;
 }
 
+// Only the probe's read can show that the node is ready.
+ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
+  return {.health = ProbeAnswer::Health::kUnready,
+          .cluster = status.cluster,
+          .has_leader = !status.leader.empty(),
+          .is_replica = status.role == protocol::Role::kReplica};
+}
+
+std::string HexOfCluster(ClusterId cluster) {
+  std::string text;
+  AppendHex(cluster.value(), 8, &text);
+  return text;
+}
+
 }  // namespace
 
 Routing::Routing(size_t endpoints, Client::Route route, uint64_t seed)
@@ -45,36 +59,70 @@ Routing::Routing(size_t endpoints, Client::Route route, uint64_t seed)
 
 Routing::~Routing() = default;
 
-void Routing::AddEndpoint(Time now, ClientCore::Output* out) {
-  probes_.emplace_back();
-  router_.AddEndpoint();
-  awaits_lookup_ = false;
-  if (settle_at_ != Time::Never()) StartProbes(now, out);
+std::vector<std::string> Routing::TakeWarnings(const EndpointWords& words) {
+  std::vector<std::string> warnings;
+  if (!router_.is_agreed() || !std::exchange(may_warn_, false)) return warnings;
+  for (size_t endpoint = 0; endpoint < probes_.size(); ++endpoint) {
+    const ClusterId other = router_.Foreign(endpoint);
+    if (!other || std::exchange(probes_[endpoint].warned_of, other) == other) continue;
+    warnings.push_back(Concat(words.names.at(endpoint),
+                              " is not used, because it belongs to the "
+                              "cluster ",
+                              HexOfCluster(other), ", and this client uses the cluster ",
+                              HexOfCluster(router_.cluster())));
+  }
+  return warnings;
 }
 
-void Routing::OnCall(Duration timeout, Time now, ClientCore::Output* out) {
+void Routing::OnFound(const Found& found, Time now, ClientCore::Output* out) {
+  if (found.endpoint == probes_.size()) {
+    probes_.emplace_back();
+    awaits_lookup_ = false;
+  }
+  Probe& probe = probes_[found.endpoint];
+  probe.node.clear();
+  probe.denied.Forget();
+  router_.Add(found.endpoint, found.rank, now);
+  if (settle_at_ != Time::Never() || agree_at_ != Time::Never()) StartProbes(now, out);
+}
+
+void Routing::OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out) {
   StartProbes(now, out);
-  if (!holds_calls()) return;
-  settle_at_ = std::min(settle_at_, now + std::min(kMaxFirstWait, Duration{timeout.us / 5}));
+  if (!Holds(awaits_cluster)) return;
+  const Time end_of_wait = now + std::min(kMaxFirstWait, Duration{timeout.us / 5});
+  if (!router_.is_settled()) settle_at_ = std::min(settle_at_, end_of_wait);
+  if (awaits_cluster) agree_at_ = std::min(agree_at_, end_of_wait);
+  SettleIfDue(now);
 }
 
 void Routing::OnLookedUp(Time now) {
   if (std::exchange(awaits_lookup_, false)) SettleIfDue(now);
 }
 
-void Routing::OnRead(const Reply& reply, Time sent_at, Time now) {
+void Routing::OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now) {
+  if (!wants_nearest_ || !status.cluster) return;
+  router_.Checked(endpoint, AnswerOf(status), now);
+  may_warn_ = true;
+  SettleIfDue(now);
+}
+
+void Routing::OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
+                      Time now) {
+  if (!wants_nearest_) return;
+  if (StalenessIn(reply.typed)) return router_.FoundStale(reply.endpoint, now);
+  if (!is_token_read || !router_.WantsSample(now)) return;
   const protocol::Served* const served = ServedIn(reply.typed);
-  if (served == nullptr || !router_.WantsSample(now)) return;
+  if (served == nullptr) return;
   const auto* const follower = std::get_if<protocol::ServedByFollower>(served);
   const std::string& by = follower != nullptr
                               ? follower->served_by
                               : std::get<protocol::ServedByLeader>(*served).served_by;
   const Duration took = now - sent_at;
   const int64_t waited_ms = follower != nullptr ? follower->waited_ms : 0;
-  const std::string& node = NodeAt(reply.endpoint);
+  const std::string& asked = node.empty() ? NodeAt(reply.endpoint) : node;
   router_.Sampled(reply.endpoint, took,
                   Duration::Millis(std::clamp<int64_t>(waited_ms, 0, took.ToMillis())),
-                  /*is_forwarded=*/!node.empty() && !by.empty() && by != node, now);
+                  /*is_forwarded=*/!asked.empty() && !by.empty() && by != asked, now);
 }
 
 // --- Probes ---
@@ -83,32 +131,35 @@ void Routing::StartProbes(Time now, ClientCore::Output* out) {
   for (const size_t endpoint : router_.Due(now)) {
     Probe& probe = probes_[endpoint];
     if (probe.step != Probe::Step::kIdle || probe.link == LinkState::kDisconnecting) continue;
-    probe.round_trip.reset();
+    if (now < probe.denied.until()) continue;
+    probe.answer = {};
     if (probe.link == LinkState::kConnected) {
       Send(endpoint, Probe::Step::kAsksStatus, kStatusProbe, now, out);
       continue;
     }
     probe.step = Probe::Step::kConnects;
     probe.since = now;
+    probe.deadline = now + router_.SilentAfter(now);
     if (std::exchange(probe.link, LinkState::kConnecting) == LinkState::kDisconnected) {
       out->to_connect.push_back(ProbeLinkOf(endpoint));
     }
   }
 }
 
-// A link has one request at a time, and is closed if that gets no answer. So any id will do.
 void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members, Time now,
                    ClientCore::Output* out) {
-  probes_[endpoint].step = step;
-  probes_[endpoint].since = now;
-  out->messages.push_back({ProbeLinkOf(endpoint), Concat(R"({"msg_id": 1, )", members, "}")});
+  Probe& probe = probes_[endpoint];
+  probe.step = step;
+  probe.since = now;
+  probe.deadline = now + router_.SilentAfter(now);
+  out->messages.push_back(
+      {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
+// A connection that comes too late gets its probe too, so that the router keeps count of it.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
-  Probe& probe = probes_.at(endpoint);
-  probe.link = LinkState::kConnected;
-  if (probe.step == Probe::Step::kIdle) return;  // too late, but the next probe can use it
+  probes_.at(endpoint).link = LinkState::kConnected;
   Send(endpoint, Probe::Step::kAsksStatus, kStatusProbe, now, out);
 }
 
@@ -116,68 +167,84 @@ void Routing::On(const Disconnected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   Probe& probe = probes_.at(endpoint);
   probe.link = LinkState::kDisconnected;
-  probe.round_trip.reset();
+  probe.answer = {};
+  if (event.denied) probe.denied.Begin(now);
   if (probe.step != Probe::Step::kIdle) Conclude(endpoint, /*is_ready=*/false, now, out);
 }
 
 void Routing::On(const LineReceived& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
-  const Probe::Step step = probes_.at(endpoint).step;
-  if (step == Probe::Step::kIdle) return;
+  const Probe& probe = probes_.at(endpoint);
+  if (probe.step == Probe::Step::kIdle) return;
   const std::optional<json::Json> body = BodyOfMessage(event.line);
-  const std::optional<protocol::Reply> reply =
-      body && UintOf(*body, "in_reply_to") ? protocol::ReadReply(*body) : std::nullopt;
-  if (reply && step == Probe::Step::kAsksStatus) return TakeStatus(endpoint, *reply, now, out);
+  const std::optional<uint64_t> request = body ? UintOf(*body, "in_reply_to") : std::nullopt;
+  if (request && *request != probe.request) return;  // the read of an earlier probe
+  const std::optional<protocol::Reply> reply = request ? protocol::ReadReply(*body) : std::nullopt;
+  if (reply && probe.step == Probe::Step::kAsksStatus) {
+    return TakeStatus(endpoint, *reply, now, out);
+  }
   Conclude(endpoint, reply && ShowsReadiness(*reply), now, out);
 }
 
 void Routing::TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now,
                          ClientCore::Output* out) {
   Probe& probe = probes_[endpoint];
-  probe.round_trip = now - probe.since;
   const auto* const status = std::get_if<protocol::StatusOk>(&reply.body);
+  probe.answer = AnswerOf(status != nullptr ? *status : protocol::StatusOk());
+  probe.answer.round_trip = now - probe.since;
   if (status != nullptr) probe.node = status->node.id;
   // A replica that has no copy yet would forward the read.
   if (status == nullptr || status->applied_index.value() == 0) {
     return Conclude(endpoint, /*is_ready=*/false, now, out);
   }
   Send(endpoint, Probe::Step::kReads, ReadProbe(status->applied_index.value()), now, out);
+  OnStatus(endpoint, *status, now);
 }
 
 void Routing::Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out) {
   Probe& probe = probes_[endpoint];
   probe.step = Probe::Step::kIdle;
-  router_.Probed(endpoint, is_ready, probe.round_trip, now);
-  // Behind a load balancer, another node may be well. And a plain list seldom needs another probe.
-  if ((!is_ready || !wants_nearest_) && probe.link == LinkState::kConnected) {
-    probe.link = LinkState::kDisconnecting;
-    out->to_disconnect.push_back(ProbeLinkOf(endpoint));
+  if (is_ready) probe.answer.health = ProbeAnswer::Health::kReady;
+  for (const size_t other : router_.Probed(endpoint, probe.answer, now)) Close(other, out);
+  if (probe.answer.health == ProbeAnswer::Health::kSilent) Close(endpoint, out);
+  if (is_ready && !router_.Foreign(endpoint)) {
+    has_found_ready_ = true;
+    if (settle_at_ != Time::Never()) settle_at_ = std::min(settle_at_, now + kMargin);
   }
-  has_found_ready_ |= is_ready;
-  if (settle_at_ == Time::Never()) return;
-  if (is_ready) settle_at_ = std::min(settle_at_, now + Router::kMargin);
+  may_warn_ = true;
   SettleIfDue(now);
 }
 
+// A probe that is under way there ends without a result.
+void Routing::Close(size_t endpoint, ClientCore::Output* out) {
+  Probe& probe = probes_[endpoint];
+  if (probe.link != LinkState::kConnected) return;
+  probe.link = LinkState::kDisconnecting;
+  probe.step = Probe::Step::kIdle;
+  out->to_disconnect.push_back(ProbeLinkOf(endpoint));
+}
+
 void Routing::SettleIfDue(Time now) {
+  if (now >= agree_at_) router_.Agree();
+  if (router_.is_settled() && router_.is_agreed()) agree_at_ = Time::Never();
+  if (settle_at_ == Time::Never()) return;
   const auto is_idle = [](const Probe& probe) { return probe.step == Probe::Step::kIdle; };
-  const bool knows_all = !awaits_lookup_ && std::ranges::all_of(probes_, is_idle);
-  if (settle_at_ == Time::Never() || (now < settle_at_ && !knows_all)) return;
+  if (now < settle_at_ && (awaits_lookup_ || !std::ranges::all_of(probes_, is_idle))) return;
   settle_at_ = Time::Never();
   awaits_lookup_ = false;
   // In an outage, the reads of all probes wait. The nearest node that answers is the best then.
   for (size_t endpoint = 0; endpoint < probes_.size() && !has_found_ready_; ++endpoint) {
     const Probe& probe = probes_[endpoint];
-    if (probe.step != Probe::Step::kReads) continue;
-    router_.Probed(endpoint, /*is_ready=*/false, probe.round_trip, now);
+    if (probe.step == Probe::Step::kReads) router_.Measured(endpoint, probe.answer.round_trip);
   }
   router_.Settle(now);
+  if (router_.is_agreed()) agree_at_ = Time::Never();
 }
 
 void Routing::OnTime(Time now, ClientCore::Output* out) {
   for (size_t endpoint = 0; endpoint < probes_.size(); ++endpoint) {
     const Probe& probe = probes_[endpoint];
-    if (probe.step != Probe::Step::kIdle && now >= probe.since + kProbeStepTimeout) {
+    if (probe.step != Probe::Step::kIdle && now >= probe.deadline) {
       Conclude(endpoint, /*is_ready=*/false, now, out);
     }
   }
@@ -185,9 +252,9 @@ void Routing::OnTime(Time now, ClientCore::Output* out) {
 }
 
 Time Routing::NextTime() const {
-  Time next = settle_at_;
+  Time next = std::min(settle_at_, agree_at_);
   for (const Probe& probe : probes_) {
-    if (probe.step != Probe::Step::kIdle) next = std::min(next, probe.since + kProbeStepTimeout);
+    if (probe.step != Probe::Step::kIdle) next = std::min(next, probe.deadline);
   }
   return next;
 }

@@ -5,11 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "client/core.h"
+#include "client/describe.h"
 #include "client/router.h"
 #include "common/base/random.h"
 #include "common/base/time.h"
@@ -30,18 +30,27 @@ class Routing {
   bool wants_nearest() const { return wants_nearest_; }
   // Returns the name of the node that has answered the endpoint's probe; empty if none has.
   const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
-  // Whether calls have to wait before they take their endpoints.
-  bool holds_calls() const { return awaits_lookup_ || !router_.is_settled(); }
-  // Whether they wait for the look-up of the only host, which may have several addresses.
+  // Whether a call has to wait before it takes its endpoint.
+  bool Holds(bool awaits_cluster) const {
+    return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
+  }
+  // Whether calls wait for the look-up of the only host, which may have several addresses.
   bool awaits_lookup() const { return awaits_lookup_; }
 
-  void AddEndpoint(Time now, ClientCore::Output* out);
+  // Returns a sentence for each endpoint that has newly turned out to be of another cluster.
+  std::vector<std::string> TakeWarnings(const EndpointWords& words);
+
+  void OnFound(const Found& found, Time now, ClientCore::Output* out);
   // A call with this timeout begins.
-  void OnCall(Duration timeout, Time now, ClientCore::Output* out);
+  void OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
+  // Starts those that are due.
+  void StartProbes(Time now, ClientCore::Output* out);
   // A connection for calls was made or has failed, so its host has been looked up.
   void OnLookedUp(Time now);
-  // A token read that was sent at this time has been answered.
-  void OnRead(const Reply& reply, Time sent_at, Time now);
+  // A request that was sent at this time has been answered. `node` got it; empty if not known.
+  void OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
+               Time now);
+  void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
 
   // REQUIRE: the event is about the link of a probe.
   void On(const Connected& event, Time now, ClientCore::Output* out);
@@ -60,15 +69,19 @@ class Routing {
     Step step = Step::kIdle;
     LinkState link = LinkState::kDisconnected;
     Time since;  // of the step
-    std::optional<Duration> round_trip;
+    Time deadline;
+    uint64_t request = 0;  // the id of the last one
+    ProbeAnswer answer;    // as far as it is known
     std::string node;
+    Backoff denied{Duration::Millis(4'000)};  // of new connections, which cost a handshake each
+    ClusterId warned_of;
   };
 
-  void StartProbes(Time now, ClientCore::Output* out);
   void Send(size_t endpoint, Probe::Step step, const std::string& members, Time now,
             ClientCore::Output* out);
   void TakeStatus(size_t endpoint, const protocol::Reply& reply, Time now, ClientCore::Output* out);
   void Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Output* out);
+  void Close(size_t endpoint, ClientCore::Output* out);
   void SettleIfDue(Time now);
 
   const bool wants_nearest_;
@@ -78,6 +91,8 @@ class Routing {
   bool awaits_lookup_;
   bool has_found_ready_ = false;
   Time settle_at_ = Time::Never();  // only while a call is held
+  Time agree_at_ = Time::Never();   // only while a write is held
+  bool may_warn_ = false;
 };
 
 }  // namespace tidemark::client

@@ -1,5 +1,5 @@
 // Routed calls and their probes, with modelled nodes in virtual time. The rules of the router alone
-// are in clients/testing/routing_test.py.
+// are in clients/testing/router_test.py.
 #include "client/routing.h"
 
 #include <algorithm>
@@ -23,6 +23,8 @@ namespace {
 constexpr char kUnavailableNow[] = R"("type": "error", "code": 11)";
 constexpr char kAccessRefused[] = R"("type": "error", "code": 10, "reason": "access_denied")";
 constexpr char kNoHistory[] = R"("type": "error", "code": 11, "reason": "compacted")";
+constexpr char kOurs[] = "0000000a";
+constexpr char kTheirs[] = "0000000b";
 
 struct ModelNode {
   int64_t round_trip_ms = 0;
@@ -32,8 +34,14 @@ struct ModelNode {
   int64_t probe_waits_ms = 0;  // the read of a probe takes so much longer
   int64_t forwards_ms = 0;     // if not zero, another node serves reads, in so much more time
   int applied_index = 7;
+  std::string cluster = {};      // empty: it names none
+  bool denies = false;           // the access token, so no connection is made
+  std::string write_error = {};  // its answer to `open` and `write`
+  int64_t lags_ms = 0;           // each read waits so long
+  std::string calls_reach = {};  // the node behind the connection for calls, if that is another one
   int calls = 0;
   int probes = 0;
+  int writes = 0;
 };
 
 class RoutedCalls : public ::testing::Test {
@@ -41,6 +49,8 @@ class RoutedCalls : public ::testing::Test {
   void Begin(Client::Route route, std::vector<ModelNode> nodes, uint64_t seed = 1) {
     nodes_ = std::move(nodes);
     events_.clear();
+    links_.clear();
+    connects_ = 0;
     core_.emplace(nodes_.size(), false);
     core_->UseRouting(route, seed);
   }
@@ -59,6 +69,10 @@ class RoutedCalls : public ::testing::Test {
   }
   Call ReadCall(const ReadRequest& read = RywRead{"x"}) { return CallOf(read, &session_); }
   AttemptsResult Get(int64_t timeout_ms = 12'000) { return Await(Start(ReadCall(), timeout_ms)); }
+  AttemptsResult Put() { return Await(Start(CallOf(WriteRequest(Write{"x", 1}), &session_))); }
+  static bool IsOk(const AttemptsResult& result) {
+    return result.decided && !IsError(result.reply->typed);
+  }
   // Reads ten times a second. Returns the time of the slowest read.
   int64_t KeepReading(int64_t ms, const ReadRequest& read = RywRead{"x"}) {
     int64_t slowest = 0;
@@ -87,7 +101,10 @@ class RoutedCalls : public ::testing::Test {
     const Time event_at = events_.empty() ? Time::Never() : events_.begin()->first;
     now_ = std::max(now_, std::min({event_at, core_->NextTime(), limit}));
     if (event_at <= now_) {
-      core_->Handle(events_.extract(events_.begin()).mapped(), now_);
+      const Event event = events_.extract(events_.begin()).mapped();
+      if (const auto* const made = std::get_if<Connected>(&event)) links_.insert(made->endpoint);
+      if (const auto* const gone = std::get_if<Disconnected>(&event)) links_.erase(gone->endpoint);
+      core_->Handle(event, now_);
     } else {
       core_->OnTime(now_);
     }
@@ -103,8 +120,10 @@ class RoutedCalls : public ::testing::Test {
     }
     for (const size_t link : output.to_connect) {
       const ModelNode& node = nodes_.at(EndpointOf(link));
-      events_.insert({After(node.round_trip_ms),
-                      node.is_down ? Event(Disconnected{link}) : Event(Connected{link})});
+      ++connects_;
+      events_.insert({After(node.round_trip_ms), node.is_down || node.denies
+                                                     ? Event(Disconnected{link, "", node.denies})
+                                                     : Event(Connected{link})});
     }
     for (const ClientCore::Message& message : output.messages) Answer(message);
     for (CallResult& result : output.results) results_[result.call] = std::move(result.attempts);
@@ -113,19 +132,32 @@ class RoutedCalls : public ::testing::Test {
     const size_t link = message.endpoint;
     ModelNode& node = nodes_.at(EndpointOf(link));
     ++(IsProbeLink(link) ? node.probes : node.calls);
-    if (node.is_down) events_.insert({now_, Disconnected{link}});
-    if (node.is_down || node.is_silent) return;
+    if ((node.is_down || node.denies) && links_.erase(link) > 0) {
+      events_.insert({now_, Disconnected{link}});
+    }
+    if (node.is_down || node.denies || node.is_silent) return;
     const json::Json request = *json::ParseJson(message.body);
-    const std::string name = Concat("n", EndpointOf(link));
+    const std::string type = StringOf(request, "type");
+    const bool is_balanced = !IsProbeLink(link) && !node.calls_reach.empty();
+    const std::string name = is_balanced ? node.calls_reach : Concat("n", EndpointOf(link));
     int64_t ms = node.round_trip_ms;
     std::string members = node.error;
-    if (StringOf(request, "type") == "status") {
+    if (type == "status") {
       members = Concat(R"("type": "status_ok", "knows_level": 3, "node_id": ")", name,
                        R"(", "applied_index": )", node.applied_index);
+      if (!node.cluster.empty()) {
+        ConcatTo(&members, R"(, "leader": "n0", "cluster": ")", node.cluster, "\"");
+      }
+    } else if (members.empty() && (type == "open" || type == "write")) {
+      node.writes += type == "write" && node.write_error.empty() ? 1 : 0;
+      members = type == "open" ? R"("type": "open_ok", "client": 1, "key": "00000000000000ab")"
+                               : R"("type": "write_ok", "commit_index": 4)";
+      if (!node.write_error.empty()) members = node.write_error;
     } else if (members.empty()) {
       const bool forwards = !IsProbeLink(link) && node.forwards_ms > 0;
-      ms += IsProbeLink(link) ? node.probe_waits_ms : node.forwards_ms;
-      members = Concat(R"("type": "ryw_read_ok", "value": 1, "served_by": ")",
+      ms += node.lags_ms + (IsProbeLink(link) ? node.probe_waits_ms : node.forwards_ms);
+      members = Concat(R"("type": "ryw_read_ok", "value": 1, "follower_applied_index": 7, )",
+                       R"("waited_ms": )", node.lags_ms, R"(, "served_by": ")",
                        forwards ? "leader" : name, "\"");
     }
     const std::string line =
@@ -140,6 +172,8 @@ class RoutedCalls : public ::testing::Test {
   SessionState session_;
   std::optional<ClientCore> core_;
   std::multimap<Time, Event> events_;
+  std::set<size_t> links_;  // that are connected
+  int connects_ = 0;
   std::map<uint64_t, AttemptsResult> results_;
   Time now_;
 };
@@ -187,7 +221,7 @@ TEST_F(RoutedCalls, TheRefusalOfAFallbackDoesNotEndACallThatTheFirstEndpointServ
 TEST_F(RoutedCalls, TheRefusalOfAFallbackCountsWhenTheFirstEndpointHasFailed) {
   for (const auto& [first, ms] :
        {std::pair(ModelNode{.is_silent = true}, 12'000), std::pair(ModelNode{1'500, true}, 1'500),
-        std::pair(ModelNode{.round_trip_ms = 1'200, .error = kUnavailableNow}, 2'400)}) {
+        std::pair(ModelNode{.round_trip_ms = 1'200, .error = kUnavailableNow}, 12'000)}) {
     Begin(kOrdered, {first, {.error = kAccessRefused}});
     const AttemptsResult result = Get();
     EXPECT_TRUE(result.decided);
@@ -247,10 +281,12 @@ TEST_F(RoutedCalls, TheNearEndpointIsLeftWhileItIsUnwell) {
     Begin(kNearest, {{1}, {80}});
     KeepReading(1'000);
     nodes_[0] = fault;
-    KeepReading(8'000);
+    // The moves that a crowd would make together are made by chance, within nine rounds of probes.
+    const bool is_by_chance = fault.round_trip_ms > 0;
+    KeepReading(is_by_chance ? 24'000 : 8'000);
     EXPECT_EQ(Home(), why);
     nodes_[0] = {1};
-    KeepReading(12'000);
+    KeepReading(is_by_chance ? 24'000 : 12'000);
     EXPECT_EQ(Home(), "0 faster") << why;
   }
 }
@@ -284,6 +320,152 @@ TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
   events_.insert({now_, Found{1, "kv/10.0.0.2"}});
   EXPECT_EQ(Await(call).reply->endpoint, 1U);
   EXPECT_EQ(nodes_[0].calls, 0);
+}
+
+TEST_F(RoutedCalls, AnAddressThatItsNameHasLostIsLeftAndDisconnected) {
+  for (const Client::Route route : {kOrdered, kNearest}) {
+    Begin(route, {{1}});
+    Get();
+    nodes_.push_back({80});
+    core_->Handle(Found{1, "kv/10.0.0.2"}, now_);
+    KeepReading(5'000);
+    EXPECT_EQ(Get().reply->endpoint, 0U);
+    core_->Handle(Lost{0}, now_);
+    EXPECT_EQ(Get().reply->endpoint, 1U);
+    KeepReading(12'000);
+    EXPECT_FALSE(links_.contains(0));
+  }
+}
+
+TEST_F(RoutedCalls, TheAddressesOfANameComeBeforeLaterEntriesAndNeedNoProbes) {
+  Begin(kOrdered, {{.is_down = true}, {}});
+  nodes_.push_back({});
+  core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
+  EXPECT_EQ(Get().reply->endpoint, 2U);
+  nodes_[0] = {};
+  KeepReading(10'000);
+  EXPECT_EQ(Home(), "2 failed");
+  EXPECT_EQ(nodes_[0].probes + nodes_[1].calls, 0);
+}
+
+// --- What probes cost ---
+
+TEST_F(RoutedCalls, FiftyAddressesCostAboutAsMuchAsFive) {
+  Begin(kNearest, std::vector<ModelNode>(50, {.round_trip_ms = 1, .cluster = kOurs}));
+  KeepReading(3'000);
+  for (ModelNode& node : nodes_) node.probes = 0;
+  connects_ = 0;
+  constexpr int kSeconds = 600;
+  for (int second = 0; second < kSeconds; ++second) {
+    KeepReading(1'000);
+    ASSERT_LE(links_.size(), 8U) << "those for calls included";
+  }
+  int requests = 0;
+  for (const ModelNode& node : nodes_) requests += node.probes;
+  EXPECT_LE(requests / 2, 3 * kSeconds);
+  EXPECT_LE(connects_, kSeconds / 10 + kSeconds / 45) << "and one for calls at each draw";
+}
+
+TEST_F(RoutedCalls, AnEndpointThatAnswersButDoesNotServeGetsFewConnections) {
+  for (const ModelNode& unwell : {ModelNode{.error = kUnavailableNow},
+                                  ModelNode{.probe_waits_ms = 3'000}, ModelNode{.denies = true}}) {
+    Begin(kNearest, {{40}, unwell});
+    KeepReading(40'000);
+    EXPECT_EQ(Home(), "0 nearest") << "a late answer is not that of the next probe";
+    EXPECT_LE(connects_, 2 + 5);
+    nodes_[1] = {};
+    KeepReading(40'000);
+    EXPECT_EQ(Home(), "1 faster");
+  }
+}
+
+// --- Evidence ---
+
+TEST_F(RoutedCalls, AFullDiskDoesNotMoveTheReads) {
+  Begin(kNearest, {{1}, {40}, {80}});
+  for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
+  EXPECT_FALSE(Put().decided);
+  EXPECT_EQ(KeepReading(5'000), 1);
+}
+
+TEST_F(RoutedCalls, ANearReplicaThatMayOnlyReadFailsNoWrite) {
+  Begin(kNearest, {{60}, {.round_trip_ms = 1, .write_error = kAccessRefused}});
+  for (int i = 0; i < 20; ++i) {
+    ASSERT_TRUE(IsOk(Put()));
+    KeepReading(2'000);
+  }
+}
+
+TEST_F(RoutedCalls, OldTokenFilesArePassedOverButARevocationIsFinal) {
+  Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
+  EXPECT_EQ(Get().reply->endpoint, 2U);
+  nodes_[2].denies = true;
+  core_->Handle(Disconnected{2}, now_);
+  EXPECT_FALSE(Get().decided);
+  EXPECT_EQ(nodes_[3].calls, 0);
+}
+
+TEST_F(RoutedCalls, AFollowerAtWhichEachReadWaitsIsLeft) {
+  Begin(kNearest, {{1}, {40}});
+  KeepReading(1'000);
+  nodes_[0].lags_ms = 1'200;
+  KeepReading(8'000);
+  EXPECT_EQ(Home(), "1 unready");
+}
+
+TEST_F(RoutedCalls, ABalancerIsNotTakenForANodeThatForwards) {
+  Begin(kNearest, {{.cluster = kOurs, .calls_reach = "other"}, {.cluster = kOurs}});
+  nodes_[1].is_down = true;
+  Get();
+  nodes_[1].is_down = false;
+  KeepReading(20'000);
+  EXPECT_EQ(Home(), "0 nearest");
+}
+
+TEST_F(RoutedCalls, TheConnectionToASilentBalancerIsRenewed) {
+  Begin(kOrdered, {{.is_silent = true}});
+  EXPECT_FALSE(Get().decided);
+  nodes_[0] = {};
+  repeats_ = false;
+  EXPECT_TRUE(IsOk(Get()));
+  EXPECT_EQ(connects_, 2);
+}
+
+// --- One cluster ---
+
+TEST_F(RoutedCalls, NoWriteGoesToANearNodeOfAnotherClusterEvenInAFailover) {
+  Begin(kNearest, {{.round_trip_ms = 1, .cluster = kTheirs},
+                   {.round_trip_ms = 60, .cluster = kOurs},
+                   {.round_trip_ms = 90, .cluster = kOurs}});
+  EXPECT_TRUE(IsOk(Put()));
+  const EndpointWords words{{"old", "n1", "n2"}};
+  EXPECT_EQ(core_->routing()->TakeWarnings(words),
+            std::vector<std::string>{"old is not used, because it belongs to the cluster 0000000b, "
+                                     "and this client uses the cluster 0000000a"});
+  nodes_[1].is_down = true;
+  EXPECT_TRUE(IsOk(Put()));
+  nodes_[2].write_error = kUnavailableNow;
+  EXPECT_FALSE(Put().decided);
+  EXPECT_EQ(nodes_[0].calls, 0);
+  EXPECT_TRUE(core_->routing()->TakeWarnings(words).empty());
+}
+
+TEST_F(RoutedCalls, NoWriteGoesToAnAddressThatAnotherClusterHasJustTaken) {
+  Begin(kNearest,
+        {{.round_trip_ms = 1, .cluster = kOurs}, {.round_trip_ms = 60, .cluster = kOurs}});
+  EXPECT_EQ(Put().reply->endpoint, 0U);
+  nodes_[0] = {.cluster = kTheirs};
+  core_->Handle(Disconnected{0}, now_);
+  EXPECT_EQ(Put().reply->endpoint, 1U);
+  EXPECT_EQ(nodes_[0].writes, 0);
+}
+
+TEST_F(RoutedCalls, ACallFollowsARestoreThatLeavesOneNodeDown) {
+  Begin(kNearest, std::vector<ModelNode>(3, {.round_trip_ms = 1, .cluster = kOurs}));
+  EXPECT_TRUE(IsOk(Put()));
+  nodes_ = {{.cluster = kTheirs}, {.cluster = kTheirs}, {.is_down = true}};
+  for (const size_t link : std::exchange(links_, {})) core_->Handle(Disconnected{link}, now_);
+  EXPECT_TRUE(IsOk(Put()));
 }
 
 // --- A watch whose changes one endpoint no longer has ---

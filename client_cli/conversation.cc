@@ -79,7 +79,10 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   if (!flags_.session.empty()) KeepSession();
   if (client::Routing* const routing = calls_.core().routing()) {
     // These have not told their names, and the first command is not to wait for them again.
-    for (size_t i = 0; i < cluster->first(); ++i) routing->router().Failed(i, calls_.Now());
+    const Time now = calls_.Now();
+    for (size_t i = 0; i < cluster->first(); ++i) {
+      routing->router().Failed(i, now, client::Router::Failure::kBroken, now);
+    }
   }
   ShellOptions options;
   options.format = FormatOfResults();

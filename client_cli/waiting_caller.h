@@ -52,7 +52,7 @@ class WaitingCaller final : public Caller {
   client::CallResult AwaitUntil(uint64_t call, const Limit& limit);
 
   // Null for a cluster on this machine.
-  const client::Routing* routing() const { return calls_->core().routing(); }
+  client::Routing* routing() const { return calls_->core().routing(); }
 
   // Ends a call now. It must still be awaited.
   void Cancel(uint64_t call) { calls_->Cancel(call); }

@@ -39,5 +39,27 @@ cc_binary(
     testonly = True,
     srcs = ["router_user.cc"],
     visibility = ["//clients:__pkg__"],
-    deps = ["//client:core"],
+    deps = [
+        "//client:core",
+        "//common/base",
+    ],
+)
+
+cc_binary(
+    name = "crowd",
+    testonly = True,
+    srcs = ["crowd.cc"],
+    visibility = ["//clients:__pkg__"],
+    deps = [
+        "//client:core",
+        "//common/base",
+    ],
+)
+
+cc_binary(
+    name = "counter_user",
+    testonly = True,
+    srcs = ["counter_user.cc"],
+    visibility = ["//verification/network:__pkg__"],
+    deps = ["//client"],
 )

@@ -1,14 +1,19 @@
-// Lets clients/testing/routing_test.py play the world of a Router. Each line of stdin is `NOW VERB
-// ARGUMENT…`, with times in milliseconds, and is answered with the home and the reason.
+// Lets clients/testing/router_world.py play the world of a Router and of a call's Attempts. That
+// file has the format.
 #include <cstddef>
 #include <cstdint>
 #include <iostream>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "client/attempts.h"
+#include "client/reply.h"
 #include "client/router.h"
+#include "common/base/concat.h"
 
 namespace tidemark::client {
 namespace {
@@ -22,65 +27,188 @@ T Take(std::istream& words) {
 
 Duration TakeDuration(std::istream& words) { return Duration::Millis(Take<int64_t>(words)); }
 
-// Returns the endpoints that the verb yields, or nullopt if it is unknown.
-std::optional<std::vector<size_t>> Apply(const std::string& verb, std::istream& words, Time now,
-                                         Router* router) {
-  if (verb == "due") return router->Due(now);
-  if (verb == "order") return router->Order(now);
-  if (verb == "settle") {
-    router->Settle(now);
-  } else if (verb == "wrote") {
-    router->Wrote(now);
-  } else if (verb == "failed") {
-    router->Failed(Take<size_t>(words), now);
-  } else if (verb == "rescued") {
-    router->Rescued(Take<size_t>(words), now);
-  } else if (verb == "probed") {
-    const auto at = Take<size_t>(words);
-    const auto state = Take<std::string>(words);
-    const Duration took = TakeDuration(words);
-    router->Probed(at, state == "ready", state == "silent" ? std::nullopt : std::optional(took),
-                   now);
-  } else if (verb == "read") {
-    const auto at = Take<size_t>(words);
-    const Duration took = TakeDuration(words);
-    const Duration waited = TakeDuration(words);
-    router->Sampled(at, took, waited, Take<std::string>(words) == "forwarded", now);
-  } else {
-    return std::nullopt;
+ProbeAnswer TakeAnswer(std::istream& words) {
+  using Health = ProbeAnswer::Health;
+  const std::map<std::string, Health> healths = {{"ready", Health::kReady},
+                                                 {"stale", Health::kStale},
+                                                 {"unready", Health::kUnready},
+                                                 {"silent", Health::kSilent}};
+  ProbeAnswer answer{.health = healths.at(Take<std::string>(words))};
+  const Duration round_trip = TakeDuration(words);
+  if (answer.health != Health::kSilent) answer.round_trip = round_trip;
+  if (const auto cluster = Take<std::string>(words); cluster != "-") {
+    answer.cluster = ClusterId(static_cast<uint32_t>(std::stoul(cluster, nullptr, 16)));
   }
-  return std::vector<size_t>();
+  for (std::string flag; words >> flag;) {
+    answer.has_leader |= flag == "leader";
+    answer.is_replica |= flag == "replica";
+  }
+  return answer;
 }
 
-int Play() {
-  double random = 0;
-  std::optional<Router> router;
-  for (std::string line; std::getline(std::cin, line);) {
+protocol::ReplyBody BodyFor(const std::string& outcome) {
+  using protocol::Error;
+  using protocol::ErrorCode;
+  using protocol::Reason;
+  const std::map<std::string, protocol::ReplyBody> bodies = {
+      {"served", protocol::WriteOk{}},
+      {"busy", Error{.code = ErrorCode::kUnavailable}},
+      {"unsent", Error{.code = ErrorCode::kUnavailable}},  // it has turned out to have no effect
+      {"unknown", Error{.code = ErrorCode::kIndefinite}},
+      {"lacks", Error{.code = ErrorCode::kUnavailable, .reason = Reason::kCompacted}},
+      {"denied", Error{.code = ErrorCode::kNotSupported, .reason = Reason::kAccessDenied}},
+      {"refused", Error{.code = ErrorCode::kMalformed}}};
+  return bodies.at(outcome);
+}
+
+std::string Listed(const std::vector<size_t>& endpoints) {
+  std::string text;
+  for (const size_t endpoint : endpoints) ConcatTo(&text, " ", endpoint);
+  return text;
+}
+
+class User {
+ public:
+  // Returns nullopt if the line cannot be carried out.
+  std::optional<std::string> Answer(const std::string& line) {
     std::istringstream words(line);
-    const Time now = Time{} + TakeDuration(words);
+    now_ = Time{} + TakeDuration(words);
     const auto verb = Take<std::string>(words);
-    std::optional<std::vector<size_t>> endpoints = std::vector<size_t>();
+    // An attempt counts as sent unless this line says at once that it was not.
+    if (just_asked_ && !line.ends_with(Concat("ended ", *just_asked_, " unsent"))) {
+      attempts_->OnSent(*std::exchange(just_asked_, std::nullopt));
+    }
     if (verb == "new") {
       const bool is_nearest = Take<std::string>(words) == "nearest";
-      random = 0;
-      router.emplace(Take<size_t>(words), is_nearest, [&random] { return random; });
-    } else if (verb == "random") {
-      random = Take<double>(words) / 100;
-    } else if (router) {
-      endpoints = Apply(verb, words, now, &*router);
+      random_ = 0;
+      attempts_.reset();
+      next_endpoint_ = Take<size_t>(words);
+      router_.emplace(next_endpoint_, is_nearest, [this] { return random_; });
     }
-    if (!router || !endpoints) {
-      std::cerr << "cannot do this: " << line << '\n';
-      return 2;
-    }
-    std::cout << router->home() << ' ' << NameOf(router->reason());
-    for (const size_t endpoint : *endpoints) std::cout << ' ' << endpoint;
-    std::cout << '\n' << std::flush;
+    if (!router_) return std::nullopt;
+    std::optional<std::string> result = verb == "new" ? "" : Ask(verb, words);
+    if (!result && Tell(verb, words)) result = "";
+    if (!result) return std::nullopt;
+    return Concat(router_->home(), " ", NameOf(router_->reason()), *result);
   }
-  return 0;
-}
+
+ private:
+  // For the verbs that have a result.
+  std::optional<std::string> Ask(const std::string& verb, std::istream& words) {
+    if (verb == "due") return Listed(router_->Due(now_));
+    if (verb == "order") return Listed(router_->Order(now_));
+    if (verb == "agreed") return Listed({router_->is_agreed()});
+    if (verb == "needs_check") return Listed({router_->NeedsCheck(Take<size_t>(words), now_)});
+    if (verb == "silent_after") return Concat(" ", router_->SilentAfter(now_).ToMillis());
+    if (verb == "verdict") return " " + Verdict();
+    if (verb == "next") {
+      const std::optional<size_t> next = attempts_ ? attempts_->Next(now_) : std::nullopt;
+      if (next) just_asked_ = next;
+      return next ? Listed({*next}) : "";
+    }
+    if (verb == "add") {
+      router_->Add(next_endpoint_, Take<size_t>(words), now_);
+      return Listed({next_endpoint_++});
+    }
+    if (verb != "probed") return std::nullopt;
+    const auto at = Take<size_t>(words);
+    return Listed(router_->Probed(at, TakeAnswer(words), now_));
+  }
+
+  bool Tell(const std::string& verb, std::istream& words) {
+    if (verb == "settle") {
+      router_->Settle(now_);
+    } else if (verb == "agree") {
+      router_->Agree();
+    } else if (verb == "wrote") {
+      router_->Wrote(now_);
+    } else if (verb == "new_token") {
+      router_->ForgetAccess();
+    } else if (verb == "random") {
+      random_ = Take<double>(words) / 100;
+    } else if (verb == "call") {
+      is_write_ = Take<std::string>(words) == "write";
+      BeginCall(TakeDuration(words));
+    } else {
+      return TellOf(Take<size_t>(words), verb, words);
+    }
+    return true;
+  }
+
+  bool TellOf(size_t at, const std::string& verb, std::istream& words) {
+    if (verb == "remove") {
+      router_->Remove(at, now_);
+    } else if (verb == "rescued") {
+      router_->Rescued(at, now_);
+    } else if (verb == "stale") {
+      router_->FoundStale(at, now_);
+    } else if (verb == "checked") {
+      router_->Checked(at, TakeAnswer(words), now_);
+    } else if (verb == "ended") {
+      End(at, Take<std::string>(words));
+    } else if (verb == "failed") {
+      const std::map<std::string, Router::Failure> failures = {{"broken", Router::Failure::kBroken},
+                                                               {"slow", Router::Failure::kSlow},
+                                                               {"error", Router::Failure::kError}};
+      const Router::Failure failure = failures.at(Take<std::string>(words));
+      router_->Failed(at, Time{} + TakeDuration(words), failure, now_);
+    } else if (verb == "read") {
+      const Duration took = TakeDuration(words);
+      const Duration waited = TakeDuration(words);
+      router_->Sampled(at, took, waited, Take<std::string>(words) == "forwarded", now_);
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void BeginCall(Duration timeout) {
+    attempts_.emplace(AttemptsPlan{.endpoints = {router_->home()},
+                                   .deadline = now_ + timeout,
+                                   .attempt_timeout = Duration{timeout.us / 5},
+                                   .repeat = true,
+                                   .is_write = is_write_,
+                                   .is_routed = true},
+                      now_, &*router_, is_write_ ? CallKind::kWrite : CallKind::kRead);
+  }
+
+  void End(size_t at, const std::string& outcome) {
+    if (std::exchange(just_asked_, std::nullopt)) {
+      return attempts_->OnFailure({at, Problem::Kind::kUnreachable, ""}, now_);
+    }
+    if (outcome == "cut") return attempts_->OnFailure({at, Problem::Kind::kDisconnected, ""}, now_);
+    attempts_->OnReply({at, {}, {.body = BodyFor(outcome)}}, now_);
+  }
+
+  std::string Verdict() {
+    if (!attempts_->IsOver(now_)) return "open";
+    const AttemptsResult result = attempts_->Finish(now_, /*cancelled=*/false);
+    attempts_.reset();
+    if (result.decided) return IsError(result.reply->typed) ? "refused" : "served";
+    if (is_write_ && result.uncertain) return "unknown";
+    return result.reply && IsLackOfOneNode(result.reply->typed) ? "lacks" : "unavailable";
+  }
+
+  Time now_;
+  double random_ = 0;
+  size_t next_endpoint_ = 0;
+  std::optional<Router> router_;
+  std::optional<Attempts> attempts_;
+  bool is_write_ = false;
+  std::optional<size_t> just_asked_;
+};
 
 }  // namespace
 }  // namespace tidemark::client
 
-int main() { return tidemark::client::Play(); }
+int main() {
+  tidemark::client::User user;
+  for (std::string line; std::getline(std::cin, line);) {
+    const std::optional<std::string> answer = user.Answer(line);
+    if (!answer) {
+      std::cerr << "cannot do this: " << line << '\n';
+      return 2;
+    }
+    std::cout << *answer << '\n' << std::flush;
+  }
+}

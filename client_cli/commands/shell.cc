@@ -245,6 +245,13 @@ bool Shell::IsRouted() const {
 
 size_t Shell::InUse() const { return IsRouted() ? caller_->routing()->router().home() : in_use_; }
 
+void Shell::ChooseCluster() {
+  if (!IsRouted() || !caller_->routing()->Holds(/*awaits_cluster=*/true)) return;
+  client::Call call = CallFor(R"({"type": "status"})", Endpoints(), options_.timeout);
+  call.awaits_cluster = true;
+  caller_->Run(std::move(call));
+}
+
 std::string Shell::FollowRouter() {
   const client::Routing* const routing = caller_->routing();
   if (!IsRouted() || !routing->wants_nearest()) return "";
@@ -294,6 +301,11 @@ std::vector<std::string> Shell::TakeNodeEvents() {
   }
   for (const std::string& text : cluster_->TakeNodeEvents()) news.push_back(text + MoveOn());
   if (std::string move = FollowRouter(); !move.empty()) news.push_back(std::move(move));
+  if (client::Routing* const routing = caller_->routing()) {
+    for (const std::string& text : routing->TakeWarnings(cluster_->words())) {
+      news.push_back("warning: " + text);
+    }
+  }
   return news;
 }
 

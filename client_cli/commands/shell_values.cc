@@ -82,6 +82,7 @@ void Shell::Do(const WriteFromFile& command) {
 
 void Shell::Do(const Pasted& request) {
   out_.set_format(OutputFormat::kJson);
+  if (!OnlyReads(request) && request.node.empty()) ChooseCluster();
   const std::optional<size_t> node =
       request.node.empty() ? Endpoints().front() : Find(request.node);
   if (!node) return;

@@ -230,6 +230,7 @@ void Importer::AwaitWrites() {
 client::AttemptsPlan Importer::Plan() const {
   client::AttemptsPlan plan = caller_->PlanFor(endpoints_, timeout_);
   plan.then_all = true;
+  plan.is_routed = is_routed_ && !has_begun_;
   plan.repeat = has_begun_;  // an election does not end an import that has begun
   return plan;
 }
@@ -279,6 +280,7 @@ void Importer::Keep(size_t endpoint, size_t count) {
 
 void Importer::Prefer(size_t endpoint) {
   has_begun_ = true;
+  if (std::ranges::count(endpoints_, endpoint) == 0) endpoints_.push_back(endpoint);
   std::rotate(endpoints_.begin(), std::find(endpoints_.begin(), endpoints_.end(), endpoint),
               endpoints_.end());
 }

@@ -41,6 +41,8 @@ class Importer {
         if_missing_(if_missing),
         window_(kMaxSentBatches, timeout) {}
 
+  // The client's router then chooses the endpoint of the first write.
+  void set_routed(bool is_routed) { is_routed_ = is_routed; }
   // Does nothing if the import has failed.
   void Take(const KeyText& object);
   // Sends the keys that were taken, if they have waited long for others.
@@ -109,6 +111,7 @@ class Importer {
   const Duration timeout_;
   const bool if_missing_;
   Window window_;
+  bool is_routed_ = false;
   bool has_begun_ = false;  // some endpoint has answered
   // Half of what a cluster with the default limits takes. 0: transactions do not work.
   size_t max_batch_bytes_ = size_t{1} << 19;

@@ -98,6 +98,7 @@ void Shell::Do(const Import& command) {
   };
   Importer importer(caller_, session_, &cluster_->words(), Endpoints(), options_.timeout,
                     command.if_missing);
+  importer.set_routed(IsRouted());
   ImportFrom(fd, &importer);
   has_changed_ |= importer.imported() > 0;
   options_.on_answer();

@@ -1,0 +1,132 @@
+// Attempts: takes the endpoints of a routed call from the router, and tells it which have failed.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/attempts.h"
+#include "client/reply.h"
+
+namespace tidemark::client {
+namespace {
+
+bool IsDenial(const protocol::Reply& reply) {
+  return CertaintyOf(reply) == Certainty::kRefused &&
+         ErrorIn(reply)->reason == protocol::Reason::kAccessDenied;
+}
+
+}  // namespace
+
+Duration Attempts::FifthOfTimeout() const {
+  return {(plan_.deadline - std::max(begun_at_, plan_.quiet_until)).us / 5};
+}
+
+Time Attempts::OverdueAt(const Asked& asked) const {
+  return std::max(asked.at, plan_.quiet_until) + std::min(plan_.attempt_timeout, FifthOfTimeout());
+}
+
+// During a call, names may gain and lose addresses, and endpoints may turn out to be foreign.
+void Attempts::FollowRouter(Time now) {
+  if (result_.decided) return;
+  const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
+  follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
+  if (!follows_router_) return;
+  if (is_revoked_) return candidates_.clear();
+  const std::vector<size_t> order =
+      AsksWitnesses() ? router_->Witnesses(kind_, now) : router_->Order(now);
+  std::vector<Candidate> repeated;
+  for (const Candidate& candidate : std::exchange(candidates_, {})) {
+    if (candidate.failures > 0 && std::ranges::count(order, candidate.endpoint) > 0) {
+      repeated.push_back(candidate);
+    } else {
+      std::erase(plan_.endpoints, candidate.endpoint);
+    }
+  }
+  for (const size_t endpoint : order) {
+    if (std::ranges::count(plan_.endpoints, endpoint) > 0) continue;
+    plan_.endpoints.push_back(endpoint);
+    candidates_.push_back({endpoint, now});
+  }
+  candidates_.insert(candidates_.end(), repeated.begin(), repeated.end());
+}
+
+// In an overload, each further attempt makes the queues longer.
+bool Attempts::TakeRoutedTurn(Time now) {
+  if (!plan_.is_urgent && !asked_.empty() && asked_.back().sent &&
+      !router_->AllowHedge(asked_.back().candidate.endpoint, now)) {
+    next_turn_ = now + std::max(Duration{FifthOfTimeout().us / 4}, Duration::Millis(1));
+    return false;
+  }
+  next_turn_ = EndOfShare(follows_router_ ? candidates_.size() : router_->size(), now);
+  if (!plan_.is_urgent && !follows_router_ && router_->IsOverloaded(now)) {
+    next_turn_ = std::max(now, plan_.quiet_until) + Duration{FifthOfTimeout().us * 5 / 2};
+  }
+  return true;
+}
+
+// An error counts against an endpoint only if another endpoint then serves the call.
+void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time now) {
+  const size_t endpoint = asked.candidate.endpoint;
+  if (IsFailureOfNode(reply) || IsDenial(reply)) suspects_.emplace(endpoint, asked.at);
+  if (CertaintyOf(reply) != Certainty::kDecided || IsLackOfOneNode(reply)) return;
+  router_->Accepted(endpoint, kind_);
+  if (kind_ == CallKind::kRead && now > OverdueAt(asked)) router_->FoundQueue(now);
+  for (const Asked& open : asked_) {
+    if (open.at >= asked.at) continue;
+    Blame(open.candidate.endpoint, open.at, Router::Failure::kSlow, now);
+  }
+  // If this endpoint has had an error too, the trouble was the whole cluster's.
+  if (suspects_.contains(endpoint)) suspects_.clear();
+  for (const auto& [suspect, asked_at] : suspects_) {
+    Blame(suspect, asked_at, Router::Failure::kError, now);
+  }
+  if (has_blamed_) router_->Rescued(endpoint, now);
+}
+
+// Several endpoints may have an old tokens file, so a refused connection counts as the second
+// refusal only if no endpoint is left.
+void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
+  const size_t endpoint = asked.candidate.endpoint;
+  if (kind == Problem::Kind::kTooOld) return;
+  if (kind != Problem::Kind::kDenied) {
+    return Blame(endpoint, asked.at, Router::Failure::kBroken, now);
+  }
+  const bool is_second =
+      candidates_.empty() && std::ranges::count(result_.problems, kind, &Problem::kind) > 0;
+  suspects_.emplace(endpoint, asked.at);
+  is_revoked_ |= router_->Denied(endpoint, kind_, is_second, now) && !MayHaveEffect();
+}
+
+bool Attempts::DoubtDenial(const Reply& reply, Time now) {
+  if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
+  if (router_->Denied(reply.endpoint, kind_, /*is_second=*/denial_.has_value(), now)) return false;
+  if (!denial_) denied_at_ = now;
+  denial_ = reply;
+  return true;
+}
+
+// A write that may have had an effect goes on at all endpoints, until one tells its outcome.
+bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
+
+// A witness that has served such calls may only be restarting.
+bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
+  constexpr Duration kAwaitWitness = Duration::Millis(5'000);
+  return AsksWitnesses() &&
+         (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
+}
+
+// The newest attempt goes first, so that the home stays where it is if all are silent.
+void Attempts::NoteEnd(Time now) {
+  if (result_.decided) return;
+  for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {
+    if (now < OverdueAt(*open)) continue;
+    Blame(open->candidate.endpoint, open->at, Router::Failure::kSlow, now);
+  }
+}
+
+void Attempts::Blame(size_t endpoint, Time asked_at, Router::Failure failure, Time now) {
+  has_blamed_ = true;
+  if (failure != Router::Failure::kBroken) to_renew_.push_back(endpoint);
+  router_->Failed(endpoint, asked_at, failure, now);
+}
+
+}  // namespace tidemark::client

@@ -1,0 +1,94 @@
+// What a client knows of one endpoint, which is one address of an entry in its list.
+#ifndef TIDEMARK_CLIENT_EVIDENCE_H_
+#define TIDEMARK_CLIENT_EVIDENCE_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+
+#include "common/base/time.h"
+#include "protocol/ids.h"
+
+namespace tidemark::client {
+
+// Sums with these do not overflow.
+inline constexpr Duration kEndless{INT64_MAX / 4};
+inline constexpr Time kLongAgo{INT64_MIN / 4};
+// Endpoints whose round trips differ by no more are equally near.
+inline constexpr Duration kMargin = Duration::Millis(15);
+// Any endpoint with fresh data is better than a stale one.
+inline constexpr Duration kStaleHandicap = Duration::Millis(60'000);
+
+inline Duration Plus(Duration a, Duration b) { return std::min(Duration{a.us + b.us}, kEndless); }
+inline Duration WithMargin(Duration time) { return Plus(time, kMargin); }
+
+// An endpoint may accept an access token for one kind and refuse it for another.
+enum class CallKind { kRead, kWrite, kOpen };
+
+struct ProbeAnswer {
+  enum class Health {
+    kReady,
+    kStale,  // it is ready only thanks to stale-if-error
+    kUnready,
+    kSilent,
+  };
+  Health health = Health::kSilent;
+  Duration round_trip = kEndless;
+  ClusterId cluster = {};
+  bool has_leader = false;
+  bool is_replica = false;
+};
+
+// A time that doubles whenever it is begun again soon.
+class Backoff {
+ public:
+  explicit Backoff(Duration least) : least_(least) {}
+
+  Time until() const { return until_; }
+  void Begin(Time now);
+  void End(Time now) { until_ = std::min(until_, now); }
+  void Forget() { until_ = kLongAgo; }
+
+ private:
+  Duration least_;
+  Duration length_;
+  Time until_ = kLongAgo;
+};
+
+struct Evidence {
+  size_t at = 0;
+  size_t rank = 0;  // the place of its entry in the list
+  double lot = 0;   // is drawn once, so that each client watches other endpoints
+  // The round trips of the last two probes; kEndless unless the endpoint was ready.
+  Duration older = kEndless;
+  Duration newer = kEndless;
+  bool is_probed = false;
+  Duration unloaded = kEndless;  // the shortest round trip of any probe
+  bool lags = false;             // it has answered the last probe, but was not ready
+  bool is_stale = false;
+  bool is_replica = false;
+  Time answered_at = kLongAgo;
+  // When a probe or an attempt last got no answer, unless a probe has been answered since.
+  Time silent_at = kLongAgo;
+  Time forwards_until = kLongAgo;
+  Backoff failing{Duration::Millis(2'000)};
+  // What reads have shown, and probes miss. It is added to the round trips during `handicapped`.
+  Duration handicap_of_reads = {};
+  Backoff handicapped{Duration::Millis(16'000)};
+  std::set<CallKind> accepted = {};
+  Time denied_at = kLongAgo;
+
+  bool is_ready() const { return newer < kEndless; }
+  Duration handicap() const { return is_stale ? kStaleHandicap : handicap_of_reads; }
+  Duration best() const { return Plus(std::min(older, newer), handicap()); }
+  Duration worst() const { return Plus(std::max(older, newer), handicap()); }
+  bool IsUsable(Time now) const {
+    return is_ready() && now >= std::max(forwards_until, failing.until());
+  }
+  void Probed(const ProbeAnswer& answer, Time now);
+};
+
+}  // namespace tidemark::client
+
+#endif  // TIDEMARK_CLIENT_EVIDENCE_H_
