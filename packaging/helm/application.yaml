@@ -10,7 +10,8 @@ spec:
       image: registry.example/shop
       # The Python and JavaScript clients read these variables.
       env:
-        - {name: TIDEMARK_URL, value: "https://tidemark-replicas.tidemark.svc:7410"}
+        - {name: TIDEMARK_URL, value: "https://tidemark-all.tidemark.svc:7410"}
+        - {name: TIDEMARK_ROUTE, value: nearest}
         - {name: TIDEMARK_CA, value: /etc/tidemark/client-ca.pem}
         - {name: TIDEMARK_TOKEN_FILE, value: /etc/tidemark/shop.token}
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

@@ -164,18 +164,26 @@ class WithoutACluster(unittest.TestCase):
     def test_a_release_without_voters_has_only_replicas_which_follow_the_named_nodes(self):
         objects = render(ONLY_REPLICAS)
         self.assertCountEqual(objects, [REPLICAS, "PodDisruptionBudget/tidemark-replicas", "Service/tidemark-replicas",
-                                        "Service/tidemark-stale"])
+                                        "Service/tidemark-stale", "Service/tidemark-all"])
         [container] = objects[REPLICAS]["spec"]["template"]["spec"]["containers"]
         self.assertIn("--from=eu1.example,10.0.0.3:7511", container["args"])
 
-    def test_the_traffic_distribution_is_on_the_services_for_clients_and_spreads_the_replicas(self):
+    def test_the_traffic_distribution_is_on_the_services_of_ready_pods_and_spreads_the_replicas(self):
         objects = render("trafficDistribution=PreferSameZone")
         self.assertCountEqual([name for name, one in objects.items() if one["spec"].get("trafficDistribution") == "PreferSameZone"],
-                              ["Service/tidemark", "Service/tidemark-replicas", "Service/tidemark-stale"])
+                              ["Service/tidemark", "Service/tidemark-replicas"])
         self.assertIn("topology.kubernetes.io/zone", str(objects[REPLICAS]))
         of_an_older_chart = render("trafficDistribution=null,replicas.from=null")
         self.assertEqual(of_an_older_chart, render(""))
         self.assertNotIn("trafficDistribution", str(of_an_older_chart))
+
+    def test_one_name_has_the_addresses_of_all_voters_and_replicas_but_not_of_a_backup(self):
+        objects = render(EVERYTHING)
+        service = objects["Service/tidemark-all"]["spec"]
+        self.assertEqual((service["clusterIP"], service["publishNotReadyAddresses"]), ("None", True))
+        owners = objects["StatefulSet/tidemark"], objects[REPLICAS], objects["CronJob/tidemark-backup"]["spec"]["jobTemplate"]
+        self.assertEqual([service["selector"].items() <= owner["spec"]["template"]["metadata"]["labels"].items()
+                          for owner in owners], [True, True, False])
 
     def test_the_bootstrap_time_may_have_a_blank(self):
         self.assertEqual(render(f"{RESTORE},bootstrapUntil={PAST.replace('T', ' ')}"), render(RESTORE))

@@ -97,7 +97,7 @@ class Pods(unittest.TestCase):
         self.assertRegex(answer, f'"value": 7, .*"served_by": "{replica.name}"')
 
     def run_application(self, pod):
-        shutil.copytree("clients/python/tidemark", self.namespace.dir / "bin/python/tidemark")
+        shutil.copytree("clients/python/tidemark", self.namespace.dir / "bin/python/tidemark", dirs_exist_ok=True)
         script = "import tidemark; db = tidemark.Client(); db.put('shop/cart', 7); print(db.get('shop/cart'))"
         self.assertEqual(pod.run(pod.spec["containers"][0], "PYTHONPATH=/bin/python", "/usr/bin/python3", "-c", script), "7")
 
@@ -107,7 +107,10 @@ class Pods(unittest.TestCase):
         pods, secrets = self.start(VOTERS) + self.start(REPLICAS), self.namespace.secrets
         secrets["shop-tidemark"] = secrets["tidemark-ca"] | secrets["tidemark-tokens"]
         application = parse(pathlib.Path("packaging/helm/application.yaml").read_text())["Pod/shop"]
-        self.run_application(Pod(self.namespace, "shop", {"spec": {"template": application}}))
+        shop = Pod(self.namespace, "shop", {"spec": {"template": application}})
+        self.run_application(shop)
+        shop.spec["containers"][0]["env"][0]["value"] = "https://tidemark-peers.tidemark.svc:7410"
+        self.run_application(shop)
         self.assertEqual(pods[0].tidemark("read", "shop/cart"), "7")
 
         [scrape] = render("podMonitor.enabled=true")["PodMonitor/tidemark"]["spec"]["podMetricsEndpoints"]

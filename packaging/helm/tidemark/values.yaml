@@ -22,8 +22,8 @@ insecure: false
 # pods get their share of the requests. 0s turns this off.
 maxConnectionAge: 30s
 
-# Lets the Services prefer pods near the client, and spreads the replicas over the zones: PreferClose (Kubernetes 1.31),
-# PreferSameZone or PreferSameNode (1.35).
+# Lets the Services of the voters and of the replicas prefer pods near the client, and spreads the replicas over the
+# zones: PreferClose (Kubernetes 1.31), PreferSameZone or PreferSameNode (1.35).
 trafficDistribution: ""
 
 image:

@@ -15,20 +15,17 @@ leaves 45. The hash keeps long names apart. The alerts find the CronJob by the w
 {{/* The names by which clients call the Services. */}}
 {{- define "tidemark.hosts" -}}
 {{- $name := include "tidemark.name" . -}}
-{{- range list $name (print $name "-replicas") (print $name "-stale") -}}
+{{- range list $name (print $name "-replicas") (print $name "-stale") (print $name "-all") -}}
 {{- $host := print . "." $.Release.Namespace -}}
 {{ . }},{{ $host }},{{ $host }}.svc,{{ $host }}.svc.cluster.local,
 {{- end -}}
 {{ include "tidemark.peers" . }}
 {{- end }}
 
-{{- define "tidemark.serviceForClients" -}}
+{{- define "tidemark.portsForClients" -}}
 ports:
   - {name: http, port: 7410, appProtocol: {{ empty .Values.insecure | ternary "https" "http" }}}
   - {name: client, port: 7411}
-{{- with .Values.trafficDistribution }}
-trafficDistribution: {{ . }}
-{{- end }}
 {{- end }}
 
 {{/* Takes the root and a component. These are also the selectors, which cannot change. */}}
@@ -37,9 +34,18 @@ trafficDistribution: {{ . }}
         "app.kubernetes.io/component" (last .) | toJson }}
 {{- end }}
 
+{{/* Selects the voters and the replicas, but no backup's pod. */}}
+{{- define "tidemark.serverLabels" -}}
+{{ dict "app.kubernetes.io/name" "tidemark" "app.kubernetes.io/instance" .Release.Name "tidemark/server" "true" | toJson }}
+{{- end }}
+
 {{/* Takes the root, a component, and .Values.voters or .Values.replicas. */}}
 {{- define "tidemark.podLabels" -}}
-{{ merge (include "tidemark.labels" (initial .) | fromJson) ((last .).podLabels | default dict) | toJson }}
+{{- $labels := include "tidemark.labels" (initial .) | fromJson }}
+{{- if ne (index . 1) "backup" }}
+  {{- $labels = merge $labels (include "tidemark.serverLabels" (first .) | fromJson) }}
+{{- end -}}
+{{ merge $labels ((last .).podLabels | default dict) | toJson }}
 {{- end }}
 
 {{/* Takes the root, a component, and the suffix of the name. */}}

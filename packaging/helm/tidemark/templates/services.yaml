@@ -9,10 +9,19 @@ spec:
   # Voters must find each other before they can become ready.
   publishNotReadyAddresses: true
   selector: {{ include "tidemark.labels" (list . "voter") }}
-  ports:
-    - {name: client, port: 7411}
+  {{- include "tidemark.portsForClients" . | nindent 2 }}
     - {name: peer, port: 7412}
 {{- end }}
+---
+apiVersion: v1
+kind: Service
+{{ include "tidemark.metadata" (list . "server" "-all") }}
+spec:
+  clusterIP: None
+  # Tidemark's clients judge each address by themselves, and need the name most during an outage.
+  publishNotReadyAddresses: true
+  selector: {{ include "tidemark.serverLabels" . }}
+  {{- include "tidemark.portsForClients" . | nindent 2 }}
 {{- $readers := empty .Values.replicas.count | ternary "voter" "replica" }}
 ---
 apiVersion: v1
@@ -20,9 +29,10 @@ kind: Service
 {{ include "tidemark.metadata" (list . $readers "-stale") }}
 spec:
   # Without a majority no pod is ready, but each can still serve the reads that allow stale_if_error.
+  # All pods count as ready here, so with trafficDistribution a zone's clients would get only its broken pod.
   publishNotReadyAddresses: true
   selector: {{ include "tidemark.labels" (list . $readers) }}
-  {{- include "tidemark.serviceForClients" . | nindent 2 }}
+  {{- include "tidemark.portsForClients" . | nindent 2 }}
 {{- range $component, $suffix := $suffixes }}
 ---
 apiVersion: v1
@@ -30,7 +40,10 @@ kind: Service
 {{ include "tidemark.metadata" (list $ $component $suffix) }}
 spec:
   selector: {{ include "tidemark.labels" (list $ $component) }}
-  {{- include "tidemark.serviceForClients" $ | nindent 2 }}
+  {{- include "tidemark.portsForClients" $ | nindent 2 }}
+  {{- with $.Values.trafficDistribution }}
+  trafficDistribution: {{ . }}
+  {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
