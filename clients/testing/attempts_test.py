@@ -41,8 +41,8 @@ CASES = {
         PLAIN, "read 0:denied 1:denied =refused @0 +29 read 0:denied =refused +2 read 0:denied 2:served =served"),
     "a witness that is down is not waited for": (PLAIN, "write 0:denied 1:unsent 2:unsent =refused"),
     "a witness that has served such calls is waited for a while": (
-        ("ordered", 1, 1), "write 0:served write 0:unsent 1:denied 0:unsent 0:served =served "
-                           "write 0:unsent 1:denied +5 0:unsent =refused"),
+        ("ordered", 1, 1),
+        "write 0:served write 0:unsent 1:denied 0:unsent 0:served write 0:unsent 1:denied +5 0:unsent =refused"),
     "a write in doubt goes on after a refusal of access": (
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
     "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),

@@ -108,8 +108,9 @@ class Routing:
             if self.endpoints[at].address not in addresses:
                 self.router.remove(at, self.clock())
                 self.endpoints.pop(at).close()
-                for table in self._for_probes, self._nodes, self._warned:
-                    table.pop(at, None)
+                self._for_probes.pop(at, None)
+                self._nodes.pop(at, None)
+                self._warned.pop(at, None)
 
     def renew(self, at: int, writes: bool) -> None:
         """After a failure: a balancer may have a node that is well, and the name may have new addresses."""
