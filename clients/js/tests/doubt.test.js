@@ -39,7 +39,7 @@ class World {
     });
     const [end, mayApply] = pick(ENDS);
     let [isSent, isCancelled] = [false, false];
-    handle.cancel = () => (isCancelled = true) && isSent;
+    handle.cancel = () => ((isCancelled = true), isSent);
     this.setTimeout(handle.onTimeout, overdueMs);
     await pause();
     if (isCancelled || end?.sent === false) return isCancelled ? broken() : end;
