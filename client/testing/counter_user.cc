@@ -1,5 +1,6 @@
 // Runs `increment KEY` and `get KEY` as the command line does, with the options of the environment.
 // See verification/network/one_name_test.py.
+#include <chrono>
 #include <iostream>
 #include <string>
 #include <variant>
@@ -9,16 +10,17 @@
 using namespace tidemark::client;
 
 int main() {
+  constexpr std::chrono::seconds kTimeout{100};
   Client client;
   Session session = client.NewSession();
   for (std::string verb, key; std::cin >> verb >> key; std::cout << '\n' << std::flush) {
     if (verb == "get") {
-      const ReadResult read = session.Call(RywRead{key});
+      const ReadResult read = session.Call(RywRead{key}, kTimeout);
       const auto* const ok = std::get_if<ReadOk>(&read);
       std::cout << (ok ? ok->value.value_or("missing").text() : std::get<Failure>(read).text);
       continue;
     }
-    const IncrementResult sum = session.Increment(key);
+    const IncrementResult sum = session.Increment(key, 1, {}, kTimeout);
     if (const auto* ok = std::get_if<IncrementOk>(&sum)) std::cout << ok->value;
     if (const auto* failure = std::get_if<Failure>(&sum)) std::cout << failure->text;
     if (const auto* unsettled = std::get_if<Unsettled>(&sum)) std::cout << unsettled->text;

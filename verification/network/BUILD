@@ -94,6 +94,19 @@ python_test(
 )
 
 python_test(
+    name = "one_name_test",
+    data = [
+        "//client/testing:counter_user",
+        "//client_cli:without_harness",
+        "//clients:files",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    needs = ["node"],
+    tags = ["long"],
+)
+
+python_test(
     name = "long_log_test",
     data = [
         "//cluster:loopback.py",
