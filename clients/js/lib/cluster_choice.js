@@ -15,7 +15,7 @@ const FOUNDER_VOTES = 1_000_000;
  * @property {string} [cluster] the last that the endpoint has named
  * @property {boolean} [hasLeader]
  * @property {boolean} [isNameless] the endpoint is ready and names no cluster, as in release 0.7
- * @property {number} misses the probes in a row that have brought no name
+ * @property {number} misses the probes in a row without an answer
  */
 
 class ClusterChoice {
@@ -60,7 +60,8 @@ class ClusterChoice {
     voice.isHeard = true;
     voice.isNameless = !cluster && health === "ready";
     voice.hasLeader = Boolean(cluster && hasLeader);
-    voice.misses = cluster ? 0 : voice.misses + 1;
+    // An overloaded node names no cluster either, but it is not gone.
+    voice.misses = health === "silent" ? voice.misses + 1 : 0;
     if (cluster || voice.isNameless) voice.cluster = cluster;
     if (this.isAgreed && voice.hasLeader && cluster === this.cluster) this.#leaderlessRounds = 0;
     else if (this.cluster || cluster || !this.isAgreed) this.#decide();

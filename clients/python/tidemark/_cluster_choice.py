@@ -18,7 +18,7 @@ class _Voice:
     cluster: str | None = None  # the last that the endpoint has named
     has_leader: bool = False
     is_nameless: bool = False  # the endpoint is ready and names no cluster, as in release 0.7
-    misses: int = 0  # the probes in a row that have brought no name
+    misses: int = 0  # the probes in a row without an answer
 
 
 class ClusterChoice:
@@ -52,7 +52,9 @@ class ClusterChoice:
     def heard(self, at: int, answer: Answer) -> None:
         voice, cluster = self._voices[at], answer.cluster
         voice.is_heard, voice.is_nameless = True, not cluster and answer.health == "ready"
-        voice.has_leader, voice.misses = bool(cluster and answer.has_leader), 0 if cluster else voice.misses + 1
+        voice.has_leader = bool(cluster and answer.has_leader)
+        # An overloaded node names no cluster either, but it is not gone.
+        voice.misses = voice.misses + 1 if answer.health == "silent" else 0
         if cluster or voice.is_nameless:
             voice.cluster = cluster
         if self.is_agreed and voice.has_leader and cluster == self.cluster:
