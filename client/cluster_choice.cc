@@ -48,7 +48,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   voice.is_heard = true;
   voice.is_nameless = !answer.cluster && answer.health == ProbeAnswer::Health::kReady;
   voice.has_leader = answer.cluster && answer.has_leader;
-  voice.misses = answer.cluster ? 0 : voice.misses + 1;
+  // An overloaded node names no cluster either, but it is not gone.
+  voice.misses = answer.health == ProbeAnswer::Health::kSilent ? voice.misses + 1 : 0;
   if (answer.cluster || voice.is_nameless) voice.cluster = answer.cluster;
   if (is_agreed_ && voice.has_leader && answer.cluster == cluster_) {
     leaderless_rounds_ = 0;
