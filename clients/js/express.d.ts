@@ -18,6 +18,18 @@ export interface StoreOptions {
   ttlMs?: number;
 }
 
+export interface ExpressStoreOptions extends StoreOptions {
+  /** Moves the sessions out of another store, such as that of connect-redis, in two deployments (docs/redis.md). */
+  move?: { from: object; step: 1 | 2 };
+}
+
+/** The methods that express-session declares as optional. */
+export interface AllSessions {
+  length(done: (error: any, length?: number) => void): void;
+  all(done: (error: any, sessions?: any[]) => void): void;
+  clear(done?: (error?: any) => void): void;
+}
+
 /** Carries each user's session token in a signed cookie, and makes that session current for the request. */
 export function middleware(options: MiddlewareOptions): (req: any, res: any, next: (error?: unknown) => void) => void;
 
@@ -25,8 +37,8 @@ export function middleware(options: MiddlewareOptions): (req: any, res: any, nex
 export function sessionStore<Store>(
   expressSession: { Store: abstract new (...all: any[]) => Store },
   client: Client,
-  options?: StoreOptions,
-): Store;
+  options?: ExpressStoreOptions,
+): Store & AllSessions;
 
 export interface RateLimitInfo {
   totalHits: number;

@@ -15,6 +15,7 @@ const GIVEN = `
   declare const db: import("tidemark").Client;
   declare const app: import("express").Express;
   declare const secret: string;
+  declare const redisStore: import("express-session").Store;
   declare const queue: { add(name: string, data: object): any; process(name: string, work: (job: any) => any): void };
   declare function sendReport(how: { fencingToken: number; signal: AbortSignal }): Promise<void>;`;
 
@@ -61,7 +62,8 @@ const problems = checked.map((file) => program.getSourceFile(file))
 
 const isOurs = (symbol) => symbol?.declarations?.some((one) => one.getSourceFile().fileName.startsWith(folder));
 const membersOf = (type) => type.getProperties().filter((one) => isOurs(one) && !/^([_#]|prototype$)/.test(one.name));
-const isOpen = ({ flags }) => flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.Instantiable);
+const isOpen = (type) => type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.Instantiable) ||
+  (type.isIntersection() && type.types.some(isOpen));
 const partsOf = (type) => (type.isUnion() ? type.types : [type]);
 const compared = new Set();
 

@@ -11,12 +11,12 @@ const PAGE_SIZE = 1000;
 const isTooLarge = (error) =>
   error instanceof NoEffect && (error.reason === "too_large" || error.problem.status === 413);
 
-/** @template T @param {AsyncIterable<T>} items */
-async function* pagesOf(items) {
+/** @template T @param {AsyncIterable<T>} items @param {(item: T) => boolean} isWanted */
+async function* pagesOf(items, isWanted) {
   /** @type {T[]} */
   let page = [];
   for await (const item of items) {
-    if (page.push(item) < PAGE_SIZE) continue;
+    if (!isWanted(item) || page.push(item) < PAGE_SIZE) continue;
     yield page;
     page = [];
   }
@@ -34,13 +34,16 @@ async function deleteKeys(db, keys, how) {
   }
 }
 
-/** @param {Client} db @param {string} prefix @param {{session: any, signal?: AbortSignal}} options */
-async function deletePrefix(db, prefix, { session, signal }) {
+/**
+ * @param {Client} db @param {string} prefix
+ * @param {{session: any, signal?: AbortSignal, only?: (key: string) => boolean}} options
+ */
+async function deletePrefix(db, prefix, { session, signal, only = () => true }) {
   let deleted = 0;
   try {
     // Linearizable, so that no key stays that was written before the call.
     const scan = db.scan(prefix, { keysOnly: true, pageSize: PAGE_SIZE, maxStalenessMs: 0, session, signal });
-    for await (const page of pagesOf(scan)) {
+    for await (const page of pagesOf(scan, ({ key }) => only(key))) {
       for (let size = page.length; page.length;) {
         signal?.throwIfAborted();
         try {

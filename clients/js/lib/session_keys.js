@@ -2,6 +2,7 @@
 // The keys that hold web sessions, for the stores of Express and Fastify.
 
 const { createHash } = require("node:crypto");
+const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
 const { noOthers } = require("./reads.js");
 const { Session } = require("./session.js");
@@ -10,10 +11,11 @@ const { decode, encode, encodeShort } = require("./stored_session.js");
 /**
  * @typedef {Record<string, any>} Data
  * @typedef {(error?: unknown, result?: unknown) => void} Callback
- * @typedef {{version: string, data: Data, expires: number}} Stored
+ * @typedef {{version: string, data: Data, expires: number, isInOldStore?: boolean}} Stored
  */
 
 const MAX_TTL_MS = 3650 * 86_400_000;
+const HASH = /^[0-9a-f]{64}$/;
 
 /**
  * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
@@ -72,19 +74,53 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   /** @param {Data} data */
   const expiryOf = ({ cookie }) => (cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + ttlMs);
 
-  /** @param {string} sid @param {Data} data @param {object} how @returns {Promise<Stored>} */
+  /**
+   * Gives `write` the value and the lifetime of a session's key, and returns its result.
+   * @template T @param {Data} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
+   */
+  function writeWith(data, expires, write) {
+    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
+    return write(encode(data, expires), leftMs).catch((error) => {
+      if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
+      return write(encodeShort(data, expires), leftMs);
+    });
+  }
+
+  /** @param {string} sid @param {Data} data @param {Record<string, any>} how @returns {Promise<Stored>} */
   async function put(sid, data, how) {
     const expires = expiryOf(data);
-    const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
-    const write = (/** @type {object} */ value) => db.put(keyOf(sid), value, { ...how, ttlMs: leftMs });
-    const { version } = await write(encode(data, expires)).catch((/** @type {any} */ error) => {
-      if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
-      return write(encodeShort(data, expires));
-    });
+    const { version } = await writeWith(data, expires, (value, ms) => db.put(keyOf(sid), value, { ...how, ttlMs: ms }));
     return { version, data, expires };
   }
 
-  return { keyOf, fetch, find, expiryOf, put };
+  /** @param {string} sid @param {Session} session @returns {Promise<unknown>} */
+  const remove = (sid, session) => db.delete(keyOf(sid), { session });
+
+  /** Another store's prefix, or the application's own keys, may begin with this prefix. @param {string} key */
+  const isSessionKey = (key) => HASH.test(key.slice(prefix.length));
+
+  /** Linearizable, and outside of the user's session. @param {boolean} keysOnly */
+  const scan = (keysOnly) => db.scan(prefix, { keysOnly, maxStalenessMs: 0, session: new Session() });
+
+  async function count() {
+    let total = 0;
+    for await (const { key } of scan(true)) if (isSessionKey(key)) ++total;
+    return total;
+  }
+
+  async function all() {
+    /** @type {Data[]} */
+    const sessions = [];
+    for await (const { key, value } of scan(false)) {
+      if (isSessionKey(key) && value?.expires > Date.now()) sessions.push(decode(value).data);
+    }
+    return sessions;
+  }
+
+  /** @param {Session} session */
+  const clear = async (session) => void (await deletePrefix(db, prefix, { session, only: isSessionKey }));
+
+  return { prefix, keyOf, fetch, find, expiryOf, writeWith, put, remove, count, all, clear };
 }
 
 module.exports = { areAlike, report, sessionKeys, unlessConditionFailed };

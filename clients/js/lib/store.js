@@ -5,6 +5,7 @@
 const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
+const { movingKeys } = require("./moving_keys.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
 const { areAlike, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
@@ -53,10 +54,12 @@ const requestsOf = (sid) => [...openRequests.values()].filter((req) => req.sessi
 
 /**
  * @param {{Store: any}} expressSession @param {any} db
- * @param {import("../express.js").StoreOptions} [options]
+ * @param {import("../express.js").ExpressStoreOptions} [options]
  */
-function sessionStore(expressSession, db, options) {
-  const { keyOf, fetch, find, expiryOf, put } = sessionKeys(db, options);
+function sessionStore(expressSession, db, { move, ...options } = {}) {
+  const keys = sessionKeys(db, options);
+  const moving = move === undefined ? undefined : movingKeys(db, keys, move);
+  const { fetch, find, expiryOf, put, remove, count, all, clear } = { ...keys, ...moving };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
    * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
@@ -122,6 +125,7 @@ function sessionStore(expressSession, db, options) {
   /** @param {Known} known @param {Data} data @param {Session} session */
   async function renew(known, data, session) {
     const stored = known.stored ?? (await fetch(known.sid, { session }));
+    if (stored?.isInOldStore) return moving?.touch(known.sid, data);
     if (!stored || performance.now() < pausedUntil) return;
     const cookie = cookieOf(known, stored, data);
     const expires = expiryOf({ cookie });
@@ -150,7 +154,8 @@ function sessionStore(expressSession, db, options) {
     const names = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base[name], data[name]))
       .concat(await hiddenChanges(known, data));
-    const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data));
+    // An old store may ignore a touch, and count on `resave` to renew the session.
+    const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
     return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
       merge(known, data, names, session);
   }
@@ -212,7 +217,7 @@ function sessionStore(expressSession, db, options) {
     const known = recall(sid, owner, session);
     if (known) known.isDestroyed = true;
     // After a save in flight, which might create the session again.
-    let work = Promise.resolve(known?.saving).then(() => db.delete(keyOf(sid), { session })).then(() => {});
+    let work = Promise.resolve(known?.saving).then(() => remove(sid, session)).then(() => {});
     // Any of these may have asked for it. Without a token, the next read of its browser is linearizable.
     const suspects = owner ? [] : users.map((req) => req.tidemark);
     work = work.finally(() => suspects.forEach((one) => one._addDoubt()));
@@ -270,6 +275,22 @@ function sessionStore(expressSession, db, options) {
     /** @param {string} sid @param {Callback} [done] */
     destroy(sid, done) {
       report(destroy(sid), done);
+    }
+
+    /** @param {Callback} done */
+    length(done) {
+      report(count(), done);
+    }
+
+    /** @param {Callback} done */
+    all(done) {
+      report(all(), done);
+    }
+
+    /** @param {Callback} [done] */
+    clear(done) {
+      const session = chosen();
+      report(session._track(clear(session)), done);
     }
   }
   return new TidemarkStore();

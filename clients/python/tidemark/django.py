@@ -70,7 +70,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Makes the user's session current for the request, and `request.tidemark`."""
     names = list(settings.MIDDLEWARE or ())
     before = names[:names.index(f"{__name__}.middleware")] if f"{__name__}.middleware" in names else []
-    if settings.SESSION_ENGINE == __name__ and any(name.endswith(".SessionMiddleware") for name in before):
+    is_our_engine = settings.SESSION_ENGINE in (__name__, "tidemark.django_move")
+    if is_our_engine and any(name.endswith(".SessionMiddleware") for name in before):
         # The cookie would leave with a token from before the login.
         raise exceptions.ImproperlyConfigured(f"{__name__}.middleware must stand before SessionMiddleware")
     cookie = Cookie(**{
@@ -192,9 +193,12 @@ class SessionStore(base.SessionBase):
         # A key outlives its time while the cluster has no leader.
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
+    def _value_and_ttl(self, data: dict[str, Any], age: float) -> tuple[dict[str, Any], float]:
+        return {"data": self.encode(dict(data)), "expires": time.time() + age}, min(max(age, 0.001), _MAX_TTL)
+
     def _put(self, key: str, data: dict[str, Any], age: float, **options: Any) -> _Stored:
-        value = {"data": self.encode(dict(data)), "expires": time.time() + age}
-        return key, client().put(key, value, ttl=min(max(age, 0.001), _MAX_TTL), **options).version, value
+        value, ttl = self._value_and_ttl(data, age)
+        return key, client().put(key, value, ttl=ttl, **options).version, value
 
     def _find(self, key: str) -> _Stored | None:
         # Whoever has a login cookie is not new.

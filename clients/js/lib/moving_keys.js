@@ -1,0 +1,193 @@
+"use strict";
+// The keys of web sessions while a site moves in from an old store, such as Redis (docs/redis.md).
+//
+// Each id has a marker. `true` means that the session was copied or has ended, so the old store no longer counts for
+// that id. `false` only changes the marker's version, after a save in the old store. A copy is conditional on the
+// version that it saw before it read the old store. Otherwise the copy could undo a logout or a save.
+
+const { promisify } = require("node:util");
+const { ConditionFailed, TidemarkError } = require("./errors.js");
+const { stringify } = require("./json.js");
+const { noOthers } = require("./reads.js");
+const { Session } = require("./session.js");
+const { areAlike, unlessConditionFailed } = require("./session_keys.js");
+const { areEqual, copyOf } = require("./stored_session.js");
+
+/**
+ * @typedef {import("./session_keys.js").Data} Data
+ * @typedef {import("./session_keys.js").Stored} Stored
+ * @typedef {import("../index.js").Entry | undefined} Marker
+ */
+
+const IN_FLIGHT_MS = 3_600_000; // the lifetime of a marker that only has to stop the copies that have begun
+const BATCH_SIZE = 1000;
+
+/** @param {Data} one @param {Data} other */
+const differOnlyByRenewal = (one, other) =>
+  areEqual({ ...one, cookie: null }, { ...other, cookie: null }) && areAlike(one.cookie, other.cookie);
+
+/** connect-redis renews only the key's lifetime, so the stored date may have passed long ago. @param {Data} data */
+function renewed(data) {
+  const { cookie } = data;
+  if (typeof cookie?.originalMaxAge !== "number") return data;
+  return { ...data, cookie: { ...cookie, expires: new Date(Date.now() + cookie.originalMaxAge).toISOString() } };
+}
+
+/** The session's text serves as its version. @param {Data} data @returns {Stored} */
+const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), expires: 0, isInOldStore: true });
+
+/**
+ * Returns replacements for the functions of `keys`.
+ * @param {any} db @param {ReturnType<typeof import("./session_keys.js").sessionKeys>} keys
+ * @param {{from: any, step: 1 | 2}} move
+ */
+function movingKeys(db, keys, move) {
+  const { from, step, ...rest } = move ?? {};
+  noOthers(rest);
+  // A client of Redis has the first three too, and its `destroy` closes the connection.
+  if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
+    throw new TypeError("move.from must be a store of express-session");
+  }
+  if (step !== 1 && step !== 2) throw new TypeError("move.step must be the number 1 or 2");
+  const markers = `${keys.prefix}moved/`;
+  const clearedKey = `${markers}cleared`; // its version stops the copies that overlap a `clear`
+  let hasWarned = false;
+
+  /** @param {string} sid */
+  const markerKeyOf = (sid) => markers + keys.keyOf(sid).slice(keys.prefix.length);
+
+  const linearizable = () => ({ session: new Session(), maxStalenessMs: /** @type {const} */ (0) });
+
+  /** @param {string} sid @returns {Promise<Marker>} */
+  const markerOf = (sid) => db.read(markerKeyOf(sid), linearizable());
+
+  /** @param {string} method @param {unknown[]} all @returns {Promise<any>} */
+  async function old(method, ...all) {
+    if (!from[method]) throw new TypeError(`the store in move.from has no ${method}()`);
+    return promisify(from[method]).call(from, ...all);
+  }
+
+  /** @param {string} sid @returns {Promise<Data | undefined>} */
+  async function loadOld(sid) {
+    // express-session takes ENOENT for a missing session.
+    const data = await old("get", sid).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
+    return data ? copyOf(data) : undefined;
+  }
+
+  /** @param {string} sid @param {Data} data @param {Marker} marker @param {Marker} cleared */
+  function copy(sid, data, marker, cleared) {
+    const [key, markerKey] = [keys.keyOf(sid), markerKeyOf(sid)];
+    // In a session of its own, so that a page view sets no cookie.
+    return keys.writeWith(data, keys.expiryOf(data), (value, ttlMs) => db.txn([
+      ["if_index", markerKey, marker?.modIndex ?? 0], ["if_index", clearedKey, cleared?.modIndex ?? 0],
+      ["w", key, value], ["set_ttl", key, ttlMs], ["w", markerKey, true],
+    ], { session: new Session() }));
+  }
+
+  /** For a session that Tidemark did not have a moment ago. @param {string} sid */
+  async function fetchOld(sid) {
+    for (;;) {
+      const [marker, cleared] = await Promise.all([markerOf(sid), step === 2 && db.read(clearedKey, linearizable())]);
+      if (marker?.value) return keys.fetch(sid, linearizable());
+      const data = await loadOld(sid);
+      if (!data || step === 1) return data && inOldStore(data);
+      try {
+        await copy(sid, renewed(data), marker, cleared);
+        return await keys.fetch(sid, linearizable());
+      } catch (error) {
+        if (error instanceof ConditionFailed) continue;
+        if (!(error instanceof TidemarkError)) throw error;
+        if (!hasWarned) process.emitWarning(`a session stays in the old store: ${error.message}`, "TidemarkWarning");
+        hasWarned = true;
+        return inOldStore(data);
+      }
+    }
+  }
+
+  /** Returns false if it is too late. @param {string} sid @param {Marker} marker @param {Session} session */
+  async function stopCopies(sid, marker, session) {
+    for (; !marker?.value; marker = await markerOf(sid)) {
+      const how = { ttlMs: IN_FLIGHT_MS, session };
+      if (await db.compareAndSet(markerKeyOf(sid), marker, false, how).catch(unlessConditionFailed)) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Throws ConditionFailed if the session was copied or has ended meanwhile. The caller then merges its changes there.
+   * @param {string} sid @param {Data} data @param {Marker} marker @param {Session | undefined} session of a change
+   */
+  async function saveOld(sid, data, marker, session) {
+    await old("set", sid, copyOf(data));
+    if (session ? await stopCopies(sid, marker, session) : !(await markerOf(sid))?.value) return inOldStore(data);
+    // Servers that know only the old store must not see a session that this save has brought back.
+    if (!(await keys.fetch(sid, linearizable()))) await old("destroy", sid);
+    throw new ConditionFailed("the session has left the old store");
+  }
+
+  /** @type {typeof keys.put} */
+  async function put(sid, data, how) {
+    if (how.ifVersion?.startsWith("{")) {
+      const [marker, present] = await Promise.all([markerOf(sid), loadOld(sid)]);
+      if (marker?.value || !present || inOldStore(present).version !== how.ifVersion) {
+        throw new ConditionFailed("the session has changed");
+      }
+      return saveOld(sid, data, marker, differOnlyByRenewal(data, present) ? undefined : how.session);
+    }
+    if (how.ifAbsent && step === 1) {
+      const [marker, stored] = await Promise.all([markerOf(sid), keys.fetch(sid, linearizable())]);
+      if (!marker?.value && !stored) return saveOld(sid, data, marker, how.session);
+    }
+    return keys.put(sid, data, how);
+  }
+
+  /** @param {string} sid @param {Session} session */
+  async function remove(sid, session) {
+    // Nobody can tell how long the old store would keep its session, so that marker never expires.
+    const isInOldStore = await loadOld(sid).then(Boolean, () => true);
+    try {
+      await db.put(markerKeyOf(sid), true, { session, ttlMs: isInOldStore ? undefined : IN_FLIGHT_MS });
+      await keys.remove(sid, session);
+    } finally {
+      await old("destroy", sid);
+    }
+  }
+
+  /** Returns the sessions that are only in the old store. */
+  async function allOld() {
+    const listed = (await old("all")) ?? [];
+    /** @type {[string, Data][]} */
+    const pairs = Array.isArray(listed) ? listed.map(({ id, ...data }) => [id, data]) : Object.entries(listed);
+    if (pairs.some(([sid]) => typeof sid !== "string")) throw new TypeError("the store in move.from lists no ids");
+    /** @type {Data[]} */
+    const sessions = [];
+    for (let at = 0; at < pairs.length; at += BATCH_SIZE) {
+      const batch = pairs.slice(at, at + BATCH_SIZE);
+      const areMoved = await db.getMany(batch.map(([sid]) => markerKeyOf(sid)), linearizable());
+      sessions.push(...batch.filter((_, i) => !areMoved[i]).map(([, data]) => data));
+    }
+    return sessions;
+  }
+
+  /** @type {typeof keys.clear} */
+  async function clear(session) {
+    await old("clear");
+    await db.put(clearedKey, true, { session });
+    await keys.clear(session);
+  }
+
+  return {
+    /** @type {typeof keys.fetch} */
+    fetch: async (sid, how) => (await keys.fetch(sid, how)) ?? fetchOld(sid),
+    /** @type {typeof keys.find} */
+    find: async (sid, session) => (await keys.find(sid, session)) ?? fetchOld(sid),
+    /** @param {string} sid @param {Data} data */
+    touch: async (sid, data) => void (from.touch && (await old("touch", sid, data))),
+    // The old store comes first, so a session that is copied meanwhile may count twice, but is never missed.
+    count: async () => (await allOld()).length + (await keys.count()),
+    all: async () => (await allOld()).concat(await keys.all()),
+    put, remove, clear,
+  };
+}
+
+module.exports = { movingKeys };

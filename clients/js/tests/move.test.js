@@ -1,0 +1,259 @@
+"use strict";
+// A site moves from connect-redis and a real Redis to Tidemark, while servers of two deployments run side by side.
+
+const assert = require("node:assert/strict");
+const { spawn } = require("node:child_process");
+const { randomUUID } = require("node:crypto");
+const { once } = require("node:events");
+const { readFileSync } = require("node:fs");
+const { after, before, test } = require("node:test");
+const { promisify } = require("node:util");
+const { RedisStore } = require("connect-redis");
+const express = require("express");
+const session = require("express-session");
+const { createClient } = require("redis");
+const { middleware, sessionStore } = require("../express.js");
+const { fixture, listen, problem, send, times } = require("./support.js");
+
+// The servers: 0 has only Redis, 1 and 2 are the steps, and 3 has only Tidemark.
+const DAY = 86_400_000;
+const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
+let server, redis;
+
+before(async () => {
+  const path = `/tmp/tidemark-redis-${randomUUID()}`; // the path of a socket has to be short
+  server = spawn("redis-server", ["--port", "0", "--unixsocket", path, "--save", ""], { stdio: ["ignore", "pipe", 2] });
+  await new Promise((resolve, reject) => {
+    server.stdout.on("data", (text) => /ready to accept/i.test(text) && resolve());
+    server.on("exit", () => reject(new Error("Redis has ended")));
+  });
+  redis = await createClient({ socket: { path } }).connect();
+});
+
+after(async () => {
+  redis.destroy();
+  server.kill();
+  await once(server, "exit");
+});
+
+async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
+  const given = await fixture(t);
+  const { through: db, prefix } = given;
+  const plain = new RedisStore({ client: redis, prefix, ...ofRedis });
+  // `hooks.around` runs before and after each call that a step makes to Redis.
+  const hooks = { around() {} };
+  const methods = ["get", "set", "touch", "destroy", "all", "clear"];
+  const from = Object.fromEntries(methods.map((method) => [method, (...all) => {
+    const done = all.pop();
+    (async () => {
+      await hooks.around(method);
+      const result = await call(plain, method, ...all);
+      await hooks.around(method);
+      return result;
+    })().then((result) => done(null, result), done);
+  }]));
+  from.createSession = plain.createSession;
+  const stores = [plain, ...[1, 2].map((step) => sessionStore(session, db, { prefix, move: { from, step } })),
+    sessionStore(session, db, { prefix })];
+  const endpoints = await Promise.all(stores.map((store) => {
+    const app = express();
+    if (store !== plain) app.use(middleware({ secret: "secret" }));
+    app.use(session({
+      secret: "secret", store, resave: false, saveUninitialized: false, cookie: { maxAge: DAY }, ...ofSession,
+    }));
+    app.get("/login", (req, res, next) => req.session.regenerate((error) => {
+      req.session.user = req.query.user;
+      return error ? next(error) : res.end();
+    }));
+    app.get("/set", (req, res) => (req.session.user && Object.assign(req.session, req.query), res.end()));
+    app.get("/me", (req, res) => res.json({ ...req.session, cookie: undefined }));
+    app.get("/logout", (req, res, next) => req.session.destroy((error) => (error ? next(error) : res.end())));
+    app.use((error, req, res, next) => (res.headersSent ? next(error) : res.status(500).end()));
+    return listen(t, app);
+  }));
+
+  async function login(at, user = "ada") {
+    const cookies = {};
+    async function visit(where, url, status = 200) {
+      const cookie = Object.entries(cookies).map((pair) => pair.join("=")).join("; ");
+      const response = await send(endpoints[where], { url, headers: { cookie } });
+      assert.equal(response.status, status);
+      for (const line of response.headers["set-cookie"] ?? []) cookies[line.split("=")[0]] = line.split(/[=;]/)[1];
+      return response.body && JSON.parse(response.body);
+    }
+    await visit(at, `/login?user=${user}`);
+    const cookie = `connect.sid=${cookies["connect.sid"]}`;
+    /** What the id of this login gives, whatever cookies the browser has got since. */
+    const seenAt = async (at) => JSON.parse((await send(endpoints[at], { url: "/me", headers: { cookie } })).body);
+    return { visit, seenAt, redisKey: prefix + /s:([^.]+)/.exec(decodeURIComponent(cookie))[1] };
+  }
+  return { ...given, hooks, stores, login };
+}
+
+/** Runs `scenario` once for each moment before or after a call to Redis, with an interruption at that moment. */
+async function atEachMoment(hooks, scenario) {
+  for (let moment = 0, isReached = true; isReached; ++moment) {
+    isReached = false;
+    await scenario(async (request, interruption) => {
+      let left = moment;
+      hooks.around = async () => {
+        if (left--) return;
+        isReached = true;
+        await interruption();
+      };
+      await request();
+      hooks.around = () => {};
+      assert.ok(isReached || moment >= 2, "the request calls Redis");
+      if (!isReached) await interruption();
+    });
+  }
+}
+
+test("in each mixed fleet, also on the way back to step 1, users keep their sessions and logouts hold", async (t) => {
+  const { login } = await fleet(t);
+  let seed = 89;
+  const pick = (items) => items[(seed = (seed * 48271) % 2147483647) % items.length];
+  const enter = async (at, user) => ({ ...(await login(at, user)), data: { user } });
+  const users = await Promise.all(times(20, (i) => enter(0, `user${i}`)));
+  const ended = [];
+  for (const servers of [[0, 1], [1], [1, 2], [2], [2, 1], [2], [2, 3], [3]]) {
+    for (let i = 0; i < 20; ++i) {
+      const at = pick(times(users.length, (n) => n));
+      const action = pick(["set", "set", "logout", "login"]);
+      if (action === "set") {
+        users[at].data.n = String(seed);
+        await users[at].visit(pick(servers), `/set?n=${users[at].data.n}`);
+      } else {
+        await users[at].visit(pick(servers), action === "logout" ? "/logout" : "/login?user=other");
+        ended.push(users[at]);
+        users[at] = await enter(pick(servers), `user${at}`);
+      }
+      assert.deepEqual(await users[at].visit(pick(servers), "/me"), users[at].data);
+    }
+    // Some users stay away until the last fleet that knows Redis.
+    const present = servers.includes(1) || servers.includes(0) ? users.slice(10) : users;
+    for (const user of present) assert.deepEqual(await user.visit(pick(servers), "/me"), user.data);
+    for (const user of ended.slice(-20)) assert.deepEqual(await user.seenAt(pick(servers)), {});
+  }
+});
+
+for (const [slow, url, fast] of [
+  [2, "/me", 1], [2, "/me", 2], [2, "/set?a=1", 1], [1, "/set?a=1", 1], [1, "/set?a=1", 2],
+]) {
+  test(`${url} at step ${slow} does not undo a logout at step ${fast}`, async (t) => {
+    const { hooks, login } = await fleet(t);
+    await atEachMoment(hooks, async (overlap) => {
+      const ada = await login(0);
+      await overlap(() => ada.visit(slow, url), () => ada.visit(fast, "/logout"));
+      for (const at of [0, 1, 2, 3]) assert.deepEqual(await ada.seenAt(at), {});
+    });
+  });
+}
+
+for (const [slow, fast] of [[1, 2], [2, 1], [2, 2]]) {
+  test(`a change at step ${slow} and one at step ${fast} are both kept`, async (t) => {
+    const { hooks, login } = await fleet(t);
+    await atEachMoment(hooks, async (overlap) => {
+      const ada = await login(0);
+      await overlap(() => ada.visit(slow, "/set?a=1"), () => ada.visit(fast, "/set?b=2"));
+      for (const at of [1, 2, 3]) assert.deepEqual(await ada.seenAt(at), { user: "ada", a: "1", b: "2" });
+    });
+  });
+}
+
+test("a copy does not undo a logout that is in progress", async (t) => {
+  const { hooks, login } = await fleet(t);
+  await atEachMoment(hooks, async (overlap) => {
+    const ada = await login(0);
+    await overlap(() => ada.visit(1, "/logout"), () => ada.seenAt(2));
+    for (const at of [0, 1, 2, 3]) assert.deepEqual(await ada.seenAt(at), {});
+  });
+});
+
+test("a copy does not undo a clear", async (t) => {
+  const { hooks, login, stores } = await fleet(t);
+  await atEachMoment(hooks, async (overlap) => {
+    const ada = await login(0);
+    await overlap(() => ada.visit(2, "/me"), () => call(stores[1], "clear"));
+    for (const at of [0, 1, 2, 3]) assert.deepEqual(await ada.seenAt(at), {});
+  });
+});
+
+test("a session that Redis brings back after its logout stays ended", async (t) => {
+  const { db, prefix, login } = await fleet(t);
+  const ada = await login(0);
+  const text = await redis.get(ada.redisKey);
+  await ada.visit(1, "/logout");
+  await redis.set(ada.redisKey, text);
+  for (const at of [1, 2, 3]) assert.deepEqual(await ada.seenAt(at), {});
+  const { value: marker } = await db.scan(`${prefix}moved/`).next();
+  assert.deepEqual([marker.value, marker.ttlMs], [true, undefined]);
+});
+
+test("a session that connect-redis has renewed beyond its stored date is renewed, saved and copied", async (t) => {
+  const { db, prefix, login } = await fleet(t);
+  for (const [at, url] of [[1, "/me"], [1, "/set?a=1"], [2, "/me"]]) {
+    const ada = await login(0);
+    const data = JSON.parse(await redis.get(ada.redisKey));
+    data.cookie.expires = new Date(Date.now() - DAY);
+    await redis.setEx(ada.redisKey, 1000, JSON.stringify(data));
+    await ada.visit(at, url);
+    const leftMs = at === 1 ? await redis.pTTL(ada.redisKey) : (await db.scan(prefix).next()).value.ttlMs;
+    assert.ok(leftMs > DAY - 1e6 && leftMs <= DAY + 1000, `${leftMs} ms are left`);
+    assert.equal((await ada.seenAt(at)).user, "ada");
+  }
+});
+
+test("with resave and disableTouch, a page view at step 1 renews the session in Redis alone", async (t) => {
+  const { db, prefix, login } = await fleet(t, { ofRedis: { disableTouch: true }, ofSession: { resave: true } });
+  const ada = await login(0);
+  await redis.expire(ada.redisKey, 1000);
+  await ada.visit(1, "/me");
+  assert.deepEqual([(await redis.ttl(ada.redisKey)) > 1000, await db.count(prefix)], [true, 0]);
+});
+
+test("length and all count each session once, wherever it is", async (t) => {
+  const { login, stores } = await fleet(t);
+  const [, copied, , ended] = await Promise.all([login(0, "a"), login(0, "b"), login(2, "c"), login(0, "d")]);
+  await copied.visit(2, "/me");
+  await ended.visit(1, "/logout");
+  for (const store of stores.slice(1, 3)) {
+    assert.equal(await call(store, "length"), 3);
+    assert.deepEqual((await call(store, "all")).map(({ user }) => user).sort(), ["a", "b", "c"]);
+  }
+});
+
+test("an outage of Redis fails a request without logging its user out, and a logout still holds", async (t) => {
+  const { hooks, login } = await fleet(t);
+  const [ada, bob] = [await login(0), await login(0, "bob")];
+  await bob.visit(2, "/me");
+  hooks.around = () => Promise.reject(new Error("down"));
+  await ada.visit(2, "/me", 500);
+  assert.deepEqual(await bob.visit(2, "/me"), { user: "bob" });
+  await bob.visit(2, "/logout", 500);
+  hooks.around = () => {};
+  assert.deepEqual([await ada.visit(2, "/me"), await bob.seenAt(2)], [{ user: "ada" }, {}]);
+});
+
+test("a session that Tidemark refuses stays in Redis", async (t) => {
+  const { login, proxy } = await fleet(t);
+  const ada = await login(0);
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  proxy.meddle = (request) => (request.url === "/v1/txn" ? problem(507, 22, "data_full") : request.forward());
+  await ada.visit(2, "/set?a=1");
+  assert.deepEqual([await ada.seenAt(2), await ada.seenAt(3)], [{ user: "ada", a: "1" }, {}]);
+  assert.equal(warn.mock.callCount(), 1);
+});
+
+test("the manual's example finds a session in Redis, and a wrong option is refused", async (t) => {
+  const { db, stores: [redisStore] } = await fleet(t);
+  await call(redisStore, "set", "id", { cookie: {}, user: "ada" });
+  const [line] = /sessionStore\(session, db, \{ move.*\)/.exec(readFileSync("docs/redis.md", "utf8"));
+  const store = new Function("sessionStore", "session", "db", "redisStore", `return ${line}`)(
+    sessionStore, session, db, redisStore);
+  assert.equal((await call(store, "get", "id")).user, "ada");
+  const from = redisStore;
+  for (const move of [null, {}, { from }, { from, step: "1" }, { from: redis, step: 1 }, { from, step: 1, ttl: 1 }]) {
+    assert.throws(() => sessionStore(session, db, { move }), TypeError);
+  }
+});

@@ -1,0 +1,229 @@
+"""A site moves from Django's cache sessions in a real Redis, while servers of two deployments run side by side."""
+
+import contextlib
+import datetime
+import itertools
+import pathlib
+import random
+import re
+import unittest
+from unittest import mock
+
+import django
+from django.conf import settings
+from django.contrib.sessions.backends import cache
+from django.core.cache import caches
+from django.core.exceptions import ImproperlyConfigured
+from django.http import JsonResponse
+from django.test import Client, override_settings
+from django.urls import path
+from support import STACK, Case, problem
+from tidemark import django_move
+
+CACHE = "django.contrib.sessions.backends.cache"
+SESSIONS = "django.contrib.sessions.middleware.SessionMiddleware"
+# 0 has only Redis, 1 and 2 are the steps, and 3 has only Tidemark.
+SERVERS = [
+    {"SESSION_ENGINE": CACHE, "MIDDLEWARE": [SESSIONS]},
+    *({"SESSION_ENGINE": "tidemark.django_move", "TIDEMARK_SESSION_MOVE": {"from": CACHE, "step": step}}
+      for step in (1, 2)),
+    {"SESSION_ENGINE": "tidemark.django"}]
+REDIS_PORT = STACK.port()
+STACK.start(["redis-server", "--bind", "127.0.0.1", "--port", REDIS_PORT, "--save", ""], REDIS_PORT, cwd=STACK.dir)
+settings.configure(
+    SECRET_KEY="secret", ROOT_URLCONF=__name__, ALLOWED_HOSTS=["testserver"], SESSION_COOKIE_AGE=100_000,
+    LOGGING={"version": 1, "disable_existing_loggers": False, "loggers": {"django": {"level": "CRITICAL"}}},
+    CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"redis://127.0.0.1:{REDIS_PORT}"}})
+django.setup()
+
+
+def view(request, action):
+    session = request.session
+    if action == "login":
+        session.cycle_key()
+    elif action == "logout":
+        session.flush()
+    elif action == "clear":
+        session.clear()
+    if action != "set" or "user" in session:
+        session.update(request.GET.dict())
+    return JsonResponse({str(name): value for name, value in session.items()})
+
+
+urlpatterns = [path("<action>", view)]
+
+
+def server(number):
+    return override_settings(**{"MIDDLEWARE": ["tidemark.django.middleware", SESSIONS], **SERVERS[number]})
+
+
+class User:
+    def __init__(self, at, name="ada"):
+        self.cookies = Client().cookies
+        self.visit(at, f"/login?user={name}")
+        self.id = self.cookies["sessionid"].value
+
+    def visit(self, at, url):
+        browser = Client()
+        browser.cookies = self.cookies
+        with server(at):
+            response = browser.get(url)
+        return response.json() if response.status_code == 200 else response.status_code
+
+    def seen_at(self, at):
+        """What the id of this login gives, whatever cookies the browser has got since."""
+        with server(at):
+            return Client(HTTP_COOKIE=f"sessionid={self.id}").get("/me").json()
+
+
+@contextlib.contextmanager
+def around_redis(hook):
+    """Calls `hook` before and after each call to the old store."""
+    def wrapped(method):
+        def call(*arguments, **named):
+            hook()
+            result = method(*arguments, **named)
+            hook()
+            return result
+
+        return call
+
+    methods = {name: wrapped(getattr(cache.SessionStore, name)) for name in ("load", "save", "exists", "delete")}
+    with mock.patch.multiple(cache.SessionStore, **methods):
+        yield
+
+
+class Move(Case):
+    def setUp(self):
+        super().setUp()
+        self.faults = self.proxy()
+        self.enterContext(override_settings(
+            TIDEMARK={"endpoints": self.faults.endpoint, "timeout": 100}, TIDEMARK_SESSION_PREFIX=self.prefix))
+
+    def overlaps(self, slow, fast):
+        """Yields a user for each moment before or after a call to Redis at which `fast` can interrupt `slow`."""
+        for moment in itertools.count():
+            ada, calls = User(0), itertools.count()
+            with around_redis(lambda: next(calls) == moment and ada.visit(*fast)):  # noqa: B023
+                ada.visit(*slow)
+            if next(calls) <= moment:
+                self.assertGreaterEqual(moment, 2)
+                return
+            yield ada
+
+    def test_in_each_mixed_fleet_users_keep_their_sessions_and_logouts_hold(self):
+        pick = random.Random(89).choice
+        users, ended = [(User(0, f"user{i}"), {"user": f"user{i}"}) for i in range(20)], []
+        for servers in (0, 1), (1,), (1, 2), (2,), (2, 1), (2,), (2, 3), (3,):
+            for turn in range(20):
+                user, data = users[at := pick(range(len(users)))]
+                if (action := pick(["set", "set", "logout", "login"])) == "set":
+                    data["n"] = str(turn)
+                    user.visit(pick(servers), f"/set?n={turn}")
+                else:
+                    user.visit(pick(servers), f"/{action}")
+                    ended.append(user)
+                    user, data = users[at] = User(pick(servers), f"user{at}"), {"user": f"user{at}"}
+                self.assertEqual(user.visit(pick(servers), "/me"), data)
+            # Some users stay away until the last fleet that knows Redis.
+            for user, data in users[10:] if min(servers) < 2 else users:
+                self.assertEqual(user.visit(pick(servers), "/me"), data)
+            for user in ended[-20:]:
+                self.assertEqual(user.seen_at(pick(servers)), {})
+
+    def test_no_request_undoes_a_logout(self):
+        for slow, at in itertools.product([(2, "/me"), (2, "/set?a=1"), (1, "/set?a=1")], (1, 2)):
+            for order in (slow, (at, "/logout")), ((at, "/logout"), slow):
+                for ada in self.overlaps(*order):
+                    self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4, order)
+
+    def test_a_save_does_not_undo_a_logout_that_an_old_server_has_made_since_the_load(self):
+        ada = User(0)
+        with server(1):
+            session = django_move.SessionStore(ada.id)
+            session["a"] = 1
+            ada.visit(0, "/logout")
+            self.assertRaises(django_move.base.UpdateError, session.save)
+        self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4)
+
+    def test_overlapping_changes_are_both_kept(self):
+        for slow, fast in (1, 2), (2, 1), (2, 2):
+            for ada in self.overlaps((slow, "/set?a=1"), (fast, "/set?b=2")):
+                self.assertEqual([ada.seen_at(at) for at in (1, 2, 3)], [{"user": "ada", "a": "1", "b": "2"}] * 3)
+
+    def test_a_login_keeps_the_data_under_a_new_id(self):
+        for at in 1, 2:
+            ada = User(0)
+            self.assertEqual(ada.visit(at, "/login?role=admin"), both := {"user": "ada", "role": "admin"})
+            self.assertEqual((ada.visit(0 if at == 1 else 3, "/me"), ada.seen_at(at)), (both, {}))
+
+    def test_a_cleared_session_is_replaced_wherever_it_is(self):
+        for made_at, at in itertools.product((0, 2), (1, 2)):
+            ada = User(made_at)
+            ada.visit(at, "/clear?a=1")
+            self.assertEqual(ada.seen_at(at), {"a": "1"})
+
+    def test_a_session_that_redis_brings_back_after_its_logout_stays_ended(self):
+        ada = User(0)
+        ada.visit(1, "/logout")
+        caches["default"].set(cache.KEY_PREFIX + ada.id, {"user": "ada"})
+        self.assertEqual([ada.seen_at(at) for at in (1, 2, 3)], [{}] * 3)
+        with server(1):
+            self.assertFalse(django_move.SessionStore().exists(ada.id))
+        self.assertEqual([(entry.value, entry.ttl) for entry in self.db.scan(self.prefix)], [(True, None)])
+
+    def test_a_copy_has_the_lifetime_of_its_session(self):
+        ada = User(0)
+        caches["default"].set(cache.KEY_PREFIX + ada.id, {"user": "ada", "_session_expiry": 5000})
+        ada.visit(2, "/me")
+        self.assertAlmostEqual(next(self.db.scan(self.prefix)).ttl, 4900, delta=101)
+
+    def test_an_unchanged_save_at_step_1_renews_the_session_in_redis_alone(self):
+        ada = User(0)
+        caches["default"].touch(cache.KEY_PREFIX + ada.id, 1000)
+        with override_settings(SESSION_SAVE_EVERY_REQUEST=True):
+            ada.visit(1, "/me")
+        self.assertGreater(caches["default"].ttl(cache.KEY_PREFIX + ada.id), 1000)
+        self.assertEqual(self.db.count(self.prefix), 0)
+
+    def test_a_session_that_only_pickle_can_store_stays_in_redis_as_it_is(self):
+        ada, data = User(0), {"user": "ada", 7: (1, 2), "day": datetime.date(2020, 1, 2)}
+        caches["default"].set(cache.KEY_PREFIX + ada.id, data)
+        with self.assertLogs("tidemark") as logs:
+            ada.visit(1, "/set?a=1")
+        self.assertIn("SESSION_SERIALIZER", logs.output[0])
+        ada.visit(2, "/set?b=2")
+        self.assertEqual(caches["default"].get(cache.KEY_PREFIX + ada.id), data | {"a": "1", "b": "2"})
+
+    def test_a_session_that_tidemark_refuses_stays_in_redis(self):
+        ada = User(0)
+        self.faults.meddle = lambda one: problem(507, 22, "data_full") if one.path == "/v1/txn" else one.forward()
+        with self.assertLogs("tidemark"):
+            ada.visit(2, "/set?a=1")
+        self.assertEqual((ada.seen_at(2), ada.seen_at(3)), ({"user": "ada", "a": "1"}, {}))
+
+    def test_an_outage_of_redis_fails_a_request_without_logging_its_user_out_and_a_logout_still_holds(self):
+        ada, bob = User(0), User(2, "bob")
+        down = {"default": settings.CACHES["default"] | {"LOCATION": f"redis://127.0.0.1:{STACK.port()}"}}
+        with override_settings(CACHES=down), mock.patch.dict("django_redis.pool.ConnectionFactory._pools", clear=True):
+            self.assertEqual(bob.visit(2, "/me"), {"user": "bob"})
+            for user, url in (ada, "/me"), (bob, "/logout"):
+                self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
+        self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
+
+    def test_the_settings_of_the_manual_work_and_wrong_ones_are_refused(self):
+        ada, names = User(0), {"MIDDLEWARE": [SESSIONS]}
+        page = (pathlib.Path(__file__).absolute().parents[3] / "docs/redis.md").read_text()
+        exec(re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], {}, names)  # noqa: S102
+        with override_settings(**names | {"TIDEMARK": settings.TIDEMARK}):
+            self.assertEqual(Client(HTTP_COOKIE=f"sessionid={ada.id}").get("/me").json(), {"user": "ada"})
+        for move in (None, {"from": CACHE}, {"from": CACHE, "step": "1"}, {"from": CACHE, "step": 1, "ttl": 1},
+                     {"from": "tidemark.django_move", "step": 1}):
+            with override_settings(TIDEMARK_SESSION_MOVE=move):
+                self.assertRaises(ImproperlyConfigured, django_move.SessionStore)
+        with server(1), override_settings(MIDDLEWARE=[SESSIONS, "tidemark.django.middleware"]):
+            self.assertRaises(ImproperlyConfigured, Client().get, "/me")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,198 @@
+"""Django's session store while a site moves in from an old one, such as Redis (docs/redis.md). In settings.py:
+
+SESSION_ENGINE = "tidemark.django_move"
+TIDEMARK_SESSION_MOVE = {"from": "django.contrib.sessions.backends.cache", "step": 1}
+
+Each id has a marker. True means that the session was copied or has ended, so the old store no longer counts for that
+id. False only changes the marker's version, after a save in the old store. A copy is conditional on the version that it
+saw before it read the old store. Otherwise the copy could undo a logout or a save.
+"""
+
+import contextlib
+import copy
+import functools
+import importlib
+import logging
+from typing import Any
+
+from django.conf import settings  # type: ignore[import]
+from django.contrib.sessions.backends import base  # type: ignore[import]
+from django.core import exceptions  # type: ignore[import]
+
+from . import django as plain
+from ._errors import ConditionFailed, Error
+from ._operations import Entry
+from ._session import Session
+
+_IN_FLIGHT_SECONDS = 3600  # the lifetime of a marker that only has to stop the copies that have begun
+_log = logging.getLogger("tidemark")
+
+
+def _move() -> tuple[Any, int]:
+    """Returns the old store's class, and the step."""
+    match getattr(settings, "TIDEMARK_SESSION_MOVE", None):
+        case {"from": str(engine), "step": 1 | 2 as step, **rest} if not rest and not engine.startswith("tidemark."):
+            return importlib.import_module(engine).SessionStore, step
+    raise exceptions.ImproperlyConfigured(
+        f'{__name__} needs the setting TIDEMARK_SESSION_MOVE = {{"from": "the old SESSION_ENGINE", "step": 1 or 2}}')
+
+
+@functools.lru_cache(maxsize=100)  # not at every page view
+def _warn_once(text: str) -> None:
+    _log.warning("%s", text)
+
+
+def _is_final(marker: Entry | None) -> bool:
+    return bool(marker and marker.value)
+
+
+class SessionStore(plain.SessionStore):  # Django signs a session with the name of this class
+    def __init__(self, session_key: str | None = None) -> None:
+        super().__init__(session_key)
+        self._old, self._step = _move()
+        self._in_old_store: dict[str, Any] | None = None  # the data as last seen there
+
+    def _marker_key(self, session_key: str) -> str:
+        key = self._key(session_key)
+        return f"{key[:-64]}moved/{key[-64:]}"
+
+    def _marker(self, session_key: str) -> Entry | None:
+        return plain.client().read(self._marker_key(session_key), max_staleness=0, session=Session())
+
+    def _load_old(self, session_key: str) -> dict[str, Any] | None:
+        for _ in range(2):
+            old = self._old(session_key)
+            data = old.load()
+            if old.session_key:
+                return dict(data)
+            # The cache's `load` takes an outage for a missing session, which would log the user out. `exists` raises.
+            if not old.exists(session_key):
+                break
+        return None
+
+    def load(self) -> dict[str, Any]:
+        session_key, self._in_old_store = self.session_key, None
+        data = super().load()
+        if self._stored or not session_key:
+            return data
+        while not _is_final(marker := self._marker(session_key)):
+            if (old_data := self._load_old(session_key)) is None:
+                return {}
+            try:
+                if self._step == 2 and self._copy(session_key, old_data, marker):
+                    break
+            except ConditionFailed:
+                continue
+            self._session_key, self._in_old_store = session_key, copy.deepcopy(old_data)
+            return plain._Data(old_data)
+        self._session_key = session_key
+        return super().load()
+
+    def _can_be_stored(self, data: dict[str, Any]) -> bool:
+        """A cache pickles its sessions, so they may hold what SESSION_SERIALIZER refuses."""
+        try:
+            self.serializer().dumps(dict(data))
+        except (TypeError, ValueError) as error:
+            _warn_once(f"a session cannot move to Tidemark, because SESSION_SERIALIZER refuses it: {error}")
+            return False
+        return True
+
+    def _copy(self, session_key: str, data: dict[str, Any], marker: Entry | None) -> bool:
+        """Returns False if the session has to stay in the old store."""
+        if not self._can_be_stored(data):
+            return False
+        key, marker_key = self._key(session_key), self._marker_key(session_key)
+        value, ttl = self._value_and_ttl(data, self.get_expiry_age(expiry=data.get("_session_expiry")))
+        try:
+            # In a session of its own, so that a page view sets no cookie.
+            plain.client().txn([("if_index", marker_key, marker.mod_index if marker else 0), ("w", key, value),
+                                ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
+        except ConditionFailed:
+            raise
+        except Error as error:
+            _warn_once(f"a session stays in the old store: {error.reason or type(error).__name__}")
+            return False
+        return True
+
+    def clear(self) -> None:
+        super().clear()
+        self._in_old_store = None
+
+    def exists(self, session_key: str | None) -> bool:
+        if not session_key:
+            return False
+        is_old = self._old().exists(session_key) and not _is_final(self._marker(session_key))
+        return is_old or super().exists(session_key)
+
+    def save(self, must_create: bool = False) -> None:
+        data = self._get_session(no_load=must_create) if self.session_key else None
+        if data is None or not self.session_key:
+            self.create()
+        elif must_create and self._step == 1:
+            self._write_old(self.session_key, data, must_create=True)
+            self._stored = None
+        elif must_create or self._stored:
+            super().save(must_create)
+        else:
+            self._update_old(self.session_key, data)
+
+    def _write_old(self, session_key: str, data: dict[str, Any], must_create: bool = False) -> None:
+        self._can_be_stored(data)  # warns while there is still time to change the serializer
+        old = self._old(session_key)
+        old.clear()
+        old.update(data)
+        old.save(must_create=must_create)
+        self._session_cache, self._in_old_store = plain._Data(data), copy.deepcopy(dict(data))
+
+    def _update_old(self, session_key: str, data: dict[str, Any]) -> None:
+        """Saves a session that was loaded from the old store, or was cleared."""
+        before = self._in_old_store
+        changes = {name for name in data.keys() | (before or {}).keys()
+                   if before is None or name not in before or name not in data or before[name] != data[name]}
+        changes |= getattr(data, "written", set())
+        marker = self._marker(session_key)
+        if not _is_final(marker) and (present := self._load_old(session_key)) is not None:
+            kept = {} if before is None else {name: one for name, one in present.items() if name not in changes}
+            self._write_old(session_key, kept | {name: one for name, one in data.items() if name in changes})
+            if self._stop_copies(session_key, marker, is_changed=bool(changes) or before is None):
+                return
+        if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
+            # Servers that know only the old store must not see a session that this save has brought back.
+            self._old().delete(session_key)
+            raise base.UpdateError
+        if before is None:
+            super().save()
+            return
+        self._rebase(stored, changes)
+        try:
+            self._update(stored, changes)
+        except ConditionFailed:
+            raise base.UpdateError from None
+
+    def _stop_copies(self, session_key: str, marker: Entry | None, is_changed: bool) -> bool:
+        """Returns False if the session was copied or has ended while it was saved in the old store."""
+        if not is_changed:
+            return not _is_final(self._marker(session_key))
+        while not _is_final(marker):
+            try:
+                plain.client().compare_and_set(self._marker_key(session_key), marker, False, ttl=_IN_FLIGHT_SECONDS)
+                return True
+            except ConditionFailed:
+                marker = self._marker(session_key)
+        return False
+
+    def delete(self, session_key: str | None = None) -> None:
+        if not (session_key := session_key or self.session_key):
+            return
+        ttl = None  # nobody can tell how long the old store would keep its session
+        with contextlib.suppress(Exception):  # an outage of the old store must not keep the session alive in Tidemark
+            ttl = None if self._old().exists(session_key) else _IN_FLIGHT_SECONDS
+        try:
+            plain.client().put(self._marker_key(session_key), True, ttl=ttl)
+            super().delete(session_key)
+        finally:
+            self._old().delete(session_key)
+
+    @classmethod
+    def clear_expired(cls) -> None:
+        _move()[0].clear_expired()
