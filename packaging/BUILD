@@ -24,7 +24,11 @@ filegroup(
         ["server/**"],
         exclude = ["**/__pycache__/**"],
     ),
-    visibility = ["//testdata/released:__pkg__"],
+    visibility = [
+        "//clients:__pkg__",
+        "//examples/go:__pkg__",
+        "//testdata/released:__pkg__",
+    ],
 )
 
 FILES = glob(

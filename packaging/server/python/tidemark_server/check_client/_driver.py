@@ -1,0 +1,88 @@
+"""The author's program, which takes operations on stdin and answers on stdout."""
+
+import contextlib
+import json
+import os
+import queue
+import signal
+import subprocess
+import threading
+from collections.abc import Callable, Sequence
+from typing import Any
+
+Answer = dict[str, Any]
+_ERRORS = (None, "failed", "unknown", "lost")
+
+
+class DriverError(Exception):
+    """The driver does not follow the protocol, so its client cannot be judged."""
+
+
+class Driver:
+    def __init__(self, command: Sequence[str], trace: Callable[[str], None]) -> None:
+        # The user's variables must not point a client at a real cluster, or send it through a proxy.
+        environment = {name: value for name, value in os.environ.items()
+                       if not name.startswith("TIDEMARK_") and not name.lower().endswith("_proxy")}
+        try:
+            # In a group of its own, because `go run` and shell scripts leave the work to a child.
+            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment,
+                                             start_new_session=True)
+        except OSError as error:
+            raise DriverError(f"cannot start {command[0]}: {error.strerror}") from None
+        self._trace = trace
+        self._lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+        self._answers: dict[int, Answer] = {}
+        self._last_id = 0
+        threading.Thread(target=self._read, daemon=True).start()
+
+    def send(self, op: str, **fields: Any) -> int:
+        """Returns the operation's id."""
+        self._last_id += 1
+        line = json.dumps({"id": self._last_id, "op": op, **fields})
+        self._trace(f"to the driver: {line}")
+        assert self._process.stdin
+        with contextlib.suppress(BrokenPipeError):  # `receive` reports the exit
+            self._process.stdin.write(line.encode() + b"\n")
+            self._process.stdin.flush()
+        return self._last_id
+
+    def receive(self, operation_id: int, timeout: float) -> Answer | None:
+        """Returns None if the driver stays silent for `timeout` seconds."""
+        while operation_id not in self._answers:
+            try:
+                line = self._lines.get(timeout=timeout)
+            except queue.Empty:
+                return None
+            if not line:
+                raise DriverError("the driver has ended, or closed its stdout, before it answered")
+            answer = self._parse(line)
+            self._answers[answer["id"]] = answer
+        return self._answers.pop(operation_id)
+
+    def close(self) -> None:
+        assert self._process.stdin
+        with contextlib.suppress(BrokenPipeError):
+            self._process.stdin.close()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._process.wait(1)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.wait()
+
+    def _parse(self, line: bytes) -> Answer:
+        text = line.decode(errors="replace").strip()
+        self._trace(f"from the driver: {text}")
+        with contextlib.suppress(ValueError):
+            answer = json.loads(text)
+            if isinstance(answer, dict) and isinstance(answer.get("id"), int) and answer.get("error") in _ERRORS:
+                return answer
+        raise DriverError(f"the driver printed {text[:200]!r}. An answer is a JSON object with the operation's id, and "
+                          'its error is "failed", "unknown" or "lost". Print everything else to stderr')
+
+    def _read(self) -> None:
+        assert self._process.stdout
+        with self._process.stdout as stdout:
+            for line in stdout:
+                if line.strip():
+                    self._lines.put(line)
+        self._lines.put(b"")

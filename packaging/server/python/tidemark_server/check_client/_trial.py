@@ -1,0 +1,117 @@
+"""What one scenario works with: a driver, its proxies, and the requests that have passed through them."""
+
+import contextlib
+import json
+import threading
+import urllib.parse
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from .._cluster import Cluster, ClusterError
+from ._driver import Answer, Driver, DriverError
+from ._proxy import Fault, Proxy, Reply, Request, send
+
+SECRET = "s3cret"
+TIMEOUT = 10  # of the client's calls, in seconds
+_START_SECONDS = 120  # the driver's command may compile it first
+_GRACE_SECONDS = 20
+
+
+class Failure(Exception):
+    """The client has broken the scenario's rule."""
+
+
+class Skip(Exception):
+    """The driver lacks a feature that the scenario needs."""
+
+
+def expect(condition: object, failure: str) -> None:
+    if not condition:
+        raise Failure(failure)
+
+
+def describe(answer: Answer) -> str:
+    return f'the error "{answer["error"]}"' if answer.get("error") else json.dumps(answer.get("value"))
+
+
+class Trial(contextlib.ExitStack):
+    def __init__(self, name: str, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> None:
+        super().__init__()
+        self.cluster = cluster
+        self.key, self.other_key = f"{name}.a", f"{name}.b"
+        self.requests: list[Request] = []
+        self.fault: Fault = Request.forward  # for the requests that name `key`
+        self.ended = threading.Event()
+        self.callback(self.ended.set)
+        self._command, self._trace = command, trace
+
+    def proxy(self, upstream: str) -> Proxy:
+        return self.enter_context(Proxy(upstream, self._answer))
+
+    def start(self, *urls: str, needs: str = "", timeout: float = TIMEOUT) -> None:
+        """Starts the driver. By default, its only endpoint is a proxy in front of the lazy replica."""
+        self.driver = self.enter_context(contextlib.closing(Driver(self._command, self._trace)))
+        endpoints = urls or [self.proxy(self.cluster.endpoints[0]).url]
+        started = self.driver.send("start", endpoints=endpoints, timeout_ms=int(timeout * 1000), secret=SECRET)
+        answer = self.driver.receive(started, _START_SECONDS)
+        if answer is None:
+            raise DriverError("the driver does not answer `start`. Does it flush stdout?")
+        features = answer.get("value")
+        if not isinstance(features, list) or any(one not in ("cookie", "overlap") for one in features):
+            raise DriverError('the answer to `start` must be a list, which may have "cookie" and "overlap", '
+                              f"but it is {describe(answer)}")
+        if needs and needs not in features:
+            raise Skip(f'the driver does not list "{needs}"')
+
+    def finish(self, operation_id: int) -> Answer:
+        answer = self.driver.receive(operation_id, TIMEOUT + _GRACE_SECONDS)
+        if answer is None:
+            raise Failure(f"a call has not returned {_GRACE_SECONDS} s after its timeout")
+        return answer
+
+    def call(self, op: str, session: str = "ada", **fields: Any) -> Answer:
+        return self.finish(self.driver.send(op, session=session, **fields))
+
+    def value(self, op: str, session: str = "ada", **fields: Any) -> Any:
+        """Makes a call that must succeed."""
+        answer = self.call(op, session, **fields)
+        expect(not answer.get("error"), f"`{op}` should have succeeded, but gave {describe(answer)}")
+        return answer.get("value")
+
+    def naming(self, key: str) -> list[Request]:
+        return [request for request in self.requests if request.names(key)]
+
+    def last_token(self, key: str) -> str:
+        """Returns the last token that a node has given for this key."""
+        tokens = [request.reply.token for request in self.naming(key) if request.reply and request.reply.token]
+        expect(tokens, f"no request for the key {key} has reached a node")
+        return tokens[-1]
+
+    def at_first_attempts(self, *faults: Fault) -> None:
+        left = list(faults)
+        self.fault = lambda request: (left.pop(0) if left else Request.forward)(request)
+
+    def stored(self, key: str) -> Any:
+        """Reads linearizably, past the client and the lazy replica."""
+        reply = self._ask_leader("GET", key)
+        return json.loads(reply.body) if reply.status == 200 else None
+
+    def store(self, key: str, value: Any) -> str:
+        """Writes as another user, and returns the write's token."""
+        return self._ask_leader("PUT", key, json.dumps(value).encode()).token
+
+    def _ask_leader(self, method: str, key: str, body: bytes = b"") -> Reply:
+        for _ in range(10):  # a busy machine may cause an election
+            reply = send(self.cluster.leader().endpoint, method, f"/v1/key?key={urllib.parse.quote(key)}", body)
+            if reply and reply.status in (200, 404):
+                return reply
+            self.cluster.wait_until_ready()
+        raise ClusterError(f"the leader does not answer:\n{self.cluster.log()}")
+
+    def _answer(self, request: Request) -> Reply | None:
+        self.requests.append(request)
+        reply = self.fault(request) if request.names(self.key) else request.forward()
+        ours = "".join(f", {name}: {value}" for name, value in request.headers.items() if "tidemark" in name.lower())
+        got = "no reply" if reply is None else "half a reply" if reply.is_cut else f"{reply.status} {reply.token}"
+        self._trace(f"{request.method} {request.target}{ours} -> {got}")
+        return reply
