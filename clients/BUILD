@@ -21,6 +21,7 @@ filegroup(
     visibility = [
         "//bench/compare:__pkg__",
         "//client_cli:__pkg__",
+        "//examples/go:__pkg__",
         "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//node/net/replica/tests:__pkg__",
@@ -32,6 +33,7 @@ filegroup(
 exports_files(
     ["testing/run"],
     visibility = [
+        "//examples/go:__pkg__",
         "//examples/nextjs:__pkg__",
         "//examples/web:__pkg__",
         "//testdata/released:__pkg__",
@@ -43,8 +45,10 @@ DATA = [
     "//:tools/certs",
     "//:tools/token",
     "//cluster:loopback.py",
+    "//docs:any-language.md",
     "//docs:internals/clients.md",
     "//docs:python.md",
+    "//docs:redis.md",
     "//examples/web:stack.py",
     "//node",
     "//docs:javascript.md",
@@ -52,6 +56,8 @@ DATA = [
 
 # `tools/test --clients` does not install what these need.
 ONLY_WITH_BROWSER_SETUP = [
+    "django_move_test",
+    "express_move_test",
     "fastapi_test",
     "fastify_test",
     "uwsgi_test",
@@ -89,6 +95,25 @@ ONLY_WITH_BROWSER_SETUP = [
             "django_test",
             ["django"],
             ["python/tests/django_test.py"],
+        ),
+        (
+            "django_move_test",
+            [
+                "django",
+                "redis",
+            ],
+            ["python/tests/django_move_test.py"],
+        ),
+        (
+            "express_move_test",
+            [
+                "express",
+                "redis",
+            ],
+            [
+                "testing/with_nodes.py",
+                "js/tests/move.test.js",
+            ],
         ),
         (
             "fastapi_test",
@@ -145,6 +170,7 @@ ONLY_WITH_BROWSER_SETUP = [
             ["express"],
             [
                 "testing/with_nodes.py",
+                "js/tests/all_sessions.test.js",
                 "js/tests/express.test.js",
                 "js/tests/middleware.test.js",
                 "js/tests/store.test.js",
@@ -190,6 +216,24 @@ ONLY_WITH_BROWSER_SETUP = [
         ),
     ]
 ]
+
+python_test(
+    name = "check_client_test",
+    src = "testing/check_client_test.py",
+    data = DATA + ["//packaging:server_files"],
+    needs = ["node"],
+    tags = ["long"],
+)
+
+python_test(
+    name = "million_sessions_test",
+    size = "large",
+    src = "testing/with_nodes.py",
+    args = ["clients/js/tests/million_sessions.test.js"],
+    data = DATA,
+    needs = ["express"],
+    tags = ["full"],
+)
 
 # The same behaviour of both packages and the command line.
 [

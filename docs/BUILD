@@ -52,7 +52,18 @@ filegroup(
 )
 
 exports_files(
-    ["javascript.md"],
+    ["any-language.md"],
+    visibility = [
+        "//clients:__pkg__",
+        "//examples/go:__pkg__",
+    ],
+)
+
+exports_files(
+    [
+        "javascript.md",
+        "redis.md",
+    ],
     visibility = ["//clients:__pkg__"],
 )
 

@@ -2,7 +2,10 @@ load("//:tools/python_test.bzl", "python_test")
 
 exports_files(
     ["stack.py"],
-    visibility = ["//clients:__pkg__"],
+    visibility = [
+        "//clients:__pkg__",
+        "//examples/go:__pkg__",
+    ],
 )
 
 # It is never cached, because it may have been skipped.

@@ -2,6 +2,7 @@
 // Signed tokens.
 
 const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
 const { test } = require("node:test");
 const { Session, signToken, verifyToken } = require("../index.js");
 const { fixture, foreignToken } = require("./support.js");
@@ -12,6 +13,16 @@ test("a signed token is the value of the cookie that release 0.3 sets", () => {
   const cookie = "9f3a1c20:12:2:5be1c09a.e6Xqw2COYilhm_9zt2fIWUxvoLWFR4f2ZqBKnltBeFI";
   assert.equal(signToken(new Session(TOKEN), ["s3cret", "old"]), cookie);
   assert.equal(verifyToken(cookie, "s3cret").token, TOKEN);
+});
+
+test("the manual's test vectors are signed and verified", () => {
+  const page = readFileSync("docs/any-language.md", "utf8");
+  const vectors = [...page.matchAll(/^\| `(.+)` \| `(.+)` \| `([\w-]{43})` \|$/gm)];
+  assert.equal(vectors.length, 4);
+  for (const [, secret, token, signature] of vectors) {
+    assert.equal(signToken(new Session(token), secret), `${token}.${signature}`);
+    assert.equal(verifyToken(`${token}.${signature}`, secret).token, token);
+  }
 });
 
 test("every form of a token comes back, with any of the secrets", () => {

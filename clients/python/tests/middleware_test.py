@@ -1,6 +1,8 @@
 """The signed cookie, with WSGI and ASGI."""
 
 import asyncio
+import pathlib
+import re
 import unittest
 import wsgiref.util
 
@@ -20,6 +22,14 @@ class Signing(unittest.TestCase):
         session = tidemark.verify_token(signed, ["newer", b"secret"])
         self.assertEqual((session.token, tidemark.sign_token(session, ["secret", "older"])),
                          ("9f3a1c20:12:2:5be1c09a", signed))
+
+    def test_the_vectors_of_the_manual_are_signed_and_verified(self):
+        page = (pathlib.Path(__file__).absolute().parents[3] / "docs/any-language.md").read_text(encoding="utf-8")
+        vectors = re.findall(r"^\| `(.+)` \| `(.+)` \| `([\w-]{43})` \|$", page, re.MULTILINE)
+        self.assertEqual(len(vectors), 4)
+        for secret, token, signature in vectors:
+            self.assertEqual(tidemark.sign_token(tidemark.Session(token), secret), f"{token}.{signature}")
+            self.assertEqual(tidemark.verify_token(f"{token}.{signature}", secret).token, token)
 
     def test_without_a_valid_signature_the_session_has_no_token(self):
         signed = SIGNED.removeprefix("tidemark=")

@@ -1,0 +1,95 @@
+"""Builds the Go client, and runs its tests, the check for clients, and a site that it shares with a Python server."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+import urllib.parse
+import urllib.request
+import wsgiref.simple_server
+
+import nodes
+import tidemark
+import tidemark.wsgi
+from checking import check_client
+from loopback import in_background
+from stack import Stack
+
+HERE = pathlib.Path(__file__).absolute().parent
+STACK = Stack()
+SOURCE = STACK.dir / "go"
+
+
+def go(*arguments, **variables):
+    offline = {"GOCACHE": str(STACK.dir / "cache"), "GOPATH": str(STACK.dir / "path"), "GOPROXY": "off",
+               "GOFLAGS": "-buildvcs=false"}
+    subprocess.run(["go", *arguments], cwd=SOURCE, env=os.environ | offline | variables, check=True)
+
+
+def setUpModule():
+    unittest.enterModuleContext(STACK)
+    shutil.copytree(HERE, SOURCE)
+    (SOURCE / "readme").mkdir()
+    example = re.search(r"```go\n(.*?)```", (HERE / "README.md").read_text(), re.DOTALL)[1]
+    (SOURCE / "readme/main.go").write_text(example)
+    go("build", "-o", f"{STACK.dir}/", "./...")
+
+
+def visit(address, cookie="", value=None):
+    """Returns the body, and the cookie that the response sets."""
+    request = urllib.request.Request(f"http://{address}/?value={value}", headers={"Cookie": cookie},
+                                     method="POST" if value else "GET")
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+        return response.read().decode(), response.headers.get("Set-Cookie", "").partition(";")[0]
+
+
+class Go(unittest.TestCase):
+    def python_site(self, endpoint):
+        db = self.enterContext(tidemark.Client(endpoint, timeout=100))
+
+        def app(environ, start_response):
+            if environ["REQUEST_METHOD"] == "POST":
+                db.put("theme", urllib.parse.parse_qs(environ["QUERY_STRING"])["value"][0])
+                body = b""
+            else:
+                body = db.get("theme").encode()
+            start_response("200 OK", [])
+            return [body]
+
+        site = tidemark.wsgi.Middleware(app, "sécret")
+        server = self.enterContext(wsgiref.simple_server.make_server("127.0.0.1", 0, site))
+        in_background(server.serve_forever)
+        self.addCleanup(server.shutdown)
+        return f"127.0.0.1:{server.server_port}"
+
+    def go_site(self, endpoint):
+        site = self.enterContext(subprocess.Popen([STACK.dir / "site", f"http://{endpoint}", "sécret"], text=True,
+                                                  stdout=subprocess.PIPE))
+        self.addCleanup(site.kill)
+        return site.stdout.readline().strip()
+
+    def test_its_own_tests_pass(self):
+        endpoint, ca, token = nodes.guarded(STACK)
+        go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.lazy(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
+           TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
+
+    def test_it_passes_the_check_for_clients(self):
+        status, said = check_client(STACK.dir / "driver")
+        self.assertEqual(status, 0, said)
+        self.assertRegex(said, r"\n\d\d passed, 0 failed, 0 skipped\n$")
+
+    def test_the_cookie_carries_a_write_from_go_to_python_and_back(self):
+        replica = nodes.lazy(STACK)
+        sites = self.go_site(replica), self.python_site(replica)
+        for writer, reader in sites, reversed(sites):
+            _, earlier = visit(writer, value="old")
+            _, cookie = visit(writer, earlier, value="new")
+            # Only a reader that uses the cookie's token gets the old value. Without a token it would read linearizably.
+            self.assertEqual(visit(reader, earlier), ("old", ""))
+            self.assertEqual(visit(reader, cookie), ("new", ""))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,659 @@
+// Package tidemark is a thin client for Tidemark's HTTP API. Copy this file into your project. The page
+// docs/any-language.md of Tidemark's manual explains each rule.
+//
+// SPDX-License-Identifier: Apache-2.0
+package tidemark
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"math/rand"
+	"net"
+	"net/http"
+	"net/url"
+	"reflect"
+	"regexp"
+	"sort"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+)
+
+// Test for these with errors.Is. After any error but ErrUnknown and ErrLost, the call has had no effect.
+var (
+	ErrNotFound = errors.New("tidemark: the key does not exist")
+	ErrConflict = errors.New("tidemark: the key has another version")
+	ErrUnknown  = errors.New("tidemark: the write may have taken effect")
+	ErrLost     = errors.New("tidemark: the cluster lacks data that the session has seen")
+)
+
+// Problem is a node's error. Get it with errors.As.
+type Problem struct {
+	Status, Code           int
+	Reason, Effect, Detail string
+}
+
+func (p *Problem) Error() string { return "tidemark: " + p.Detail }
+
+func (p *Problem) Is(target error) bool {
+	return target == ErrNotFound && p.Code == 20 || target == ErrConflict && p.Reason == "index_mismatch" ||
+		target == ErrLost && strings.HasPrefix(p.Reason, "token_")
+}
+
+// Config holds the arguments of New. Only Endpoints is required.
+type Config struct {
+	Endpoints   []string // URLs such as "https://10.0.0.1:7410", the nearest first
+	AccessToken string
+	TLS         *tls.Config   // with RootCAs, if the nodes have a CA of their own
+	Timeout     time.Duration // of a call with all its retries; 10 s by default
+}
+
+// Client is safe for concurrent use. Create one for the whole process.
+type Client struct {
+	config  Config
+	http    http.Client
+	opening chan struct{} // holds a value while a call fetches the client id
+
+	mu      sync.Mutex // guards the fields below, and those of each clientID
+	id      *clientID
+	home    int // the endpoint that answered last
+	movedAt time.Time
+}
+
+type clientID struct {
+	Client uint64
+	Key    string
+	last   uint64
+	open   []uint64 // the writes that may still be retried, in ascending order
+}
+
+// New checks the configuration. It does not connect yet.
+func New(config Config) (*Client, error) {
+	if len(config.Endpoints) == 0 || config.Timeout < 0 {
+		return nil, errors.New("tidemark: give at least one endpoint, and no negative timeout")
+	}
+	for _, endpoint := range config.Endpoints {
+		u, err := url.Parse(endpoint)
+		if err != nil || u.Host == "" || u.Scheme != "https" && (u.Scheme != "http" || config.TLS != nil) {
+			return nil, fmt.Errorf("tidemark: the endpoint %q must begin with https://, or without TLS with http://", endpoint)
+		}
+	}
+	if config.Timeout == 0 {
+		config.Timeout = 10 * time.Second
+	}
+	config.AccessToken = strings.TrimSpace(config.AccessToken)
+	c := &Client{config: config, opening: make(chan struct{}, 1)}
+	c.http.Transport = &http.Transport{TLSClientConfig: config.TLS, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute}
+	// After a proxy's redirect, net/http would repeat a write, or turn the write into a GET.
+	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return c, nil
+}
+
+// Get decodes the key's value into `into`, and returns the key's version. The error may be ErrNotFound.
+func (c *Client) Get(ctx context.Context, key string, into any) (version string, err error) {
+	r, err := c.call(ctx, http.MethodGet, keyTarget(key, 0), nil, http.Header{})
+	if err != nil {
+		return "", err
+	}
+	return r.header.Get("ETag"), decode(r.body, into)
+}
+
+// Put writes the key, and returns its new version. With a ttl of 0, the key never expires.
+func (c *Client) Put(ctx context.Context, key string, value any, ttl time.Duration) (version string, err error) {
+	return c.put(ctx, key, value, ttl, http.Header{})
+}
+
+// CompareAndSet is like Put, but returns ErrConflict unless the key has this version. "" stands for a missing key.
+func (c *Client) CompareAndSet(ctx context.Context, key, version string, value any, ttl time.Duration) (string, error) {
+	if version == "" {
+		return c.put(ctx, key, value, ttl, http.Header{"If-None-Match": {"*"}})
+	}
+	return c.put(ctx, key, value, ttl, http.Header{"If-Match": {version}})
+}
+
+// Delete returns whether the key existed.
+func (c *Client) Delete(ctx context.Context, key string) (existed bool, err error) {
+	if _, err = c.call(ctx, http.MethodDelete, keyTarget(key, 0), nil, http.Header{}); errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// Op is an operation of a transaction, such as Op{"add", "hits", 1}.
+type Op []any
+
+// Txn carries out all operations or none. It returns the JSON result of each operation, or nil where there is none.
+func (c *Client) Txn(ctx context.Context, ops ...Op) ([]json.RawMessage, error) {
+	body, err := encode(map[string][]Op{"txn": append([]Op{}, ops...)})
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.call(ctx, http.MethodPost, "/v1/txn", body, http.Header{})
+	if err != nil {
+		return nil, err
+	}
+	var answer struct{ Txn [][]json.RawMessage }
+	if err := decode(r.body, &answer); err != nil {
+		return nil, fmt.Errorf("%w: %v", ErrUnknown, err)
+	}
+	results := make([]json.RawMessage, len(answer.Txn))
+	for i, op := range answer.Txn {
+		if len(op) > 2 {
+			results[i] = op[2]
+		}
+	}
+	return results, nil
+}
+
+func (c *Client) put(ctx context.Context, key string, value any, ttl time.Duration, header http.Header) (string, error) {
+	body, err := encode(value)
+	if err != nil {
+		return "", err
+	}
+	r, err := c.call(ctx, http.MethodPut, keyTarget(key, ttl), body, header)
+	return r.header.Get("ETag"), err
+}
+
+func keyTarget(key string, ttl time.Duration) string {
+	if ttl == 0 {
+		return "/v1/key?key=" + url.QueryEscape(key)
+	}
+	return fmt.Sprintf("%s&ttl_ms=%d", keyTarget(key, 0), (ttl + time.Millisecond - 1).Milliseconds())
+}
+
+func encode(value any) ([]byte, error) {
+	body, err := json.Marshal(value)
+	if err == nil && !(utf8.Valid(body) && isUTF8(reflect.ValueOf(value))) {
+		return nil, errors.New("tidemark: JSON would damage a string that is not UTF-8; store it as []byte")
+	}
+	return body, err
+}
+
+// isUTF8 checks the strings that json.Marshal would write.
+func isUTF8(v reflect.Value) bool {
+	ok := true
+	switch v.Kind() {
+	case reflect.String:
+		ok = utf8.ValidString(v.String())
+	case reflect.Pointer, reflect.Interface:
+		ok = isUTF8(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := 0; ok && i < v.Len(); i++ {
+			ok = isUTF8(v.Index(i))
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); ok && entry.Next(); {
+			ok = isUTF8(entry.Key()) && isUTF8(entry.Value())
+		}
+	case reflect.Struct:
+		for i := 0; ok && i < v.NumField(); i++ {
+			field := v.Type().Field(i)
+			ok = !field.IsExported() && !field.Anonymous || field.Tag.Get("json") == "-" || isUTF8(v.Field(i))
+		}
+	}
+	return ok
+}
+
+func decode(body []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber() // a float64 would round large integers
+	return decoder.Decode(into)
+}
+
+type reply struct {
+	header http.Header
+	body   []byte
+}
+
+// call makes a request in the context's session.
+func (c *Client) call(ctx context.Context, method, target string, body []byte, header http.Header) (r reply, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	defer cancel()
+	session := SessionFrom(ctx)
+	tokens, doubts := session.state()
+	// Only a node can tell which of several tokens covers the others.
+	for ; len(tokens) > 1; tokens, doubts = session.state() {
+		r, err = c.retry(ctx, http.MethodGet, "/v1/key?key=&max_staleness_ms=0", nil, withToken(http.Header{}, tokens))
+		if !session.update(tokens, doubts, r, err) {
+			if err == nil || errors.Is(err, ErrNotFound) {
+				err = errors.New("tidemark: a reply lacks the header Tidemark-Session")
+			}
+			return reply{}, err
+		}
+	}
+	send := c.retry
+	if method != http.MethodGet {
+		send = c.write
+	} else if doubts > 0 {
+		target += "&max_staleness_ms=0"
+	}
+	r, err = send(ctx, method, target, body, withToken(header, tokens))
+	if session.update(tokens, doubts, r, err) && method != http.MethodGet {
+		session.swapChanged(true)
+	}
+	return r, err
+}
+
+func withToken(header http.Header, tokens []token) http.Header {
+	if len(tokens) > 0 {
+		header.Set("Tidemark-Session", tokens[0].text)
+	}
+	return header
+}
+
+// write sends a request under a new id.
+func (c *Client) write(ctx context.Context, method, target string, body []byte, header http.Header) (reply, error) {
+	for {
+		id, err := c.clientID(ctx)
+		if err != nil {
+			return reply{}, err
+		}
+		c.mu.Lock()
+		id.last++
+		seq := id.last
+		id.open = append(id.open, seq)
+		header.Set("Tidemark-Once", fmt.Sprintf("%d:%d:%s:%d", id.Client, seq, id.Key, id.open[0]))
+		c.mu.Unlock()
+
+		r, err := c.retry(ctx, method, target, body, header)
+
+		c.mu.Lock()
+		at := sort.Search(len(id.open), func(i int) bool { return id.open[i] >= seq })
+		id.open = append(id.open[:at], id.open[at+1:]...)
+		if refusesID(err) && c.id == id {
+			c.id = nil
+		}
+		c.mu.Unlock()
+		// If no attempt can have taken effect, the write starts again with a new client id.
+		if !refusesID(err) {
+			return r, err
+		}
+	}
+}
+
+func refusesID(err error) bool {
+	var p *Problem
+	return errors.As(err, &p) && (p.Reason == "outcome_forgotten" || p.Reason == "seq_reused")
+}
+
+func (c *Client) clientID(ctx context.Context) (*clientID, error) {
+	select {
+	case c.opening <- struct{}{}:
+		defer func() { <-c.opening }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	c.mu.Lock()
+	id := c.id
+	c.mu.Unlock()
+	if id != nil {
+		return id, nil
+	}
+	r, err := c.retry(ctx, http.MethodPost, "/v1/clients", []byte("{}"), http.Header{})
+	if err != nil {
+		return nil, err
+	}
+	if id = new(clientID); decode(r.body, id) != nil || id.Key == "" {
+		return nil, errors.New("tidemark: the reply to POST /v1/clients is not a node's")
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.id = id
+	return id, nil
+}
+
+// retry sends the same request to one endpoint after the other, until a node decides it or the context ends.
+func (c *Client) retry(ctx context.Context, method, target string, body []byte, header http.Header) (reply, error) {
+	c.mu.Lock()
+	if time.Since(c.movedAt) > time.Minute {
+		c.home = 0
+	}
+	first, count := c.home, len(c.config.Endpoints)
+	c.mu.Unlock()
+	var last error
+	mayHaveHappened := false
+	for n := 0; ctx.Err() == nil; n++ {
+		at := (first + n) % count
+		r, err := c.attempt(ctx, method, strings.TrimSuffix(c.config.Endpoints[at], "/")+target, body, header)
+		var p *Problem
+		var netErr *net.OpError
+		isProblem := errors.As(err, &p)
+		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // the outcome of all attempts
+			if at != first {
+				c.mu.Lock()
+				c.home, c.movedAt = at, time.Now()
+				c.mu.Unlock()
+			}
+			return r, err
+		}
+		hadNoEffect := isProblem && (p.Effect == "none" || refusesID(p)) || errors.As(err, &netErr) && netErr.Op == "dial"
+		mayHaveHappened = mayHaveHappened || !hadNoEffect && header.Get("Tidemark-Once") != ""
+		if last = err; isProblem && (refusesID(p) || p.Code != 11 && p.Code != 13 && p.Status != http.StatusRequestTimeout) {
+			break
+		}
+		if (n+1)%count == 0 {
+			select {
+			case <-time.After(time.Duration(50+rand.Intn(100)) * time.Millisecond):
+			case <-ctx.Done():
+			}
+		}
+	}
+	if mayHaveHappened {
+		return reply{}, fmt.Errorf("%w; the last attempt: %v", ErrUnknown, last)
+	}
+	if ctx.Err() != nil {
+		return reply{}, fmt.Errorf("tidemark: %w; the last attempt: %v", ctx.Err(), last)
+	}
+	return reply{}, last
+}
+
+func (c *Client) attempt(ctx context.Context, method, address string, body []byte, header http.Header) (reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout/5) // a node may hang
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	if err != nil {
+		return reply{}, err
+	}
+	request.Header = header.Clone()
+	request.Header.Set("Content-Type", "application/json")
+	if c.config.AccessToken != "" {
+		request.Header.Set("Authorization", "Bearer "+c.config.AccessToken)
+	}
+	response, err := c.http.Do(request)
+	if err != nil {
+		return reply{}, err
+	}
+	defer response.Body.Close()
+	r, p := reply{header: response.Header}, new(Problem)
+	if r.body, err = io.ReadAll(response.Body); err != nil {
+		return reply{}, err
+	}
+	if response.StatusCode == http.StatusOK && json.Valid(r.body) {
+		return r, nil
+	}
+	isProblem := strings.HasPrefix(r.header.Get("Content-Type"), "application/problem+json")
+	if isProblem && decode(r.body, p) == nil && p.Code != 0 {
+		return r, p
+	}
+	return reply{}, fmt.Errorf("%s: a reply with status %d that is not a node's", request.Host, response.StatusCode)
+}
+
+// Session holds what one user has written and seen. Goroutines may share it. Its zero value has no token, so its
+// first read is linearizable.
+type Session struct {
+	mu              sync.Mutex
+	tokens          []token // by index. There are several only after calls have overlapped a change of leader
+	doubts, settled int     // how many writes had an unknown outcome, and how many of those a token covers
+	lost            bool    // the cluster has refused a token
+	changed         bool    // by a write or a loss, so the cookie has to be set
+}
+
+// Tokens can be compared only if they have the same cluster, term and stamp, which together are their history.
+type token struct {
+	text, history string
+	index         uint64
+}
+
+var tokenPattern = regexp.MustCompile(`^([0-9a-f]{8}):([0-9]{1,18})(:[0-9]{1,18}:[0-9a-f]{8})$`)
+
+func parseToken(text string) (token, bool) {
+	parts := tokenPattern.FindStringSubmatch(text)
+	if parts == nil {
+		return token{}, false
+	}
+	index, err := strconv.ParseUint(parts[2], 10, 64)
+	return token{text, parts[1] + parts[3], index}, err == nil
+}
+
+type sessionKey struct{}
+
+// WithSession returns a context whose calls all belong to the session.
+func WithSession(ctx context.Context, session *Session) context.Context {
+	return context.WithValue(ctx, sessionKey{}, session)
+}
+
+// SessionFrom returns the context's session, or else a new session without a token.
+func SessionFrom(ctx context.Context) *Session {
+	if session, _ := ctx.Value(sessionKey{}).(*Session); session != nil {
+		return session
+	}
+	return new(Session)
+}
+
+// state returns the tokens, and a positive number if the tokens may lack a write.
+func (s *Session) state() (tokens []token, doubts int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.doubts > s.settled {
+		doubts = s.doubts
+	}
+	return s.tokens, doubts
+}
+
+// update takes the result of a request that was sent in this state, and returns whether the reply had a token.
+func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if errors.Is(err, ErrLost) {
+		s.lost, s.changed = true, true
+	} else if errors.Is(err, ErrUnknown) {
+		s.doubts, s.changed = s.doubts+1, true
+	}
+	got, ok := parseToken(r.header.Get("Tidemark-Session"))
+	if !ok {
+		return false
+	}
+	if doubts > s.settled {
+		s.settled = doubts
+	}
+	s.add(got, sent)
+	return true
+}
+
+// add takes a token that covers the first token of `sent`.
+func (s *Session) add(got token, sent []token) {
+	var kept []token
+	for _, held := range s.tokens {
+		if held.history == got.history && held.index > got.index {
+			got = held
+		} else if held.history != got.history && (len(sent) == 0 || held != sent[0]) {
+			kept = append(kept, held)
+		}
+	}
+	kept = append(kept, got)
+	sort.Slice(kept, func(i, j int) bool { return kept[i].index < kept[j].index })
+	s.tokens = kept
+}
+
+func (s *Session) swapChanged(changed bool) (old bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, s.changed = s.changed, changed
+	return old
+}
+
+// Sign returns the session as text for a cookie or a job. An unsigned token could be forged to read uncommitted data.
+func (s *Session) Sign(secret string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.tokens) == 0 || s.doubts > s.settled || s.lost {
+		return "none"
+	}
+	text := s.tokens[0].text
+	if len(s.tokens) > 1 {
+		text = strconv.Itoa(len(s.tokens))
+		for _, held := range s.tokens {
+			text += "+" + held.text
+		}
+	}
+	return text + "." + signature(secret, text)
+}
+
+// Verify continues the session of Sign. If none of the secrets fits, the session has no token.
+func Verify(signed string, secrets ...string) *Session {
+	signed, _ = url.PathUnescape(signed)
+	text, given, _ := strings.Cut(signed, ".")
+	isValid := false
+	for _, secret := range secrets {
+		isValid = isValid || secret != "" && hmac.Equal([]byte(given), []byte(signature(secret, text)))
+	}
+	session, parts := new(Session), strings.Split(text, "+")
+	if len(parts) > 1 && parts[0] == strconv.Itoa(len(parts)-1) {
+		parts = parts[1:]
+	}
+	for _, part := range parts {
+		got, ok := parseToken(part)
+		if !ok || !isValid {
+			return new(Session)
+		}
+		session.add(got, nil)
+	}
+	return session
+}
+
+func signature(secret, text string) string {
+	mac := hmac.New(sha256.New, []byte(secret))
+	mac.Write([]byte("tidemark-session:" + text))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// Middleware puts each user's session into the request's context, and keeps its token in the cookie that Tidemark's
+// Python and JavaScript packages use too. The first secret signs, and all are accepted.
+func Middleware(next http.Handler, secret string, olderSecrets ...string) http.Handler {
+	if secret == "" {
+		panic("tidemark: the cookie needs a secret, which is the same on all web servers")
+	}
+	secrets := append([]string{secret}, olderSecrets...)
+	return http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		session := sessionOf(request, secrets)
+		r := &response{ResponseWriter: w, request: request, session: session, secret: secret}
+		r.body = bufio.NewWriter(writerFunc(r.send))
+		defer r.setCookies() // after a panic, for the error page of a handler further out
+		next.ServeHTTP(r, request.WithContext(WithSession(request.Context(), session)))
+		r.isFinished = true
+		r.flush()
+		if session.swapChanged(false) && !r.isPending {
+			log.Printf("tidemark: %q wrote too late for the cookie, so its user may miss the write", request.URL.Path)
+		}
+	})
+}
+
+func sessionOf(request *http.Request, secrets []string) *Session {
+	value := ""
+	for _, cookie := range request.Cookies() {
+		if cookie.Name == "tidemark" && value != "" && value != cookie.Value {
+			return new(Session) // either cookie may be the older one
+		} else if cookie.Name == "tidemark" {
+			value = cookie.Value
+		}
+	}
+	session := Verify(value, secrets...)
+	if _, err := request.Cookie("tidemark_pending"); err == nil {
+		session.doubts++
+	}
+	return session
+}
+
+// response holds back the headers and the first 4 KiB of the body, because the handler may write to Tidemark later.
+type response struct {
+	http.ResponseWriter
+	request                           *http.Request
+	session                           *Session
+	secret                            string
+	body                              *bufio.Writer
+	status                            int
+	isFinished, isPending, hasCookies bool
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(data []byte) (int, error) { return f(data) }
+
+func (r *response) WriteHeader(status int) {
+	if status < 200 && status != http.StatusSwitchingProtocols {
+		r.ResponseWriter.WriteHeader(status)
+	} else if r.status == 0 {
+		r.status = status
+	}
+}
+
+func (r *response) Write(data []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	return r.body.Write(data)
+}
+
+func (r *response) Flush() {
+	r.flush()
+	if flusher, ok := r.ResponseWriter.(http.Flusher); ok {
+		flusher.Flush()
+	}
+}
+
+func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	hijacker, ok := r.ResponseWriter.(http.Hijacker)
+	if !ok {
+		return nil, nil, http.ErrNotSupported
+	}
+	r.flush()
+	return hijacker.Hijack()
+}
+
+func (r *response) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+
+func (r *response) flush() {
+	r.sendHeaders()
+	_ = r.body.Flush() // it fails only if the browser has gone
+}
+
+func (r *response) send(data []byte) (int, error) {
+	r.sendHeaders()
+	return r.ResponseWriter.Write(data)
+}
+
+func (r *response) sendHeaders() {
+	if r.setCookies() && r.status != 0 {
+		r.ResponseWriter.WriteHeader(r.status)
+	}
+}
+
+// setCookies returns false if it has been called before.
+func (r *response) setCookies() bool {
+	if r.hasCookies {
+		return false
+	}
+	r.hasCookies = true
+	isHTTPS := r.request.TLS != nil || r.request.Header.Get("X-Forwarded-Proto") == "https"
+	set := func(name, value string, seconds int) {
+		http.SetCookie(r, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true,
+			SameSite: http.SameSiteLaxMode, Secure: isHTTPS})
+	}
+	// The handler may still write. While this cookie lasts, the user's requests begin with a linearizable read.
+	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
+	if r.isPending {
+		set("tidemark_pending", "1", 30)
+	}
+	// Not after mere reads. Otherwise a slow page view would replace the token of a later write.
+	if r.session.swapChanged(false) {
+		set("tidemark", r.session.Sign(r.secret), 365*86400)
+		// A shared cache would hand the cookie to other users, and CDNs prefer their own headers.
+		for name := range r.Header() {
+			if strings.HasSuffix(name, "-Cache-Control") || name == "Surrogate-Control" || name == "X-Accel-Expires" {
+				delete(r.Header(), name)
+			}
+		}
+		r.Header().Set("Cache-Control", "private, no-store")
+	}
+	return true
+}

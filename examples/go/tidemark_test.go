@@ -1,0 +1,271 @@
+// The tests of what tidemark_server.check_client does not cover. go_test.py starts their nodes.
+package tidemark
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"reflect"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const someToken = "9f3a1c20:12:2:5be1c09a"
+
+var background = context.Background()
+
+func variable(t *testing.T, name string) string {
+	if os.Getenv(name) == "" {
+		t.Fatalf("%s is not set: run `tools/test //examples/go:go_test`", name)
+	}
+	return os.Getenv(name)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func equal(t *testing.T, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+}
+
+func fails(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("got the error %v, want %v", err, want)
+	}
+}
+
+func connect(t *testing.T) *Client {
+	return must(New(Config{Endpoints: []string{variable(t, "LAZY_URL")}, Timeout: 100 * time.Second}))
+}
+
+func TestCompareAndSetWritesOnlyAtTheExpectedVersion(t *testing.T) {
+	db, key, value := connect(t), t.Name(), ""
+	created := must(db.CompareAndSet(background, key, "", "first", 0))
+	_, err := db.CompareAndSet(background, key, "", "again", 0)
+	fails(t, err, ErrConflict)
+	equal(t, must(db.Get(background, key, &value)), created)
+	must(db.CompareAndSet(background, key, created, "second", 0))
+	_, err = db.CompareAndSet(background, key, created, "third", 0)
+	fails(t, err, ErrConflict)
+	must(db.Get(background, key, &value))
+	equal(t, value, "second")
+}
+
+func TestDeleteTellsWhetherTheKeyExisted(t *testing.T) {
+	db, ctx := connect(t), WithSession(background, new(Session))
+	must(db.Put(ctx, t.Name(), nil, 0))
+	equal(t, []bool{must(db.Delete(ctx, t.Name())), must(db.Delete(ctx, t.Name()))}, []bool{true, false})
+	_, err := db.Get(ctx, t.Name(), new(any))
+	fails(t, err, ErrNotFound)
+}
+
+func TestTxnReturnsEachResultOrHasNoEffect(t *testing.T) {
+	db, key := connect(t), t.Name()
+	must(db.Put(background, key, 5, time.Hour))
+	_, err := db.Txn(background, Op{"add", key, 1}, Op{"if_index", key, 0})
+	fails(t, err, ErrConflict)
+	results := must(db.Txn(background, Op{"add", key, 2}, Op{"delete", "missing"}, Op{"set_ttl_if_none", key, 1}))
+	equal(t, results[:2], []json.RawMessage{[]byte("7"), nil})
+	if left := must(time.ParseDuration(string(results[2]) + "ms")); left < 50*time.Minute || left > 61*time.Minute {
+		t.Fatalf("the key expires in %v", left)
+	}
+	equal(t, len(must(db.Txn(background))), 0)
+}
+
+func TestConcurrentWritesCountOnceEach(t *testing.T) {
+	db, ctx, sum := connect(t), WithSession(background, new(Session)), 0
+	var group sync.WaitGroup
+	for i := 0; i < 50; i++ {
+		group.Add(1)
+		go func() {
+			defer group.Done()
+			must(db.Txn(ctx, Op{"add", t.Name(), 1}))
+		}()
+	}
+	group.Wait()
+	must(db.Get(ctx, t.Name(), &sum))
+	equal(t, sum, 50)
+}
+
+func TestTextThatIsNotUTF8IsRefusedAndBytesAreKept(t *testing.T) {
+	db, bad := connect(t), "a\xffb"
+	for _, value := range []any{bad, &bad, []string{bad}, map[string]int{bad: 1}, struct{ Text any }{bad}, json.RawMessage(`"` + bad + `"`)} {
+		if _, err := db.Put(background, t.Name(), value, 0); err == nil {
+			t.Fatalf("%#v was written", value)
+		}
+	}
+	_, inTxn := db.Txn(background, Op{"w", bad, 1})
+	_, asKey := db.Put(background, bad, 1, 0)
+	if inTxn == nil || asKey == nil || errors.Is(asKey, ErrUnknown) {
+		t.Fatalf("a key that is not UTF-8 gave %v and %v", inTxn, asKey)
+	}
+	type blob struct {
+		Bytes []byte
+		Text  string
+	}
+	written, read := blob{[]byte(bad), "\ufffd"}, blob{}
+	must(db.Put(background, t.Name(), written, 0))
+	must(db.Get(background, t.Name(), &read))
+	equal(t, read, written)
+}
+
+func TestTLSNeedsTheCAAndTheAccessToken(t *testing.T) {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(variable(t, "TLS_CA"))))
+	good := Config{[]string{variable(t, "TLS_URL")}, variable(t, "TLS_TOKEN"), &tls.Config{RootCAs: roots}, 100 * time.Second}
+	must(must(New(good)).Put(background, "key", 1, 0))
+
+	wrongToken, noCA, problem := good, good, new(Problem)
+	wrongToken.AccessToken, noCA.TLS, noCA.Timeout = "wrong", nil, time.Second
+	if _, err := must(New(wrongToken)).Put(background, "key", 2, 0); !errors.As(err, &problem) || problem.Status != 401 {
+		t.Fatalf("a wrong access token gave %v", err)
+	}
+	if _, err := must(New(noCA)).Put(background, "key", 2, 0); err == nil || errors.Is(err, ErrUnknown) {
+		t.Fatalf("an unknown CA gave %v", err)
+	}
+}
+
+func TestNewRefusesAWrongConfiguration(t *testing.T) {
+	for _, config := range []Config{{}, {Endpoints: []string{"localhost:7410"}}, {Endpoints: []string{"http://db"}, TLS: &tls.Config{}}} {
+		if _, err := New(config); err == nil {
+			t.Fatalf("%+v was accepted", config)
+		}
+	}
+}
+
+func TestAWriteThatIsCancelledInFlightHasAnUnknownOutcome(t *testing.T) {
+	session := Verify(someToken+"."+signature("s", someToken), "s")
+	ctx, cancel := context.WithCancel(WithSession(background, session))
+	defer cancel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/clients" {
+			fmt.Fprint(w, `{"client": 1, "key": "ab"}`)
+			return
+		}
+		must(io.ReadAll(r.Body))
+		cancel()
+		<-r.Context().Done()
+	}))
+	defer node.Close()
+	db := must(New(Config{Endpoints: []string{node.URL}, Timeout: 100 * time.Second}))
+	_, err := db.Put(ctx, "key", 1, 0)
+	fails(t, err, ErrUnknown)
+	equal(t, session.Sign("s"), "none")
+	_, err = db.Put(ctx, "key", 1, 0)
+	fails(t, err, context.Canceled)
+}
+
+func TestTheVectorsOfTheManualAreSignedAndVerified(t *testing.T) {
+	page := string(must(os.ReadFile(variable(t, "PAGE"))))
+	vectors := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(.+)` \\| `([\\w-]{43})` \\|$").FindAllStringSubmatch(page, -1)
+	equal(t, len(vectors), 4)
+	for _, vector := range vectors {
+		secret, text, signed := vector[1], vector[2], vector[2]+"."+vector[3]
+		equal(t, signature(secret, text), vector[3])
+		if text != "new" {
+			equal(t, Verify(signed, "newer", secret).Sign(secret), signed)
+		}
+		equal(t, Verify(signed, "other", "").Sign(secret), "none")
+	}
+}
+
+// visit returns the response of a handler behind the middleware, its body, and the values of the cookies that it sets.
+func visit(method, cookie string, handler http.HandlerFunc) (*http.Response, string, map[string]string) {
+	recorder, request := httptest.NewRecorder(), httptest.NewRequest(method, "/", nil)
+	request.Header.Set("Cookie", cookie)
+	func() {
+		defer func() {
+			if recover() != nil {
+				recorder.WriteHeader(http.StatusInternalServerError)
+			}
+		}()
+		Middleware(handler, "secret", "older").ServeHTTP(recorder, request)
+	}()
+	cookies := map[string]string{}
+	for _, set := range recorder.Result().Cookies() {
+		cookies[set.Name] = set.Value
+	}
+	return recorder.Result(), recorder.Body.String(), cookies
+}
+
+func TestTheCookieCoversAWriteAfterTheResponseHasBegunAndIsNotCached(t *testing.T) {
+	db := connect(t)
+	response, body, cookies := visit("POST", "", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", "public")
+		w.Header().Set("CDN-Cache-Control", "max-age=60")
+		w.WriteHeader(http.StatusCreated)
+		fmt.Fprint(w, "made")
+		must(db.Put(r.Context(), t.Name(), "new", 0))
+	})
+	equal(t, []any{response.StatusCode, body, len(cookies)}, []any{201, "made", 1})
+	equal(t, response.Header.Get("Cache-Control")+response.Header.Get("CDN-Cache-Control"), "private, no-store")
+	_, body, cookies = visit("GET", "tidemark="+cookies["tidemark"], func(w http.ResponseWriter, r *http.Request) {
+		value := ""
+		must(db.Get(r.Context(), t.Name(), &value))
+		fmt.Fprint(w, value)
+	})
+	equal(t, []any{body, len(cookies)}, []any{"new", 0})
+}
+
+func TestAResponseThatLeavesBeforeAPostEndsSetsThePendingCookie(t *testing.T) {
+	long := strings.Repeat("a", 10_000)
+	for method, want := range map[string]string{"POST": "1", "GET": ""} {
+		response, _, cookies := visit(method, "", func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusAccepted)
+			w.(http.Flusher).Flush()
+		})
+		equal(t, []any{response.StatusCode, cookies["tidemark_pending"]}, []any{202, want})
+		_, body, cookies := visit(method, "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, long) })
+		equal(t, []any{body, cookies["tidemark_pending"]}, []any{long, want})
+	}
+}
+
+func TestAHandlerThatWritesAndPanicsSetsTheCookie(t *testing.T) {
+	response, _, cookies := visit("POST", "", func(_ http.ResponseWriter, r *http.Request) {
+		must(connect(t).Put(r.Context(), t.Name(), 1, 0))
+		panic("a bug")
+	})
+	equal(t, []any{response.StatusCode, len(Verify(cookies["tidemark"], "secret").tokens)}, []any{500, 1})
+}
+
+func TestOnlyOneValidCookieWithoutAPendingWriteIsTrusted(t *testing.T) {
+	signed := someToken + "." + signature("secret", someToken)
+	for cookie, want := range map[string]string{
+		"tidemark=" + signed: signed,
+		"tidemark=" + someToken + "." + signature("older", someToken): signed,
+		"tidemark=" + signed + "; tidemark_pending=1":                 "none",
+		"tidemark=none; tidemark=" + signed:                           "none",
+	} {
+		_, body, _ := visit("GET", cookie, func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprint(w, SessionFrom(r.Context()).Sign("secret"))
+		})
+		equal(t, body, want)
+	}
+}
+
+func TestALossIsReportedAndTheNextRequestStartsAnew(t *testing.T) {
+	var err error
+	_, _, cookies := visit("GET", "tidemark="+someToken+"."+signature("secret", someToken), func(_ http.ResponseWriter, r *http.Request) {
+		_, err = connect(t).Get(r.Context(), "key", new(any))
+	})
+	fails(t, err, ErrLost)
+	equal(t, cookies["tidemark"], "none")
+}
