@@ -219,6 +219,7 @@ ONLY_WITH_BROWSER_SETUP = [
 
 python_test(
     name = "check_client_test",
+    size = "large",
     src = "testing/check_client_test.py",
     data = DATA + ["//packaging:server_files"],
     needs = ["node"],

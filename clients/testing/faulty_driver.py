@@ -56,6 +56,9 @@ def call(session, method, target, body=None, once=None):
             if MISTAKE == "hides a loss":
                 return None
             raise Error("lost")
+        if answer.get("reason") == "outcome_forgotten" and not may_have_happened:
+            client_id.clear()
+            return write(session, method, target, body)
         may_have_happened |= bool(once) and status == 504
         if status < 500 or time.monotonic() > deadline:
             break
