@@ -16,6 +16,7 @@ exports_files(
 bundled_library(
     name = "cluster",
     srcs = [
+        "bad_line.cc",
         "entry_holds.cc",
         "envelope.cc",
         "fault.cc",
@@ -31,6 +32,7 @@ bundled_library(
         "world.cc",
     ],
     hdrs = [
+        "bad_line.h",
         "entry_holds.h",
         "envelope.h",
         "fault.h",

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "cluster/bad_line.h"
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/json/excerpt.h"
@@ -56,7 +57,9 @@ absl::Status JudgeInitReply(const std::string& name, const std::string& text) {
   if (reply && reply->type() == "init_ok" && reply->Integer("in_reply_to") == kInitMsgId) {
     return absl::OkStatus();
   }
-  return absl::UnavailableError(Concat(name, " did not answer init with init_ok but: ", text));
+  const std::string why = WhyNoMessage(text);
+  return absl::UnavailableError(Concat(name, " did not answer init with init_ok but: ", text,
+                                       why.empty() ? "" : Concat(" (", why, ")")));
 }
 
 }  // namespace

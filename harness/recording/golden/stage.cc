@@ -4,6 +4,7 @@
 #include <array>
 #include <variant>
 
+#include "cluster/bad_line.h"
 #include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
@@ -141,8 +142,9 @@ void Stage::Listen() {
     absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
     const Json* const body = message.ok() ? message->Find("body") : nullptr;
     if (body == nullptr || !body->is_object()) {
-      status_.Update(absl::UnavailableError(Concat(line.node, " printed what is no message: ",
-                                                   transcript::Shortened(line.text, kShownBytes))));
+      status_.Update(absl::UnavailableError(Concat(
+          line.node, " printed what is no message: ", transcript::Shortened(line.text, kShownBytes),
+          " (", cluster::WhyNoMessage(line.text), ")")));
       continue;
     }
     if (const auto index = requesters_.Take(line.node, line.to, *body)) answers_[*index] = *message;

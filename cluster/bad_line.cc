@@ -1,0 +1,46 @@
+#include "cluster/bad_line.h"
+
+#include <algorithm>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "common/json/nested_limits.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::cluster {
+namespace {
+
+constexpr std::string_view kOnlyMessages = "a node may print only messages, and logs on stderr";
+
+// A quotation of a long line's beginning would look right.
+std::string TextAround(std::string_view line, size_t offset) {
+  constexpr size_t kBytes = 40;
+  size_t begin = offset - std::min(offset, kBytes);
+  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;  // inside a character
+  return Concat(begin > 0 ? "..." : "", OneLine(line.substr(begin), offset - begin + kBytes));
+}
+
+bool HasSeveralMessages(std::string_view line) {
+  constexpr std::string_view kOnceInEach = R"("dest")";
+  return line.find(kOnceInEach) != line.rfind(kOnceInEach);
+}
+
+}  // namespace
+
+std::string WhyNoMessage(std::string_view line) {
+  json::ParseError error;
+  if (json::ParseJson(line, json::kNestedLimits, &error).ok()) {
+    if (ParseEnvelope(line)) return "";
+    return Concat("a message is a JSON object with the strings src and dest and the object body: ",
+                  kOnlyMessages);
+  }
+  // A line of a log may quote messages, and a message may contain another one.
+  const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
+  return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",
+                TextAround(line, error.offset), "`): ",
+                joined ? "two messages seem to be on one line. If several threads print, each must "
+                         "hold a lock while it prints a message and its newline"
+                       : kOnlyMessages);
+}
+
+}  // namespace tidemark::cluster
