@@ -21,6 +21,7 @@
 #include "harness/review_command.h"
 #include "harness/run_command.h"
 #include "harness/session_commands.h"
+#include "harness/transcript/junit.h"
 #include "harness/transcript_commands.h"
 #include "protocol/version.h"
 
@@ -31,12 +32,25 @@ namespace {
 constexpr std::array<std::string_view, 8> kMayTakeLong = {
     "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
 
+// The parser may stop before it has reached --junit.
+void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view why) {
+  constexpr std::string_view kFlag = "--junit", kFlagWithValue = "--junit=";
+  for (int i = 2; i < argc && std::string_view(argv[i]) != "--"; ++i) {
+    const std::string word = argv[i];
+    const std::string path = word == kFlag && i + 1 < argc      ? argv[i + 1]
+                             : word.starts_with(kFlagWithValue) ? word.substr(kFlagWithValue.size())
+                                                                : "";
+    if (!path.empty()) transcript::ReplaceOldJunit(path, Concat("harness ", argv[1]), why);
+  }
+}
+
 }  // namespace
 
 int RunCommand(int argc, char** argv, const VerificationCommands& verification) {
   constexpr int kWrongArguments = 2;
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) {
     std::fprintf(stderr, "%s: %s\n", NameOf(Program::kHarness), wrong.c_str());
+    ReplaceJunitOfRefusedCommand(argc, argv, wrong);
     return kWrongArguments;
   }
   CLI::App app("Tidemark's test harness", NameOf(Program::kHarness));
@@ -73,6 +87,7 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     exit_status = app.exit(error) == 0 ? 0 : kWrongArguments;
+    if (exit_status != 0) ReplaceJunitOfRefusedCommand(argc, argv, error.what());
   }
   return exit_status;
 }

@@ -28,6 +28,7 @@ namespace {
 using transcript::Verdict;
 
 constexpr int kInterrupted = 130;  // as shells report a SIGINT
+constexpr std::string_view kReplaySuite = "harness replay";
 
 struct ReplayArguments {
   std::vector<std::string> paths;
@@ -43,7 +44,8 @@ struct ReplayArguments {
   PlayerOptions player;
 };
 
-int FailReplay(Verdict verdict, std::string_view what) {
+int FailReplay(const ReplayArguments& arguments, Verdict verdict, std::string_view what) {
+  transcript::ReplaceOldJunit(arguments.junit, kReplaySuite, what);
   transcript::ReportError("replay", what);
   return static_cast<int>(verdict);
 }
@@ -89,13 +91,15 @@ int Replay(const ReplayArguments& arguments) {
   ReserveStdoutFor(arguments.junit);
   ReserveStdoutFor(arguments.report);
   const absl::StatusOr<std::vector<std::string>> files = FindFiles(arguments);
-  if (!files.ok()) return FailReplay(Verdict::kUnreadable, MessageOf(files.status()));
+  if (!files.ok()) return FailReplay(arguments, Verdict::kUnreadable, MessageOf(files.status()));
   for (const std::string& output : {arguments.junit, arguments.report}) {
     if (const absl::Status spared = transcript::CheckSparesInputs(output, *files); !spared.ok())
-      return FailReplay(Verdict::kUnreadable, MessageOf(spared));
+      return FailReplay(arguments, Verdict::kUnreadable, MessageOf(spared));
   }
+  if (const absl::Status begun = transcript::BeginJunit(arguments.junit, kReplaySuite); !begun.ok())
+    return FailReplay(arguments, Verdict::kCannotRun, MessageOf(begun));
   const absl::StatusOr<transcript::ReplayOptions> options = ToReplay(arguments);
-  if (!options.ok()) return FailReplay(Verdict::kCannotRun, MessageOf(options.status()));
+  if (!options.ok()) return FailReplay(arguments, Verdict::kCannotRun, MessageOf(options.status()));
 
   const int repeat = arguments.update ? 1 : arguments.repeat;  // an update repeats its runs itself
   std::vector<std::string> runs;
@@ -118,7 +122,10 @@ int Replay(const ReplayArguments& arguments) {
   if (status.ok() && !arguments.report.empty()) {
     status = DrawReplay(summary.results(), options->play, arguments.report);
   }
-  if (!status.ok()) return FailReplay(Verdict::kCannotRun, MessageOf(status));
+  if (!status.ok()) {
+    transcript::ReportError("replay", MessageOf(status));
+    return static_cast<int>(Verdict::kCannotRun);
+  }
   return static_cast<int>(summary.Finish());
 }
 

@@ -17,7 +17,6 @@
 #include "common/base/concat.h"
 #include "common/process/units.h"
 #include "harness/run/run.h"
-#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -77,8 +76,7 @@ int RunNodes(const RunArguments& arguments) {
     const std::optional<std::string> program =
         is_set ? std::optional<std::string>(variable) : FindOwnProgram("node");
     if (!program) {
-      transcript::ReportError("run", "name the node's program with --bin");
-      return static_cast<int>(run::Status::kWrongUsage);
+      return run::RefuseRun(options, "name the node's program with --bin");
     }
     options.command.insert(options.command.begin(), *program);
   }

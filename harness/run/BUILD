@@ -89,6 +89,7 @@ bundled_library(
     ("run_test", "Run", "extended"),
     ("scenarios_test", "Scenarios", "long"),
     ("regression_test", "Regression", "long"),
+    ("traits_test", "Traits", "long"),
 ]]
 
 python_test(

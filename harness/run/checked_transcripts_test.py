@@ -120,6 +120,24 @@ class Transcripts(unittest.TestCase):
                             {"drop": link, "after_writes": writes}, ask("n2", "write", key="x", value="new"),
                             expect("n2", arrived=arrived)], "--clock=real", "--node", f"'{sys.executable}' '{node}' {values}")
 
+    def test_elect_makes_any_node_the_leader(self):
+        for size, node in (3, "$L"), (3, "$A"), (3, "$B"), (4, "$B"), (5, "$A"):
+            start = {"start": [f"n{number + 1}" for number in range(size)]}
+            self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
+
+    def test_a_schedule_that_did_not_happen_is_not_carried_out(self):
+        begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
+        for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
+                            ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
+            self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
+        self.assertIn("n1 did not step down", self.replay(0, [*begin, {"await_step_down": "$L"}], *example("right.py")))
+
+    def test_a_new_await_ignores_a_message_that_is_held_already(self):
+        link = ["$L", "$A"]
+        held = [START, CHECK, ROLES, WRITE, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]
+        self.replay(0, [*held, {"await": link}], "--strict")
+        self.assertIn("sent nothing", self.replay(1, [*held, {"await": link, "new": True}], "--strict"))
+
     def test_a_paused_node_answers_when_it_is_resumed(self):
         paused = [START, {"pause": "n1"}, ask("n1", "echo", msg_id=1, echo=1), {"advance_ms": 100}]
         self.assertIn("not answered", self.replay(1, paused))
@@ -165,7 +183,9 @@ class Transcripts(unittest.TestCase):
                             (ask("$L", "write", key="x", value=1, ttl_ms=5), "ttl_ms"), (again, "msg_id 1 already"),
                             (CHECK, "once"), ({"roles": ["L"]}, "captures"), ({"hold": "n9"}, "not a node"),
                             ({"if_served": "c9"}, "no request"), ({"drop": ["$L", "$A"], "after_writes": 0}, "at least 1"),
-                            ({"drop": ["$L", "$A"], "after_writes": 2}, "burst")]:
+                            ({"drop": ["$L", "$A"], "after_writes": 2}, "burst"), ({"split_vote": ["$A"]}, "two nodes"),
+                            ({"await_step_down": "$L"}, "await_leader"), ({"elect": "n9"}, "not a node"),
+                            ({"drop": ["$L", "$A"], "once_elected": True}, "await_leader")]:
             self.assertRegex(self.replay(2, [START, CHECK, ROLES, again, line]), f"t.jsonl:5: .*{words}")
         self.assertIn("needs", self.replay(2, [START, {"read_back": True}]))
 

@@ -2,6 +2,7 @@
 #ifndef TIDEMARK_HARNESS_RUN_OUTCOME_H_
 #define TIDEMARK_HARNESS_RUN_OUTCOME_H_
 
+#include <algorithm>
 #include <set>
 #include <string>
 
@@ -24,6 +25,27 @@ struct Outcome {
       if (!call.leader.empty()) leaders.insert(call.leader);
     }
     return leaders.size() > 1;
+  }
+  // Returns an empty name if no leader was found.
+  std::string FirstLeader() const {
+    for (const workload::Call& call : result.calls) {
+      if (!call.leader.empty()) return call.leader;
+    }
+    return "";
+  }
+  // Returns whether the node was cut off, paused or dead from the call's beginning to its end.
+  bool WasAway(const std::string& node, const workload::Call& call) const {
+    return std::ranges::any_of(result.faults.periods(), [&](const cluster::FaultPeriod& period) {
+      const bool away = period.isolates || period.kind == cluster::FaultKind::kKill ||
+                        period.kind == cluster::FaultKind::kPause;
+      return away && period.node == node && period.from <= call.invoked && period.to >= call.ended;
+    });
+  }
+  bool ReplacedLeader() const {
+    const std::string leader = FirstLeader();
+    return std::ranges::any_of(result.calls, [&](const workload::Call& call) {
+      return call.ok && !call.IsRead() && call.node != leader && WasAway(leader, call);
+    });
   }
 };
 

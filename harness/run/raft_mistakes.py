@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """Plants classic mistakes in examples/ryw_nodes/raft.py, and reports which of them `harness run` finds.
 
-    harness/run/raft_mistakes.py [--timeout SECONDS] [--replays N] FOLDER [NAME...]
+    harness/run/raft_mistakes.py [--timeout SECONDS] [--combinations N,N...] [--replays N] FOLDER [NAME...]
+
+Each mistake is planted in the example itself, which is combination 0, and in six combinations of harmless traits that
+other Rafts have. A run plays only the scenarios that are meant for its mistake, and all others if those pass. The exit
+status is 1 if a mistake is missed, or if a correct node does not pass with every scenario carried out.
 
 Run it at the top of the tree. FOLDER gets each node, and the results of its run.
 """
@@ -9,9 +13,11 @@ import argparse
 import concurrent.futures
 import os
 import re
+import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterable
 from pathlib import Path
 
 RAFT = Path("examples/ryw_nodes/raft.py").absolute()
@@ -24,6 +30,37 @@ FORWARDS = 'if self.leader in self.peers and request["asked"] == self.name:'
 BOUNDED = ('max(self.match_index[src], body["index"])', 'max(self.match_index[src], min(body["index"], len(self.log) - 1))')
 WINS = "                self.match_index = dict.fromkeys(self.peers, 0)\n"
 NO_OP = (WINS, WINS + '                self.log.append({"term": self.term, "request": {"type": "read", "key": None}})\n')
+STEPS_DOWN = '        self.term, self.voted_for, self.role, self.leader = term, None, "follower", None\n'
+FOLLOWS = "        if current:\n"
+PRE_VOTE = (
+    "else self.campaign)()", "else self.ask_for_pre_votes)()",
+    'case "request_vote" |', 'case "request_pre_vote" | "pre_vote" | "request_vote" |',
+    FOLLOWS, FOLLOWS + "            self.heard_leader = time.monotonic()\n",
+    UP_TO_DATE, "self.is_up_to_date(body)",
+    "    def campaign(self) -> None:\n", f"""    heard_leader = float("-inf")
+
+    def is_up_to_date(self, body):
+        return {UP_TO_DATE}
+
+    def ask_for_pre_votes(self):
+        self.role, self.leader, self.votes = "pre-candidate", None, {{self.name}}
+        self.reset_timer()
+        for peer in self.peers:
+            self.send(peer, type="request_pre_vote", next_term=self.term + 1, last=self.last_entry())
+
+    def on_request_pre_vote(self, src, body):
+        has_leader = self.role == "leader" or time.monotonic() < self.heard_leader + TIMEOUT
+        granted = body["next_term"] > self.term and not has_leader and self.is_up_to_date(body)
+        self.send(src, type="pre_vote", term=self.term, next_term=body["next_term"], granted=granted)
+
+    def on_pre_vote(self, src, body):
+        if self.role == "pre-candidate" and body["granted"] and body["next_term"] == self.term + 1:
+            self.votes.add(src)
+            if self.is_majority(len(self.votes)):
+                self.campaign()
+
+    def campaign(self) -> None:
+""")
 FORGETS_VOTE = ('self.role, self.leader = "follower", src', 'self.role, self.leader, self.voted_for = "follower", src, None')
 COMMITS_OLD_TERMS = (' and self.log[index]["term"] == self.term', "")
 COUNTS_OLD_REPLIES = (*BOUNDED, 'self.role != "leader" or body["term"] != self.term', 'self.role != "leader"')
@@ -74,46 +111,151 @@ VARIANTS = {
     "followers_refuse": (FORWARDS, "if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
     "followers_stay_silent": (FORWARDS, "return\n        if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
 }
+# Harmless differences between Rafts. The example keeps its waiting clients, is fast, and sends 16 entries at a time.
+TRAITS = {
+    "drops_clients": (STEPS_DOWN, STEPS_DOWN + "        self.pending.clear()\n"),
+    "slow": (APPENDS, "        time.sleep(0.005)\n" + APPENDS),
+    "one_entry": ("BATCH = 16", "BATCH = 1"),
+    "all_entries": ("BATCH = 16", "BATCH = 100000"),
+    "no_op": NO_OP,
+    "pre_vote": PRE_VOTE,
+}
+# For any two traits, the last six have both, neither, and each without the other.
+COMBINATIONS = [
+    (),
+    ("all_entries",),
+    ("one_entry", "no_op", "pre_vote"),
+    ("one_entry", "no_op", "drops_clients"),
+    ("all_entries", "no_op", "pre_vote", "slow"),
+    ("one_entry", "pre_vote", "drops_clients", "slow"),
+    ("all_entries", "drops_clients", "slow"),
+]
+# With these traits, a mistake cannot give a wrong answer. If every message ends with an entry of the leader's term,
+# whatever a follower accepts is on two of three nodes in the current term, and is never replaced.
+ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
+HARMLESS_WITH = {
+    "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
+    "acknowledges_its_log_length": ENDS_IN_CURRENT_TERM,
+    "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
+    "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
+    "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
+    "answers_old_clients_when_it_leads_again": {"drops_clients"},
+    "answers_by_index_alone": {"drops_clients"},
+}
+# These bring the no-op themselves, so the combinations would only repeat other rows.
+ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
+                   "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
+FIGURE_8 = "figure_8 figure_8_in_batches figure_8_with_a_new_entry"
+# The scenarios that are meant for each mistake.
+SCENARIOS = {
+    "votes_for_any_log": "short_log_candidate",
+    "compares_only_log_lengths": "long_log_candidate",
+    "compares_only_last_terms": "short_log_candidate",
+    "votes_twice": "two_candidates",
+    "forgets_its_vote_at_a_heartbeat": "late_candidate voter_behind_two_candidates",
+    "forgets_its_vote_and_has_a_no_op": "voter_behind_two_candidates",
+    "counts_votes_of_old_terms": "late_vote",
+    "leader_adopts_a_newer_term": "old_leader two_candidates",
+    "follows_an_old_leader": "old_leader leader_paused",
+    "ignores_the_previous_term": "long_log_candidate",
+    "always_truncates": "reordered_entries",
+    "never_truncates": "leader_elected_again",
+    "applies_before_the_commit": "figure_8 figure_8_in_batches",
+    "matches_its_own_log_length": "late_acknowledgement",
+    "acknowledges_its_log_length": "long_log_acknowledged long_log_probed_too_early",
+    "counts_acknowledgements_of_old_terms": "acknowledgement_of_an_old_term",
+    "counts_old_replies_and_has_a_no_op": "acknowledgement_of_an_old_term",
+    "commits_without_a_majority": "leader_alone",
+    "commits_entries_of_old_terms": FIGURE_8,
+    "commits_a_batch_before_its_no_op": FIGURE_8,
+    "checks_the_term_of_its_last_entry": FIGURE_8,
+    "answers_old_clients_when_it_leads_again": "leader_elected_again",
+    "answers_by_index_alone": "leader_elected_again",
+    "refuses_writes_that_may_commit": "one_way_cut",
+    "leader_reads_locally": "leader_paused",
+    "leader_ignores_the_index": "leader_paused",
+    "compares_before_appending": "rival_updates",
+}
+HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")
 
 
-def plant(name: str, folder: Path) -> str:
+def plant(name: str, folder: Path, traits: Iterable[str] = ()) -> str:
     """Writes the changed node, and returns its command."""
-    text, edits = RAFT.read_text(), {**MISTAKES, **VARIANTS}[name]
-    for old, new in zip(edits[::2], edits[1::2], strict=True):
-        if text.count(old) != 1:
-            raise ValueError(f"{name}: the example must contain {old!r} exactly once")
-        text = text.replace(old, new)
+    text = RAFT.read_text()
+    for edits in [*(TRAITS[trait] for trait in traits), {**MISTAKES, **VARIANTS}[name]]:
+        for old, new in zip(edits[::2], edits[1::2], strict=True):
+            if text.count(old) != 1:
+                raise ValueError(f"{name}: the example must contain {old!r} exactly once")
+            text = text.replace(old, new)
     path = folder.absolute() / f"{name}.py"
     path.write_text(text)
     return f"'{sys.executable}' -S '{path}'"
 
 
-def measure(name: str, options: argparse.Namespace) -> str:
-    harness = os.environ.get("HARNESS", "bazel-bin/harness/harness")
-    node, store = f"{plant(name, options.folder)} {options.timeout}", options.folder / name
+def run(node: str, store: Path, flags: list[str], needs_test: bool) -> tuple[int, str]:
+    """Returns the status and the output. Unless `needs_test`, ends the search for the test of a failure."""
+    said = ""
+    with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), *flags], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:
+        for line in harness.stdout or []:
+            said += line
+            if line.startswith("FAILED") and not needs_test:
+                harness.send_signal(signal.SIGINT)
+    store.with_suffix(".some" if "--only" in "".join(flags) else ".all").write_text(said)
+    return 1 if re.search("^FAILED", said, re.MULTILINE) else harness.returncode, said
+
+
+def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[bool, str]:
+    """Returns whether the verdict was right, and a description."""
+    traits = COMBINATIONS[combination]
+    if name in HARMLESS_WITH and HARMLESS_WITH[name] <= set(traits):
+        return True, "cannot give a wrong answer"
+    folder = options.folder / str(combination)
+    folder.mkdir(parents=True, exist_ok=True)
+    node, store = f"{plant(name, folder, traits)} {options.timeout}", folder / name
     began = time.monotonic()
-    run = subprocess.run([harness, "run", "--bin", node, "--store", store], capture_output=True, text=True, check=False)
-    (store / "output").write_text(run.stderr + run.stdout)
-    row = f"{name:32} status {run.returncode}  {time.monotonic() - began:3.0f} s"
-    if (test := store / "failure.jsonl").exists():
-        replays = subprocess.run([harness, "replay", "--clock=real", "--jobs=5", "--node", node, *[test] * options.replays],
+    if name in VARIANTS:
+        status, _ = run(node, store, ["--strict"], needs_test=False)
+        return status == 0, f"status {status} in {time.monotonic() - began:.0f} s"
+    status, said = run(node, store, [f"--only={one}" for one in SCENARIOS[name].split()], options.replays > 0)
+    how = "found"
+    if status != 1:
+        how = "found in a whole run"
+        status, said = run(node, store, [], options.replays > 0)
+    if status != 1:
+        return False, f"missed, with status {status}"
+    row = f"{how} in {time.monotonic() - began:.0f} s"
+    row += "".join(f"  ({scenario})" for scenario in re.findall(r"run --only (\S+)", said))
+    if options.replays > 0 and (test := store / "failure.jsonl").exists():
+        replays = subprocess.run([HARNESS, "replay", "--clock=real", "--jobs=5", "--node", node, *[test] * options.replays],
                                  capture_output=True, text=True, check=False).stdout
         row += f"  its test fails {replays.count('found a wrong reply')} of {options.replays} times"
-    return row + "".join(f"  ({scenario})" for scenario in re.findall(r"run --only (\S+)", run.stdout))
+    return True, row
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--timeout", type=float, default=0.3, help="the shortest election timeout")
-    parser.add_argument("--replays", type=int, default=10)
+    parser.add_argument("--combinations", type=lambda text: [int(number) for number in text.split(",")],
+                        default=range(len(COMBINATIONS)), help="their numbers [all]")
+    parser.add_argument("--replays", type=int, default=0, help="of the test that each run leaves")
     parser.add_argument("--jobs", type=int, default=1, help="runs at a time")
     parser.add_argument("folder", type=Path)
     parser.add_argument("names", nargs="*", default=[*MISTAKES, *VARIANTS])
     options = parser.parse_args()
-    options.folder.mkdir(parents=True, exist_ok=True)
+    if unknown := {*options.names} - {*MISTAKES, *VARIANTS} or {*options.combinations} - {*range(len(COMBINATIONS))}:
+        parser.error(f"there is no such mistake or combination: {', '.join(map(str, unknown))}")
+    for number in options.combinations:
+        print(f"combination {number}: {', '.join(COMBINATIONS[number]) or 'the example'}")
+    cells = [(name, number) for name in options.names for number in options.combinations
+             if number == 0 or name not in ONLY_IN_EXAMPLE]
+    wrong = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        for row in pool.map(lambda name: measure(name, options), options.names):
-            print(row, flush=True)
+        for (name, number), (right, row) in zip(cells, pool.map(lambda cell: measure(*cell, options), cells), strict=True):
+            wrong += not right
+            print(f"{'ok   ' if right else 'WRONG'}  {name:40} {number}  {row}", flush=True)
+    print(f"{len(cells) - wrong} right, {wrong} wrong")
+    sys.exit(1 if wrong else 0)
 
 
 if __name__ == "__main__":

@@ -34,6 +34,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr std::string_view kRunSuite = "harness run";
+
 const char* LabelOf(Status status) {
   switch (status) {
     case Status::kKept:
@@ -110,7 +112,7 @@ class Runner {
     }
     if (options_.junit.empty()) return worst;
     const absl::Status written =
-        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, "harness run"));
+        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, kRunSuite));
     if (!written.ok()) transcript::ReportError("run", MessageOf(written));
     return written.ok() || worst == Status::kBroken ? worst : Status::kNoVerdict;
   }
@@ -371,37 +373,36 @@ int PrintScenario(const std::string& name) {
   return 0;
 }
 
+int RefuseRun(const Options& options, const std::string& why, Status status) {
+  transcript::ReportError("run", why);
+  transcript::ReplaceOldJunit(options.junit, kRunSuite, why);
+  return static_cast<int>(status);
+}
+
 int RunWorkloads(Options options) {
   if (const std::string why = options.like_maelstrom ? "" : WhyNoProgram(options.command[0]);
       !why.empty()) {
-    transcript::ReportError("run", Concat("cannot run ", options.command[0], ": ", why));
-    return static_cast<int>(Status::kWrongUsage);
+    return RefuseRun(options, Concat("cannot run ", options.command[0], ": ", why));
   }
   absl::StatusOr<std::vector<Scenario>> scenarios = LoadScenarios(options);
-  if (!scenarios.ok()) {
-    transcript::ReportError("run", MessageOf(scenarios.status()));
-    return static_cast<int>(Status::kWrongUsage);
-  }
+  if (!scenarios.ok()) return RefuseRun(options, MessageOf(scenarios.status()));
   CatchSignals();
   const absl::StatusOr<cluster::TempDir> scratch = cluster::TempDir::Create();
-  if (!scratch.ok()) {
-    transcript::ReportError("run", MessageOf(scratch.status()));
-    return static_cast<int>(Status::kNoVerdict);
-  }
+  if (!scratch.ok()) return RefuseRun(options, MessageOf(scratch.status()), Status::kNoVerdict);
   if (options.store.empty())
     options.store = options.like_maelstrom ? scratch->path() : kDefaultStore;
   std::error_code error;
   fs::create_directories(options.store, error);
   if (error || access(options.store.c_str(), W_OK) != 0) {
-    transcript::ReportError(
-        "run", Concat("cannot write to the folder ", options.store, ": name another with --store"));
-    return static_cast<int>(Status::kWrongUsage);
+    return RefuseRun(options, Concat("cannot write to the folder ", options.store,
+                                     ": name another with --store"));
   }
-  if (const absl::Status removed =
-          options.like_maelstrom ? absl::OkStatus() : RemoveOldResults(options);
-      !removed.ok()) {
-    transcript::ReportError("run", MessageOf(removed));
-    return static_cast<int>(Status::kWrongUsage);
+  if (!options.like_maelstrom) {
+    absl::Status ready = CheckOutputsSpareInputs(options);
+    if (!ready.ok()) return RefuseRun(options, MessageOf(ready));
+    ready = transcript::BeginJunit(options.junit, kRunSuite);
+    if (!ready.ok()) return RefuseRun(options, MessageOf(ready), Status::kNoVerdict);
+    RemoveOldResults(options);
   }
   ReserveStdoutFor(options.junit);
   const Status status = Runner(options, *std::move(scenarios), scratch->path()).Run();

@@ -11,6 +11,9 @@ namespace tidemark::run {
 // Shows progress on stderr, prints the verdicts on stdout, and returns the exit status.
 int RunWorkloads(Options options);
 
+// Reports why the run cannot start, also in place of an earlier JUnit report. Returns `status`.
+int RefuseRun(const Options& options, const std::string& why, Status status = Status::kWrongUsage);
+
 // These print the built-in scenarios, and return the exit status too.
 int ListScenarios();
 int PrintScenario(const std::string& name);

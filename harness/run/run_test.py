@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs right, wrong and broken nodes under `harness run`."""
+import itertools
 import json
 import os
 import pathlib
@@ -224,6 +225,7 @@ class Run(Case):
         said = self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, "--workload=ryw")
         self.assertRegex(said, r"^PASSED  ryw: \d+ of \d+ scenarios passed \(\d+ not carried out, \d+ left out\)")
         self.assertRegex(said, "follower_cut_off +not carried out: .*--hold")
+        self.assertRegex(said, "(?s)No write was acknowledged while one node was down.*add --strict")
         self.assertRegex(said, "all_restarted +left out: it needs --durable")
         self.assertRegex(said, "rival_updates +left out: it is only for lin-kv")
 
@@ -366,7 +368,9 @@ class Scenarios(Case):
 
     def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
         node, flags = str(EXAMPLES / "right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
-        self.assertIn("0 of 1 scenario passed (1 not carried out)", self.verdict(0, node, *flags))
+        said = self.verdict(0, node, *flags)
+        self.assertIn("0 of 1 scenario passed (1 not carried out)", said)
+        self.assertRegex(said, "(?s)The leader never changed.*add --strict")
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
         self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
@@ -376,9 +380,51 @@ class Scenarios(Case):
                             "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
         self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
         self.assertRegex(said, r"missed_writes +failed.*\n.*Hint .*: .*section 5\.3")
+        self.assertRegex(said, "(?s)follower_cut_off +failed: a wrong answer. c. wrote .*One mistake often fails many")
         self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
+
+    def test_a_crash_and_two_messages_on_one_line_are_explained_without_a_rule(self) -> None:
+        joins = """print(json.dumps({"src": self.name, "dest": read["client"], "body": {"text": "a" * 600}}) * 2, flush=True)"""
+        for mistake, words in ("self.typo", "AttributeError"), (joins, r'aaa"}}{"src".*hold a lock'):
+            node = self.variant(f"""
+    def serve(self, read, waited):
+        if read["key"] == "x":
+            {mistake}
+        super().serve(read, waited)""")
+            said = self.verdict(3, node, "--workload=ryw", "--only=late_messages", "--jobs=1")
+            self.assertRegex(said, words)
+            self.assertNotIn("Hint", said)
+
+    def test_a_scenario_whose_schedule_did_not_happen_is_tried_again(self) -> None:
+        node = self.variant(f"""
+    def write(self, request):
+        if request["key"] == "x" and request["value"] == "new" and not os.path.exists("{self.folder}/once"):
+            os.mkdir("{self.folder}/once")
+            return self.reply(request, type="error", code=11)
+        super().write(request)""")
+        said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", "--hold=60")
+        self.assertIn("1 of 1 scenario passed", said)
+        self.assertIn("again, because no write was acknowledged", self.progress)
+
+    def test_a_failed_start_replaces_the_last_report(self) -> None:
+        green = '<testsuites><testsuite><testcase name="old"/></testsuite></testsuites>'
+        for words in (["run", "--bin=./nothing"], ["run", "--bin", NODE, "--only=none"], ["run", "--rate=0"],
+                      ["replay", "none.jsonl"]):
+            self.file("results.xml", green)
+            self.harness(2, *words, "--junit", "results.xml")
+            self.assertEqual(self.junit(), {"/start": ["error"]})
+        self.harness(2, "run", "--bin=./nothing", "--junit", self.file("notes", "no report"))
+        self.assertEqual((self.folder / "notes").read_text(), "no report")
+
+    def test_a_report_that_cannot_be_written_is_noticed_before_a_node_starts(self) -> None:
+        node = self.file("node.sh", f"touch '{self.folder}/started'")
+        self.harness(0, "new", "mine")
+        for report in "no/such/folder.xml", ".":
+            self.verdict(3, node, "--junit", report)
+            self.harness(3, "replay", "--node", node, "--junit", report, "mine.jsonl")
+            self.assertFalse((self.folder / "started").exists())
 
     def test_without_lag_a_partition_cuts_the_node_off(self) -> None:
         said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
@@ -416,14 +462,19 @@ class Regression(Case):
         self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
         return said
 
-    def raft(self, name: str) -> str:
+    def raft(self, name: str, *traits: str) -> str:
         """Its elections are slow, so that a busy machine causes none."""
-        return raft_mistakes.plant(name, self.folder) + " 1.5"
+        return raft_mistakes.plant(name, self.folder, traits) + " 1.5"
 
     def test_all_mistakes_can_be_planted(self) -> None:
-        for name in raft_mistakes.MISTAKES:
-            self.raft(name)
+        for name, traits in itertools.product(raft_mistakes.MISTAKES, raft_mistakes.COMBINATIONS):
+            self.raft(name, *traits)
             compile((self.folder / f"{name}.py").read_text(), name, "exec")
+        self.assertEqual(set(raft_mistakes.SCENARIOS), set(raft_mistakes.MISTAKES))
+
+    def test_six_combinations_cover_all_pairs_of_traits(self) -> None:
+        for one, other in itertools.combinations(set(raft_mistakes.TRAITS) - {"all_entries"}, 2):
+            self.assertEqual(len({(one in traits, other in traits) for traits in raft_mistakes.COMBINATIONS[1:]}), 4)
 
     def test_the_example_raft_passes(self) -> None:
         self.assertRegex(self.verdict(0, raft_mistakes.plant("correct", self.folder)), "(?s)PASSED  ryw.*PASSED  lin-kv")
@@ -468,6 +519,25 @@ class Regression(Case):
         self.harness(0, "new", "mine", "--template=checked")
         node = self.variant("    def may_serve(self, read): return read['key'] == 'x' or super().may_serve(read)")
         self.assertRegex(self.leaves_a_test(node, "--nemesis=none", "--scenario=mine.jsonl"), "scenario: +mine.jsonl")
+
+
+class Traits(Case):
+    """Traits of other Rafts hide no mistake. raft_mistakes.py runs all mistakes in all combinations."""
+
+    def loses_a_write(self, mistake: str, scenario: str, *traits: str) -> None:
+        node = raft_mistakes.plant(mistake, self.folder, traits) + " 0.6"
+        path = self.file("scenario.jsonl", self.harness(0, "run", "--print-scenario", scenario).replace('"ryw"', '"lin-kv"'))
+        said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
+        self.assertIn("An acknowledged write was not found", said)
+
+    def test_a_wrong_commit_is_found_although_waiting_clients_are_dropped(self) -> None:
+        self.loses_a_write("checks_the_term_of_its_last_entry", "figure_8_with_a_new_entry", "drops_clients")
+
+    def test_an_old_acknowledgement_is_found_although_the_leader_is_slow(self) -> None:
+        self.loses_a_write("counts_acknowledgements_of_old_terms", "acknowledgement_of_an_old_term", "slow", "all_entries")
+
+    def test_a_late_vote_is_found_despite_pre_vote(self) -> None:
+        self.loses_a_write("counts_votes_of_old_terms", "late_vote", "pre_vote")
 
 
 if __name__ == "__main__":

@@ -85,6 +85,11 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
     const std::optional<FaultKind> kind = fault == nullptr ? std::nullopt : KindOf(*fault);
     // A node need not keep anything on disk, unless it acknowledges a write that only it has.
     if (kind) kinds.insert(conditional && kind == FaultKind::kRestart ? FaultKind::kKill : *kind);
+    if (std::holds_alternative<transcript::DropAfterWrites>(line.step) ||
+        std::holds_alternative<transcript::Elect>(line.step))
+      kinds.insert(FaultKind::kPartition);
+    // `await_step_down` holds messages too, but only briefly, and inside a partition.
+    if (std::holds_alternative<transcript::SplitVote>(line.step)) kinds.insert(FaultKind::kLag);
   }
   if (kinds.contains(FaultKind::kRestart)) kinds.erase(FaultKind::kKill);
   return kinds;
@@ -138,6 +143,7 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
 Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
   transcript::Script script = *transcript::ParseScript(built_in.text);
   Scenario scenario = {std::string(built_in.name), "", script.check.value_or(Workload::kRyw)};
+  scenario.built_in = true;
   scenario.arguments = Concat("--only ", built_in.name);
   if (!options.faults.contains(FaultKind::kLag) && options.faults.contains(FaultKind::kPartition) &&
       PartitionInsteadOfHold(&script)) {

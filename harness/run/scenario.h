@@ -24,6 +24,7 @@ struct Scenario {
   std::string rule = {};       // the sentence that says which rule it tests; may be empty
   std::string left_out = {};   // why the options do not allow it; empty if they do
   std::string arguments = {};  // of `harness run`, to play it alone
+  bool built_in = false;
 };
 
 // Returns the built-in scenarios and the user's own, or those of Options::only. Prints warnings.

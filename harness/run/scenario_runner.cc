@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <deque>
 #include <filesystem>
 #include <future>
 #include <list>
@@ -14,6 +15,7 @@
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
 #include "harness/run/signals.h"
+#include "harness/run/testbed.h"
 #include "harness/transcript/files.h"
 
 namespace tidemark::run {
@@ -38,6 +40,9 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
   const std::string what = OneLine(mismatch.actual, 500);
   if (mismatch.kind == Kind::kCannot) return Concat("No answer was wrong, but ", what, ".");
   const bool ended = what.starts_with(R"({"exit": )");
+  if (const std::string bad = ended ? "" : BadLineTrouble(mismatch.node, mismatch.actual);
+      !bad.empty())
+    return bad + stderr_of(mismatch.node);
   return Concat(mismatch.node,
                 ended ? " ended by itself: " : " printed a line that is no reply to a request: ",
                 what, stderr_of(mismatch.node));
@@ -112,34 +117,56 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   return play;
 }
 
+// A schedule often fails by chance. But in a design without elections it fails each time, and only
+// after a long wait.
+bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
+  constexpr int kMaxTries = 4;
+  if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;
+  const Duration limit = options_.ElectionLimit();
+  return last.number < kMaxTries && last.took < limit * 2 &&
+         (replaces_leaders_ || outcome.took * 3 < limit);
+}
+
 std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& scenarios,
                                                  Until until) {
   std::vector<PlayedScenario> ended;
   std::atomic<bool> enough = false;
   const auto cancelled = [&] { return enough || OutOfTime(); };
-  std::list<std::future<std::optional<PlayedScenario>>> running;
-  Time next_start;
-  for (auto next = scenarios.begin();
-       !running.empty() || (next != scenarios.end() && !cancelled());) {
+  std::deque<Try> waiting;
+  for (const Scenario& scenario : scenarios) waiting.push_back({&scenario});
+  std::list<std::pair<Try, std::future<std::optional<PlayedScenario>>>> running;
+  bool starts_more = true;
+  const auto may_start = [&] { return starts_more && !waiting.empty() && !cancelled(); };
+  const auto take = [&](Try last, PlayedScenario played) {
+    replaces_leaders_ = replaces_leaders_ || played.outcome.ReplacedLeader();
+    last.took = {last.took.us + played.outcome.took.us};
+    if (IsWorthAnotherTry(last, played.outcome)) {
+      status_.Begin(Concat("again, because ", played.outcome.not_carried_out));
+      return waiting.push_front({last.scenario, last.number + 1, last.took});
+    }
+    // After trouble, those that run may still show the wrong answer behind it.
+    if (until == Until::kViolation && played.outcome.failed()) starts_more = false;
+    if (until == Until::kViolation && !played.outcome.result.violations.empty()) enough = true;
+    ended.push_back(std::move(played));
+  };
+  for (Time next_start; !running.empty() || may_start();) {
     const Time now = Time() + status_.Elapsed();
-    if (next != scenarios.end() && !cancelled() && running.size() < jobs() && now >= next_start) {
-      if (deadline_ == Time::Never()) status_.Begin(next->title);
+    if (may_start() && running.size() < jobs() && now >= next_start) {
+      const Scenario& scenario = *waiting.front().scenario;
+      if (!IsLimited()) status_.Begin(scenario.title);
       transcript::PlayOptions play = NewPlayOptions();
       play.cancelled = cancelled;
-      running.push_back(
-          std::async(std::launch::async, PlayOne, *next, TextOf(*next), std::move(play)));
+      play.checks_first_roles = scenario.built_in;
+      running.emplace_back(waiting.front(), std::async(std::launch::async, PlayOne, scenario,
+                                                       TextOf(scenario), std::move(play)));
+      waiting.pop_front();
       next_start = now + std::min(conditions_.init_time, Duration::Millis(1000));
-      ++next;
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
-    running.remove_if([&](auto& future) {
-      if (future.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
-      if (std::optional<PlayedScenario> played = future.get()) {
-        // After trouble, those that run may still show the wrong answer behind it.
-        if (until == Until::kViolation && played->outcome.failed()) next = scenarios.end();
-        if (until == Until::kViolation && !played->outcome.result.violations.empty()) enough = true;
-        ended.push_back(*std::move(played));
-      }
+    running.remove_if([&](auto& one) {
+      if (one.second.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return false;
+      if (std::optional<PlayedScenario> played = one.second.get())
+        take(one.first, *std::move(played));
       return true;
     });
     status_.Update(Concat(ended.size(), " of ", scenarios.size(), " transcripts played"));

@@ -38,9 +38,10 @@ class ScenarioRunner {
 
   enum class Until { kAllHaveEnded, kViolation };
   // Returns those that have ended, in that order. A signal or the deadline cancels the others.
+  // A scenario that was not carried out may be played again, and only its last try is returned.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
-  // From now on, nothing is announced, and nothing goes on for longer than this.
+  // From now on, nothing is announced or tried again, and nothing goes on for longer than this.
   void LimitTo(Duration limit) { deadline_ = Time() + status_.Elapsed() + limit; }
   bool OutOfTime() const;
   size_t jobs() const;
@@ -48,6 +49,15 @@ class ScenarioRunner {
   transcript::PlayOptions NewPlayOptions() const;
 
  private:
+  struct Try {
+    const Scenario* scenario = nullptr;
+    int number = 1;
+    Duration took = {};  // by all tries that have ended
+  };
+
+  bool IsLimited() const { return deadline_ != Time::Never(); }
+  bool IsWorthAnotherTry(const Try& last, const Outcome& outcome) const;
+
   const Options& options_;
   const Workload workload_;
   const Dialect& dialect_;
@@ -55,6 +65,7 @@ class ScenarioRunner {
   const std::function<std::string()> new_folder_;
   StatusLine& status_;
   Time deadline_ = Time::Never();
+  bool replaces_leaders_ = false;  // as some scenario has shown
 };
 
 }  // namespace tidemark::run

@@ -48,7 +48,7 @@ Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios,
       rows_.push_back({&scenario, &*outcome, Score::kFailed,
                        outcome->result.violations.empty()
                            ? OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)
-                           : "a wrong answer"});
+                           : "a wrong answer. " + Explain(outcome->result).sentence});
     } else {
       rows_.push_back({&scenario, &*outcome,
                        outcome->not_carried_out.empty() ? Score::kPassed : Score::kNotCarriedOut,
@@ -81,7 +81,12 @@ std::string Scoreboard::Lines() const {
   for (const Row& row : rows_) {
     const std::string& name = row.scenario->name;
     ConcatTo(&lines, "  ", name, std::string(width + 2 - name.size(), ' '), row.Words(), "\n",
-             row.score == Score::kFailed ? RuleLine(*row.scenario) : "");
+             row.HasWrongAnswer() ? RuleLine(*row.scenario) : "");
+  }
+  if (std::ranges::count_if(rows_, &Row::HasWrongAnswer) > 1) {
+    lines +=
+        "  One mistake often fails many scenarios, so most of these hints may not apply. The "
+        "failure at the top is only the first in this list.\n";
   }
   return lines;
 }
@@ -93,13 +98,14 @@ void Scoreboard::AddResults(Workload workload, bool strict,
     result.path = Concat(NameOf(workload), "/", row.scenario->name);
     result.text = row.Words();
     if (row.outcome != nullptr) result.ms = static_cast<double>(row.outcome->took.ToMillis());
-    if (row.outcome != nullptr && !row.outcome->result.violations.empty()) {
+    if (row.HasWrongAnswer()) {
       const workload::Explanation explanation = Explain(row.outcome->result);
       result.verdict = transcript::Verdict::kMismatch;
       result.text =
           Concat(explanation.headline, "\n", explanation.details, RuleLine(*row.scenario));
     } else if (row.score == Score::kFailed || (strict && row.score == Score::kNotCarriedOut)) {
       result.verdict = transcript::Verdict::kCannotRun;
+      if (row.score == Score::kFailed) result.text = Concat("failed: ", row.outcome->trouble);
     } else {
       result.skipped = row.score != Score::kPassed;
     }

@@ -21,7 +21,7 @@ class Scoreboard {
 
   // Returns, for example, "20 of 32 scenarios passed (4 not carried out, 8 left out)."
   std::string Counts() const;
-  // Returns an indented line for each scenario, and below a failed one its rule.
+  // Returns an indented line for each scenario, and below one with a wrong answer its rule.
   std::string Lines() const;
   // Adds a test case for each scenario.
   void AddResults(Workload workload, bool strict, std::vector<transcript::Result>* results) const;
@@ -33,6 +33,9 @@ class Scoreboard {
     Score score = Score::kNotPlayed;
     std::string why = {};  // may be empty
 
+    bool HasWrongAnswer() const {
+      return outcome != nullptr && !outcome->result.violations.empty();
+    }
     std::string Words() const;
   };
 

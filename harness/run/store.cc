@@ -67,9 +67,12 @@ bool CopyResult(const fs::path& from, const std::string& to) {
   return !error;
 }
 
-}  // namespace
+struct OldResults {
+  std::vector<std::string> files;
+  std::vector<std::string> folders;
+};
 
-absl::Status RemoveOldResults(const Options& options) {
+OldResults FindOldResults(const Options& options) {
   std::error_code error;
   std::vector<std::string> files, folders;
   // Whoever plays the failed scenario alone after a fix still wants its test.
@@ -83,15 +86,26 @@ absl::Status RemoveOldResults(const Options& options) {
     };
     for (int node = 1; fs::exists(log_of(node), error); ++node) files.push_back(log_of(node));
   }
+  return {std::move(files), std::move(folders)};
+}
+
+}  // namespace
+
+absl::Status CheckOutputsSpareInputs(const Options& options) {
+  const auto [files, folders] = FindOldResults(options);
   const std::vector<std::string> inputs = InputsOf(options);
   absl::Status spared = transcript::CheckSparesInputs(options.junit, inputs);
   for (const std::string& file : files) spared.Update(transcript::CheckSparesInputs(file, inputs));
   for (const std::string& folder : folders)
     spared.Update(transcript::CheckSparesInputs(folder, inputs));
-  if (!spared.ok()) return spared;
+  return spared;
+}
+
+void RemoveOldResults(const Options& options) {
+  const auto [files, folders] = FindOldResults(options);
+  std::error_code error;
   for (const std::string& file : files) fs::remove(file, error);
   for (const std::string& folder : folders) fs::remove_all(folder, error);
-  return absl::OkStatus();
 }
 
 void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario) {

@@ -12,9 +12,10 @@
 
 namespace tidemark::run {
 
-// They would be taken for this run's. Errors: InvalidArgument if the run reads a file that it would
-// remove or write. Then nothing is removed.
-absl::Status RemoveOldResults(const Options& options);
+// Errors: InvalidArgument if the run reads a file that it would remove or write.
+absl::Status CheckOutputsSpareInputs(const Options& options);
+// They would be taken for this run's. REQUIRES: CheckOutputsSpareInputs has passed.
+void RemoveOldResults(const Options& options);
 
 // Prints the scenario's title, and the command that plays it alone.
 void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario);

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <variant>
 
+#include "cluster/bad_line.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
@@ -48,7 +49,7 @@ cluster::WorldOptions WorldFor(const Options& options, const Place& place) {
 // Returns why Maelstrom would not take the line for a message; empty if it would.
 std::string SchemaViolation(const std::string& line) {
   const absl::StatusOr<Json> message = json::ParseJson(line, json::kNestedLimits);
-  if (!message.ok()) return MessageOf(message.status());
+  if (!message.ok()) return cluster::WhyNoMessage(line);
   const Json* const src = message->Find("src");
   const Json* const dest = message->Find("dest");
   const Json* const body = message->Find("body");
@@ -61,6 +62,13 @@ std::string SchemaViolation(const std::string& line) {
 }
 
 }  // namespace
+
+std::string BadLineTrouble(const std::string& node, std::string_view line) {
+  const std::string why = cluster::WhyNoMessage(line);
+  if (why.empty()) return "";
+  return Concat(node, " printed a line that is not a message: ", OneLine(line, kShownBytes), "\n",
+                "What is wrong: ", why, ".");
+}
 
 Testbed::Testbed(const Options& options, Place place)
     : options_(options),
@@ -159,18 +167,16 @@ void Testbed::Hear(const cluster::Line& line) {
   Node& node = nodes_[line.node];
   if (node.ignored) return;
   if (const std::string violation = Violation(line); !violation.empty()) {
-    const std::string shown =
-        Concat(OneLine(line.text, kShownBytes), " (", OneLine(violation, kShownBytes), ")");
     node.ignored = true;
     if (options_.like_maelstrom) {
-      return complain(line.node,
-                      Concat(line.node, " is ignored from now on, because it printed: ", shown));
+      return complain(line.node, Concat(line.node, " is ignored from now on, because it printed: ",
+                                        OneLine(line.text, kShownBytes), " (", violation, ")"));
     }
+    if (line.to.empty()) return Fail(BadLineTrouble(line.node, line.text));
     return Fail(Concat(
-        line.node, " printed a line that cannot be delivered: ", shown, "\n",
-        line.to.empty() ? "Stdout is only for messages, one on each line. Logs belong on stderr."
-                        : Concat(names_.size() == 1 ? "The only node is " : "The nodes are n1 to ",
-                                 names_.back(), ", as node_ids in init says.")));
+        line.node, " printed a line that cannot be delivered: ", OneLine(line.text, kShownBytes),
+        " (", violation, ")\n", names_.size() == 1 ? "The only node is " : "The nodes are n1 to ",
+        names_.back(), ", as node_ids in init says."));
   }
   if (cluster::IsServiceName(line.to)) services_used_.insert(line.to);
   if (nodes_.contains(line.to)) ++between_;
@@ -178,11 +184,7 @@ void Testbed::Hear(const cluster::Line& line) {
   trace_.Add(line.at, line.at, line.text);
   const absl::StatusOr<Json> message = json::ParseJson(line.text, json::kNestedLimits);
   const Json* const body = message.ok() ? message->Find("body") : nullptr;
-  if (body == nullptr) {
-    return Fail(Concat(line.node,
-                       " printed a reply that is not valid JSON: ", OneLine(line.text, kShownBytes),
-                       " (", OneLine(MessageOf(message.status())), ")"));
-  }
+  if (body == nullptr) return Fail(BadLineTrouble(line.node, line.text));
   if (line.to == node.init_client) return HandleInitReply(line.node, *body);
   const Json* const request = body->Find("in_reply_to");
   if (!options_.like_maelstrom && (request == nullptr || !request->is_number())) {
@@ -197,12 +199,13 @@ std::string Testbed::Violation(const cluster::Line& line) const {
   if (options_.like_maelstrom) {
     if (std::string violation = SchemaViolation(line.text); !violation.empty()) return violation;
   }
-  if (line.to.empty()) return "a message is a JSON object with src, dest and body";
+  if (line.to.empty()) return cluster::WhyNoMessage(line.text);
   if (nodes_.contains(line.to) || clients_.contains(line.to) || cluster::IsServiceName(line.to)) {
     return "";
   }
   const bool is_node = std::find(names_.begin(), names_.end(), line.to) != names_.end();
-  return is_node ? Concat(line.to, " is not launched yet") : Concat("there is no ", line.to);
+  return is_node ? Concat(line.to, " is not launched yet")
+                 : Concat("there is no ", OneLine(line.to, kShownBytes));
 }
 
 void Testbed::HandleInitReply(const std::string& name, const Json& body) {

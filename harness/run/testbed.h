@@ -27,6 +27,9 @@ struct Place {
   bool own_folder = true;  // nodes run in a folder below `scratch`
 };
 
+// Returns the trouble with a line that a node has printed; empty if the line is a message.
+std::string BadLineTrouble(const std::string& node, std::string_view line);
+
 class Testbed final : public workload::Transport, private cluster::Network::Observer {
  public:
   // `options` must outlive this object.

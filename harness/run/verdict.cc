@@ -105,7 +105,36 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-std::string Remarks(const std::vector<Outcome>& outcomes) {
+// Returns whether writes were tried while a follower was away, and none of them succeeded.
+bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
+  bool tried = false;
+  for (const Outcome& outcome : outcomes) {
+    const std::string leader = outcome.FirstLeader();
+    for (const Call& call : outcome.result.calls) {
+      if (call.IsRead() || call.node != leader) continue;
+      for (const std::string& node : outcome.result.names) {
+        if (node == leader || !outcome.WasAway(node, call)) continue;
+        if (call.ok) return false;
+        tried = true;
+      }
+    }
+  }
+  return tried;
+}
+
+// Says what the nodes lack for the scenarios that were not carried out; empty if that is not known.
+std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
+  if (outcomes.back().result.names.size() < 3) return "";
+  if (NeedsAllNodes(outcomes)) {
+    return "No write was acknowledged while one node was down or cut off. A Raft needs only a "
+           "majority, so check how yours counts votes and copies.";
+  }
+  if (std::ranges::any_of(outcomes, &Outcome::ReplacedLeader)) return "";
+  return "The leader never changed while it was down or cut off. A design need not have elections. "
+         "If yours has, check that a majority of votes wins, or give them more time with --hold.";
+}
+
+std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options) {
   std::set<std::string> silent(outcomes.back().result.names.begin(),
                                outcomes.back().result.names.end());
   std::vector<std::string> notes;
@@ -125,10 +154,11 @@ std::string Remarks(const std::vector<Outcome>& outcomes) {
   const size_t nodes = outcomes.back().result.names.size();
   if (nodes > 3 && outcomes.size() > 1)
     add("The scenarios find more bugs with three nodes, so run those too.");
-  if (SomeWasNotCarriedOut(outcomes) && nodes > 2 &&
-      std::ranges::none_of(outcomes, &Outcome::HadElection)) {
-    add("The leader never changed. A design need not have elections. If yours has, give them more "
-        "time with --hold.");
+  if (SomeWasNotCarriedOut(outcomes)) {
+    if (const std::string missing = WhatIsMissing(outcomes); !missing.empty()) add(missing);
+    if (!options.strict)
+      add("A scenario that was not carried out has not tested its rule. To demand all, add "
+          "--strict.");
   }
   return absl::StrJoin(notes, "\n");
 }
@@ -163,13 +193,13 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
   }
   if (options.strict && SomeWasNotCarriedOut(outcomes)) {
     return NotTested("No answer was wrong, but --strict demands that all are carried out.",
-                     Concat(served, Remarks(outcomes)));
+                     Concat(served, Remarks(outcomes, options)));
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {
       {.headline = ryw ? "Every client read its own writes." : "All answers were linearizable.",
        .details = Indented(Concat(served, ryw && options.nodes > 1 ? FollowerReads(outcomes) : "",
-                                  FaultsText(outcomes, options), Remarks(outcomes)))},
+                                  FaultsText(outcomes, options), Remarks(outcomes, options)))},
       Status::kKept};
 }
 

@@ -1,11 +1,19 @@
 #include "harness/transcript/junit.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <map>
+#include <set>
 #include <string_view>
+#include <system_error>
 
 #include "common/base/concat.h"
+#include "common/text/atomic_file.h"
+#include "common/text/streams.h"
+#include "common/text/whole_file.h"
 #include "common/text/xml_text.h"
 #include "harness/transcript/match/difference_text.h"
 
@@ -26,11 +34,31 @@ size_t Count(const std::vector<Result>& results, bool errors) {
   }));
 }
 
-std::string Case(const Result& result) {
-  const std::filesystem::path path = result.path;
-  const std::string begin =
-      Concat("  <testcase classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
-             Escaped(path.stem().string()), "\" time=\"", Seconds(result.ms), "\"");
+// Returns the attributes that name each case. CI systems would merge cases with the same ones.
+std::vector<std::string> CaseNames(const std::vector<Result>& results) {
+  const auto attributes = [](const std::filesystem::path& path, const std::string& name) {
+    return Concat("classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
+                  Escaped(name));
+  };
+  std::map<std::string, std::set<std::string>> paths;  // by their names without an extension
+  for (const Result& result : results)
+    paths[attributes(result.path, std::filesystem::path(result.path).stem())].insert(result.path);
+  std::vector<std::string> names;
+  std::set<std::string> taken;
+  for (const Result& result : results) {
+    const std::filesystem::path path = result.path;
+    std::string plain = attributes(path, path.stem());
+    if (paths[plain].size() > 1) plain = attributes(path, path.filename());
+    std::string name = plain;
+    for (int number = 2; !taken.insert(name).second; ++number)
+      name = Concat(plain, " (", number, ")");
+    names.push_back(name + "\"");
+  }
+  return names;
+}
+
+std::string Case(const Result& result, const std::string& name) {
+  const std::string begin = Concat("  <testcase ", name, " time=\"", Seconds(result.ms), "\"");
   if (result.skipped) {
     return Concat(begin, ">\n    <skipped message=\"", Escaped(result.text),
                   "\"/>\n  </testcase>\n");
@@ -40,6 +68,17 @@ std::string Case(const Result& result) {
   const std::string headline = result.text.substr(0, result.text.find('\n'));
   return Concat(begin, ">\n    <", kind, " message=\"", Escaped(headline), "\">",
                 Escaped(result.text), "</", kind, ">\n  </testcase>\n");
+}
+
+bool IsJunitStream(const std::string& path) {
+  std::error_code error;
+  return DescriptorNamed(path, STDOUT_FILENO) || std::filesystem::is_other(path, error);
+}
+
+absl::Status WriteJunitError(const std::string& path, std::string_view suite,
+                             std::string_view why) {
+  return WriteFileAtomically(path,
+                             JunitXml({{"start", Verdict::kCannotRun, std::string(why)}}, suite));
 }
 
 }  // namespace
@@ -53,8 +92,25 @@ std::string JunitXml(const std::vector<Result>& results, std::string_view suite)
              "\" tests=\"", results.size(), "\" failures=\"", Count(results, false), "\" errors=\"",
              Count(results, true), skipped == 0 ? "" : Concat("\" skipped=\"", skipped),
              "\" time=\"", Seconds(ms), "\">\n");
-  for (const Result& result : results) xml += Case(result);
+  const std::vector<std::string> names = CaseNames(results);
+  for (size_t i = 0; i < results.size(); ++i) xml += Case(results[i], names[i]);
   return xml + "</testsuite>\n</testsuites>\n";
+}
+
+absl::Status BeginJunit(const std::string& path, std::string_view suite) {
+  if (path.empty()) return absl::OkStatus();
+  if (!IsJunitStream(path)) return WriteJunitError(path, suite, "The tests did not finish.");
+  // To open a named pipe would end its reader's input.
+  if (!DescriptorNamed(path, STDOUT_FILENO) && access(path.c_str(), W_OK) == 0)
+    return absl::OkStatus();
+  return AtomicFile(path, 0644).status();
+}
+
+void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view why) {
+  if (IsJunitStream(path)) return;
+  const absl::StatusOr<std::string> old = ReadWholeFile(path);
+  if (old.ok() && old->starts_with('<') && old->find("<testsuite") != std::string::npos)
+    WriteJunitError(path, suite, why).IgnoreError();  // the command fails anyway
 }
 
 }  // namespace tidemark::transcript

@@ -26,5 +26,12 @@ TEST(Junit, HasACaseForEachTranscript) {
 )");
 }
 
+TEST(Junit, NoTwoCasesHaveOneName) {
+  const std::string xml =
+      JunitXml({{"ryw/verdict.jsonl"}, {"ryw/verdict"}, {"ryw/a.jsonl"}, {"ryw/a.jsonl"}});
+  for (const std::string name : {"verdict.jsonl", "verdict", "a", "a (2)"})
+    EXPECT_NE(xml.find(R"(classname="ryw" name=")" + name + '"'), xml.npos) << xml;
+}
+
 }  // namespace
 }  // namespace tidemark::transcript

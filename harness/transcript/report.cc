@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/bad_line.h"
 #include "cluster/envelope.h"
 #include "cluster/process.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
-#include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
 #include "common/text/one_line.h"
@@ -53,11 +53,6 @@ std::string_view SignOf(Exchange::Kind kind) {
       return " · ";
   }
   return "";
-}
-
-std::string WhyNotJson(const absl::Status& error) {
-  return Concat("this is not JSON (", OneLine(MessageOf(error)),
-                "): a node may print only messages, and logs on stderr");
 }
 
 // Returns how a node has ended if `actual` says that it has, and otherwise "".
@@ -204,7 +199,7 @@ class Reporter {
   void Actual() {
     Line("  actual    " + Coloured(options_.colour, "32", Shortened(mismatch_.actual)));
     const absl::StatusOr<Json> actual = json::ParseJson(mismatch_.actual, json::kNestedLimits);
-    if (!actual.ok()) Line("  differs   " + WhyNotJson(actual.status()));
+    if (!actual.ok()) Line("  differs   " + cluster::WhyNoMessage(mismatch_.actual));
   }
 
   void Unfinished() {
@@ -238,7 +233,7 @@ class Reporter {
       if (!difference.fields.empty()) return difference;
     }
     Difference difference = DiffBytes(ExpectedText(TheLine()), mismatch_.actual);
-    if (!actual.ok()) difference.fields = {WhyNotJson(actual.status())};
+    if (!actual.ok()) difference.fields = {cluster::WhyNoMessage(mismatch_.actual)};
     return difference;
   }
 

@@ -191,8 +191,36 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
   return needed;
 }
 
-std::string AnswerInWords(const Call& call) {
+// Returns an update among `conflicting` that was acknowledged before `call` began, and that `call`
+// has missed: it found nothing, or a value that was written before that update began. May be null.
+const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicting,
+                         const Call& call) {
+  const auto precedes = [&](const Call& update) {
+    if (!call.found) return call.IsRead() || call.ErrorCode() == kKeyDoesNotExist;
+    bool written = false;
+    for (const Call& other : result.calls) {
+      if (other.IsRead() || other.key() != call.key() || ValueOf(other) != ValueOf(call)) continue;
+      if (!other.ok || other.ended >= update.invoked) return false;
+      written = true;
+    }
+    return written;
+  };
+  for (const size_t i : conflicting) {
+    const Call& update = result.calls[i];
+    if (update.ok && !update.IsRead() && update.ended < call.invoked && precedes(update))
+      return &update;
+  }
+  return nullptr;
+}
+
+std::string AnswerInWords(const Call& call, const Call* missed) {
   const std::string key = OneLine(call.key().Spaced(), 60);
+  if (missed != nullptr) {
+    return Concat("An acknowledged write was not found: ", missed->client, " wrote ",
+                  ValueOf(*missed), " to the key ", key, ", and later ", call.client,
+                  call.IsRead() ? Concat(" read ", ValueOf(call)) : "'s cas found nothing", " at ",
+                  call.node);
+  }
   if (call.IsRead()) {
     return Concat("It fits nowhere that ", call.client, " read ", ValueOf(call), " for the key ",
                   key, " at ", call.node);
@@ -225,9 +253,11 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
       to = std::max(to, call.ended);
     }
     explanation.details += Meanwhile(result.faults, from, to);
+    const Call& wrong = result.calls[explanation.calls[0]];
+    explanation.sentence = AnswerInWords(wrong, MissedUpdate(result, conflicting, wrong)) + ".";
     explanation.cause =
-        Concat(AnswerInWords(result.calls[explanation.calls[0]]),
-               ". These answers cannot all be right, whatever became of the other requests.");
+        explanation.sentence +
+        " These answers cannot all be right, whatever became of the other requests.";
   }
   explanation.details += Indented(explanation.cause);
   return explanation;
@@ -246,7 +276,9 @@ Explanation Explain(const Result& result) {
   const std::vector<size_t>& named = best->operations;
   const bool of_a_read =
       best->check != "linearizability" && !named.empty() && result.calls[named.front()].IsRead();
-  return of_a_read ? WrongRead(result, *best, named) : NoOrder(result, *best);
+  Explanation explanation = of_a_read ? WrongRead(result, *best, named) : NoOrder(result, *best);
+  if (explanation.sentence.empty()) explanation.sentence = explanation.headline;
+  return explanation;
 }
 
 bool AcknowledgedAlone(const Result& result, const Call& write) {

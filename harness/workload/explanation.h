@@ -20,6 +20,8 @@ struct Explanation {
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;
+  // Says what is wrong with these very answers, also if the headline is a general one.
+  std::string sentence = {};
 };
 
 // The result must have a violation.

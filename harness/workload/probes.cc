@@ -31,9 +31,33 @@ struct Traffic {
 
 }  // namespace
 
+// A longer number that contains a mark, such as a time, is none.
+std::vector<std::string> MarksIn(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789";
+  const std::string first = Concat(kFirstProbeValue);
+  const std::string_view prefix = std::string_view(first).substr(0, 5);
+  std::vector<std::string> marks;
+  for (size_t at = text.find(prefix); at != text.npos; at = text.find(prefix, at + 1)) {
+    const size_t end = std::min(text.find_first_not_of(kDigits, at), text.size());
+    const bool begins = at == 0 || kDigits.find(text[at - 1]) == kDigits.npos;
+    if (begins && end - at == first.size()) marks.emplace_back(text.substr(at, end - at));
+  }
+  return marks;
+}
+
 Probes::Probes(Trial* trial, Request model) : trial_(*trial), model_(std::move(model)) {}
 
 std::string Probes::NextMark() const { return Concat(kFirstProbeValue + count_ + 1); }
+
+std::vector<std::string> Probes::AcknowledgedMarks() const {
+  std::vector<std::string> marks;
+  for (const Call& call : trial_.clients().calls()) {
+    if (!call.ok || call.IsRead() || !Owns(call.client)) continue;
+    for (std::string& mark : MarksIn(call.request.Find("value")->Spaced()))
+      marks.push_back(std::move(mark));
+  }
+  return marks;
+}
 
 const Call& Probes::Write(const std::string& node) {
   const int64_t value = kFirstProbeValue + ++count_;
@@ -90,6 +114,7 @@ std::string Probes::FindLeader(const std::string& writer, const std::vector<std:
   cluster::World& world = trial_.transport().world();
   std::map<std::string, Traffic> traffic;
   const std::string value = NextMark();
+  last_search_ = trial_.Now();
   world.network().set_tap([&](const cluster::Link& link, std::string_view line) {
     if (!world.Owns(link.first) || !world.Owns(link.second) || link.first == link.second) return;
     Traffic& sent = traffic[link.first];

@@ -5,11 +5,15 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "harness/workload/trial.h"
 
 namespace tidemark::workload {
+
+// Returns the marks of the probes that show in a text (Probes::NextMark).
+std::vector<std::string> MarksIn(std::string_view text);
 
 // Each probe has a client and a key of its own, so it says nothing about any other request.
 class Probes {
@@ -26,6 +30,10 @@ class Probes {
 
   // Returns the text by which the next write can be recognized in a message between nodes.
   std::string NextMark() const;
+  // Returns those of the writes that were acknowledged, oldest first.
+  std::vector<std::string> AcknowledgedMarks() const;
+  // When the harness last began to follow a write to find the leader.
+  Time last_search() const { return last_search_; }
   // Does not wait for the reply.
   const Call& Write(const std::string& node);
   // Writes until a node of the group acknowledges, and returns the one that leads. Returns an empty
@@ -43,6 +51,7 @@ class Probes {
   int64_t count_ = 0;
   Duration timeout_ = Duration::Millis(1000);
   bool needs_tokens_ = false;
+  Time last_search_;
 };
 
 }  // namespace tidemark::workload

@@ -45,9 +45,12 @@ absl::StatusOr<Step> ParseFaultStep(Fields& fields) {
   absl::StatusOr<cluster::Fault> fault = cluster::ParseFault(DirectiveIn(fields.object()), fields);
   if (!fault.ok()) return fault.status();
   const auto* const drop = std::get_if<cluster::Drop>(&*fault);
-  if (drop == nullptr || !fields.Has("after_writes")) return Step(*std::move(fault));
+  if (drop == nullptr) return Step(*std::move(fault));
+  const bool once_elected = fields.Has("once_elected") && fields.Bool("once_elected");
+  if (!fields.Has("after_writes"))
+    return once_elected ? Step(DropAfterWrites{*drop, 0, true}) : Step(*std::move(fault));
   const int64_t writes = fields.Natural("after_writes");
-  if (writes >= 1) return DropAfterWrites{*drop, writes};
+  if (writes >= 1) return DropAfterWrites{*drop, writes, once_elected};
   return absl::InvalidArgumentError(R"("after_writes" must be at least 1)");
 }
 
@@ -72,9 +75,26 @@ absl::StatusOr<Step> ParseRoles(Fields& fields) {
 
 absl::StatusOr<Step> ParseAwait(Fields& fields) {
   const std::vector<std::string> link = fields.Strings("await");
-  if (link.size() == 2 && link[0] != link[1]) return Await{link[0], link[1]};
+  const bool only_new = fields.Has("new") && fields.Bool("new");
+  if (link.size() == 2 && link[0] != link[1]) return Await{link[0], link[1], only_new};
   return absl::InvalidArgumentError(R"("await" must be two nodes: from, to)");
 }
+
+absl::StatusOr<Step> ParseAwaitLeader(Fields& fields) {
+  return AwaitLeader{fields.String("await_leader")};
+}
+
+absl::StatusOr<Step> ParseAwaitStepDown(Fields& fields) {
+  return AwaitStepDown{fields.String("await_step_down")};
+}
+
+absl::StatusOr<Step> ParseSplitVote(Fields& fields) {
+  const std::vector<std::string> nodes = fields.Strings("split_vote");
+  if (nodes.size() == 2 && nodes[0] != nodes[1]) return SplitVote{nodes[0], nodes[1]};
+  return absl::InvalidArgumentError(R"("split_vote" must be two nodes)");
+}
+
+absl::StatusOr<Step> ParseElect(Fields& fields) { return Elect{fields.String("elect")}; }
 
 absl::StatusOr<Step> ParseCheck(Fields& fields) {
   const std::string name = fields.String("check");
@@ -215,9 +235,12 @@ DirectiveParsers AllParsers() {
       {"advance_ms", ParseAdvance},
       {"any_order", ParseAnyOrder},
       {"await", ParseAwait},
+      {"await_leader", ParseAwaitLeader},
+      {"await_step_down", ParseAwaitStepDown},
       {"burst", ParseBurst},
       {"check", ParseCheck},
       {"close_stdin", ParseCloseStdin},
+      {"elect", ParseElect},
       {"exit", ParseExit},
       {"if_served", ParseIfServed},
       {"in_turn", ParseInTurn},
@@ -231,6 +254,7 @@ DirectiveParsers AllParsers() {
       {"retry_ms", ParseRetry},
       {"roles", ParseRoles},
       {"show", ParseShow},
+      {"split_vote", ParseSplitVote},
       {"start", ParseStart},
       {"unanswered", ParseUnanswered},
   };

@@ -213,9 +213,21 @@ class Parser {
   }
   absl::Status Check(const DropAfterWrites& step) {
     const auto& [from, to] = step.drop;
-    if (step.writes <= last_bursts_[from]) return NeedsCheck({from, to});
+    if (step.writes <= last_bursts_[from])
+      return step.once_elected ? NeedsHeartbeats({from, to}) : NeedsCheck({from, to});
     return absl::InvalidArgumentError(Concat(R"("after_writes" needs a "burst" of at least )",
                                              step.writes, " to ", from, " above it"));
+  }
+  absl::Status Check(const AwaitLeader& await) {
+    knows_heartbeats_ = true;
+    return NeedsCheck({await.node});
+  }
+  absl::Status Check(const AwaitStepDown& await) { return NeedsHeartbeats({await.node}); }
+  absl::Status Check(const SplitVote& split) { return NeedsCheck({split.one, split.other}); }
+  absl::Status Check(const Elect& elect) {
+    if (script_.run.size() >= 3) return NeedsCheck({elect.node});
+    return absl::InvalidArgumentError(
+        R"("elect" needs a "start" of at least three nodes above it)");
   }
   absl::Status Check(const ReadBack& read_back) { return NeedsCheck(read_back.nodes); }
   absl::Status Check(const IfServed& condition) {
@@ -244,6 +256,12 @@ class Parser {
     if (script_.check) return Mention(nodes);
     return absl::InvalidArgumentError(
         R"(this needs {"check": "ryw"} or {"check": "lin-kv"} above it)");
+  }
+
+  absl::Status NeedsHeartbeats(const std::vector<std::string>& nodes) {
+    if (knows_heartbeats_) return NeedsCheck(nodes);
+    return absl::InvalidArgumentError(
+        R"(this needs an "await_leader" above it, which measures the leader's heartbeats)");
   }
 
   // The checker would take a late reply for that to the later request.
@@ -318,6 +336,7 @@ class Parser {
   const ScriptLine* line_ = nullptr;  // the one that is being parsed
   std::set<std::string> services_;
   bool has_requests_ = false;
+  bool knows_heartbeats_ = false;
   std::set<std::string> checked_clients_;
   std::map<std::string, int64_t> last_bursts_;  // their sizes, by node
   std::set<std::pair<std::string, int64_t>> ids_;

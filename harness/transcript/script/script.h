@@ -96,6 +96,7 @@ struct Roles {
 struct Await {
   std::string from;
   std::string to;
+  bool only_new = false;  // a message that is held already does not count
 };
 // The history checker judges the replies. The steps below are only for such a transcript.
 struct CheckReplies {
@@ -119,6 +120,24 @@ struct Burst {
 struct DropAfterWrites {
   cluster::Drop drop;
   int64_t writes = 0;
+  bool once_elected = false;  // in a new term of the sender; only then `writes` may be 0
+};
+// Waits until the node sends a leader's heartbeats.
+struct AwaitLeader {
+  std::string node;
+};
+// Waits until the node has stopped sending heartbeats.
+struct AwaitStepDown {
+  std::string node;
+};
+// Holds all messages, and makes both nodes candidates of one term.
+struct SplitVote {
+  std::string one;
+  std::string other;
+};
+// Makes the node the leader.
+struct Elect {
+  std::string node;
 };
 // The lines below are carried out only if the client's last request has succeeded.
 struct IfServed {
@@ -129,10 +148,10 @@ struct ReadBack {
   std::vector<std::string> nodes;  // empty: all nodes, after the faults have ended
 };
 
-using Step =
-    std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show, CloseStdin,
-                 Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles, Await, CheckReplies,
-                 CheckedRequest, Burst, DropAfterWrites, IfServed, ReadBack>;
+using Step = std::variant<Silent, Expected, Input, Start, AdvanceMs, cluster::Fault, Show,
+                          CloseStdin, Unanswered, AnyOrder, Never, Redact, RetryMs, InTurn, Roles,
+                          Await, CheckReplies, CheckedRequest, Burst, DropAfterWrites, AwaitLeader,
+                          AwaitStepDown, SplitVote, Elect, IfServed, ReadBack>;
 
 struct ScriptLine {
   int number = 0;    // counted from 1

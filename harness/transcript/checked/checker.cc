@@ -1,12 +1,10 @@
-#include "harness/transcript/checker.h"
+#include "harness/transcript/checked/checker.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_join.h"
-#include "cluster/envelope.h"
 #include "common/base/concat.h"
 #include "common/json/nested_limits.h"
 #include "harness/workload/read_back.h"
@@ -40,22 +38,23 @@ workload::Request ModelWrite(const Script& script) {
 
 }  // namespace
 
-Checker::Checker(const Script& script, const PlayOptions& options, cluster::World* world,
-                 Tracer* tracer, Conversation* conversation, std::function<void(Time)> step,
-                 const bool* stopped)
-    : script_(script),
-      options_(options),
-      world_(*world),
-      tracer_(*tracer),
-      trace_(tracer->trace()),
-      conversation_(*conversation),
-      step_(std::move(step)),
-      stopped_(stopped),
-      names_(script.run.begin(), script.run.end()),
-      trial_(script.check.value_or(workload::Workload::kLinKv), this),
-      probes_(&trial_, ModelWrite(script)) {
+Checker::Checker(Playback* playback)
+    : play_(*playback),
+      script_(playback->script()),
+      options_(playback->options()),
+      world_(playback->world()),
+      trace_(playback->tracer().trace()),
+      names_(script_.run.begin(), script_.run.end()),
+      trial_(script_.check.value_or(workload::Workload::kLinKv), this),
+      probes_(&trial_, ModelWrite(script_)),
+      elections_(playback, &trial_, &probes_) {
+  play_.on_message = [this](const cluster::Line& line, const Arrival& arrival) {
+    if (!Hear(line)) return false;
+    if (script_clients_.contains(line.to)) play_.CheckNever(arrival);
+    return true;
+  };
   int64_t last_id = 0;
-  for (const ScriptLine& line : script.lines) {
+  for (const ScriptLine& line : script_.lines) {
     if (const auto* input = std::get_if<Input>(&line.step); input != nullptr && input->request) {
       script_clients_.insert(input->request->src);
       last_id = std::max(last_id, std::min(input->request->msg_id, json::kMaxSafeInteger));
@@ -67,7 +66,7 @@ Checker::Checker(const Script& script, const PlayOptions& options, cluster::Worl
   trial_.clients().ReserveIds(last_id);
 }
 
-Checker::~Checker() = default;
+Checker::~Checker() { play_.on_message = nullptr; }
 
 // --- Messages ---
 
@@ -85,7 +84,7 @@ Time Checker::Send(const std::string& client, const std::string& node, const Jso
           .Spaced();
   const Time now = Now();
   needs_no_line_.emplace(client, body.Find("msg_id")->AsInt64().value_or(0));
-  conversation_.Send(now, line, true);
+  play_.conversation().Send(now, line, true);
   trace_.Add(now, world_.Running(node) ? now : Time::Never(), line);
   world_.Send(node, line).IgnoreError();  // to a client, a dead node is a silent one
   return now;
@@ -128,42 +127,12 @@ absl::Status Checker::Ask(const CheckedRequest& step, const std::string& node) {
 }
 
 void Checker::Burst(int64_t count, const std::string& node) {
-  std::vector<std::string>& marks = bursts_[node];
-  marks.clear();
+  std::vector<std::string> marks;
   for (int64_t i = 0; i < count; ++i) {
     marks.push_back(probes_.NextMark());
     probes_.Write(node);
   }
-}
-
-// A leader that searches backwards for the end of a follower's log sends the later writes first,
-// and the follower refuses them. So a write counts only after all those before it.
-void Checker::DropAfterWrites(const cluster::Drop& drop, int64_t count) {
-  const std::vector<std::string>& marks = bursts_[drop.from];
-  auto next = marks.begin();
-  bool shown = true;  // a message has shown a write of the burst lately
-  bool dropped = false;
-  const auto cut = [&] {
-    dropped = true;
-    conversation_.RecordDirective(Now(), cluster::FaultLine(drop));
-    world_.Inject(drop).IgnoreError();  // only faults of nodes can fail
-  };
-  tracer_.on_arrival = [&](const Tracer::Delivery& message) {
-    if (message.from != drop.from || message.to != drop.to) return;
-    const auto is_in_message = [&](const std::string& mark) {
-      return message.line.find(mark) != std::string::npos;
-    };
-    shown = shown || std::ranges::any_of(marks, is_in_message);
-    next = std::find_if_not(next, marks.end(), is_in_message);
-    if (next - marks.begin() >= count) cut();
-  };
-  const auto wait = [&] { trial_.Until([&] { return dropped; }, probes_.timeout()); };
-  const Time end = Now() + options_.election_wait;
-  while (!dropped && std::exchange(shown, false) && Now() < end) wait();
-  count = 0;  // any message will do now
-  wait();
-  tracer_.on_arrival = nullptr;
-  if (!dropped) cut();
+  elections_.NoteBurst(node, std::move(marks));
 }
 
 void Checker::AwaitReply(const LastRequest& last) {
@@ -193,43 +162,14 @@ absl::Status Checker::CheckServed() {
                  : ""));
 }
 
-// --- Waiting for the nodes ---
-
-absl::StatusOr<std::vector<std::string>> Checker::FindRoles(std::vector<std::string> group) {
-  const bool is_first = group.empty() && leaders_.empty();
-  if (group.empty()) group = names_;
-  const Duration limit = is_first ? options_.start_wait : options_.election_wait;
-  const std::string leader = probes_.AwaitLeader(group, limit);
-  if (leader.empty()) {
-    const std::string why = Concat("no leader among ", absl::StrJoin(group, ", "),
-                                   " acknowledged a write within ", workload::Seconds(limit));
-    return is_first ? absl::UnavailableError(why) : absl::DeadlineExceededError(why);
-  }
-  leaders_.insert(leader);
-  std::stable_partition(group.begin(), group.end(),
-                        [&](const std::string& node) { return world_.Running(node); });
-  std::stable_partition(group.begin(), group.end(),
-                        [&](const std::string& node) { return node == leader; });
-  return group;
-}
-
-absl::Status Checker::AwaitMessage(const cluster::Link& link) {
-  cluster::Network& network = world_.network();
-  trial_.clients().set_leader("");  // the message may begin an election
-  network.Intercept(link);
-  const bool sent = trial_.Until([&] { return network.Intercepted(link); }, options_.election_wait);
-  network.Intercept(std::nullopt);
-  if (sent) return absl::OkStatus();
-  return absl::DeadlineExceededError(Concat(link.first, " sent nothing to ", link.second,
-                                            " within ", workload::Seconds(options_.election_wait)));
-}
+// --- Reading back ---
 
 // Nodes could hide a lost write by never serving again. But a simple design without elections need
 // not survive a dead node or a lost message.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&
-         (world_.faults().Had(cluster::FaultKind::kRestart) || leaders_.size() > 1 ||
+         (world_.faults().Had(cluster::FaultKind::kRestart) || elections_.LeaderHasChanged() ||
           !world_.faults().Had(cluster::FaultKind::kPartition));
 }
 
@@ -239,7 +179,7 @@ absl::Status Checker::ReadBack(const std::vector<std::string>& group) {
   const workload::ReadBackResult result = workload::ReadBack(
       &trial_, &probes_, group.empty() ? names_ : group,
       must_recover ? options_.start_wait : options_.election_wait, options_.start_wait);
-  if (!result.leader.empty()) leaders_.insert(result.leader);
+  if (!result.leader.empty()) elections_.NoteLeader(result.leader);
   const absl::Status unavailable = absl::UnavailableError(
       Concat(world_.faults().Had(cluster::FaultKind::kRestart) ? "after a restart, "
                                                                : "after the faults, ",

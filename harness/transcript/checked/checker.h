@@ -1,21 +1,18 @@
 // The clients that the harness plays in a transcript: those whose replies the history checker
 // judges, and those that find the leader.
-#ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKER_H_
-#define TIDEMARK_HARNESS_TRANSCRIPT_CHECKER_H_
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/statusor.h"
-#include "cluster/world.h"
-#include "harness/transcript/conversation.h"
-#include "harness/transcript/player.h"
-#include "harness/transcript/tracer.h"
+#include "absl/status/status.h"
+#include "harness/transcript/checked/elections.h"
+#include "harness/transcript/play/playback.h"
 #include "harness/workload/probes.h"
 #include "harness/workload/trial.h"
 
@@ -25,31 +22,21 @@ namespace tidemark::transcript {
 // Unavailable if they cannot be tested.
 class Checker final : private workload::Transport {
  public:
-  // `step` lets time pass until something happens, at most until then. `stopped` ends all waiting.
-  Checker(const Script& script, const PlayOptions& options, cluster::World* world, Tracer* tracer,
-          Conversation* conversation, std::function<void(Time)> step, const bool* stopped);
+  // `playback` must have a world, and outlive this object.
+  explicit Checker(Playback* playback);
   ~Checker() override;
-
-  // To be called with all that nodes say. Returns true if it needs no expected line.
-  bool Hear(const cluster::Line& line);
-  bool IsScriptClient(const std::string& name) const { return script_clients_.contains(name); }
 
   absl::Status Ask(const CheckedRequest& step, const std::string& node);
   void Burst(int64_t count, const std::string& node);
-  // Waits until the link has delivered the first `count` writes of its sender's last burst, and
-  // cuts it at that moment. If its messages stop showing that burst, cuts it after the next one.
-  void DropAfterWrites(const cluster::Drop& drop, int64_t count);
   // Waits for the replies to the script's requests, for each as long as it allows.
   void AwaitReplies();
   bool LastWasServed(const std::string& client) const;
-  // Returns the group with its leader first. An empty group stands for all nodes.
-  absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
-  absl::Status AwaitMessage(const cluster::Link& link);
   absl::Status ReadBack(const std::vector<std::string>& group);
   // An error unless the checker had something to judge.
   absl::Status CheckServed();
 
   workload::Trial& trial() { return trial_; }
+  Elections& elections() { return elections_; }
 
  private:
   struct LastRequest {
@@ -61,33 +48,31 @@ class Checker final : private workload::Transport {
   const std::vector<std::string>& names() const override { return names_; }
   const workload::Trace& trace() const override { return trace_; }
   Time Now() const override { return world_.Now(); }
-  bool Stopped() const override { return *stopped_; }
+  bool Stopped() const override { return play_.stopped(); }
   std::string NewClient() override;
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
-  void Pass(Time until) override { step_(until); }
+  void Pass(Time until) override { play_.TakeStep(until); }
 
+  // Returns true if the message needs no expected line.
+  bool Hear(const cluster::Line& line);
   void AwaitReply(const LastRequest& last);
   bool MustRecover() const;
 
+  Playback& play_;
   const Script& script_;
   const PlayOptions& options_;
   cluster::World& world_;
-  Tracer& tracer_;
   workload::Trace& trace_;
-  Conversation& conversation_;
-  const std::function<void(Time)> step_;
-  const bool* const stopped_;
   const std::vector<std::string> names_;
   workload::Trial trial_;
   workload::Probes probes_;
+  Elections elections_;
   std::set<std::string> script_clients_;
   int64_t last_client_ = 100;
   std::set<std::pair<std::string, int64_t>> needs_no_line_;  // by client and msg_id
   std::map<std::string, LastRequest> last_;                  // by client
-  std::set<std::string> leaders_;                            // so far
-  std::map<std::string, std::vector<std::string>> bursts_;   // the marks of each node's last one
 };
 
 }  // namespace tidemark::transcript
 
-#endif  // TIDEMARK_HARNESS_TRANSCRIPT_CHECKER_H_
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_

@@ -1,0 +1,345 @@
+#include "harness/transcript/checked/elections.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "common/base/concat.h"
+
+namespace tidemark::transcript {
+
+using cluster::Link;
+
+// Has the messages that are sent during its lifetime. Only one may exist, and no search for the
+// leader may run meanwhile, because the network has one tap.
+class Elections::Watch : public Heartbeats {
+ public:
+  explicit Watch(Elections* elections)
+      : Heartbeats(elections->names_, elections->world_.Now()), world_(elections->world_) {
+    elections->trial_.clients().set_leader("");  // an election may begin
+    world_.network().set_tap([this](const Link& link, std::string_view line) {
+      Add(link, world_.Now());
+      if (on_send) on_send(link, line);
+    });
+  }
+  ~Watch() { world_.network().set_tap(nullptr); }
+  Watch(const Watch&) = delete;
+  Watch& operator=(const Watch&) = delete;
+
+  // May be null. A fault that it injects applies to this message.
+  std::function<void(const Link&, std::string_view line)> on_send;
+
+ private:
+  cluster::World& world_;
+};
+
+Elections::Elections(Playback* playback, workload::Trial* trial, workload::Probes* probes)
+    : play_(*playback),
+      world_(playback->world()),
+      trial_(*trial),
+      probes_(*probes),
+      names_(playback->script().run.begin(), playback->script().run.end()),
+      limit_(playback->options().election_wait) {
+  play_.tracer().on_arrival = [this](const Tracer::Delivery& message) { Arrived(message); };
+}
+
+Elections::~Elections() { play_.tracer().on_arrival = nullptr; }
+
+void Elections::Arrived(const Tracer::Delivery& message) {
+  const Link link = {message.from, message.to};
+  last_arrival_[link] = world_.Now();
+  marks_.Arrived(link, message.line);
+  if (!cuts_after_ || !cuts_after_(message)) return;
+  cuts_after_ = nullptr;
+  Cut(link);
+}
+
+bool Elections::IsOpen(const Link& link) const {
+  return !IsCut(link) &&
+         world_.faults().state().HoldingOf(link) != cluster::FaultState::Holding::kHeld;
+}
+
+// --- Who leads ---
+
+absl::StatusOr<std::vector<std::string>> Elections::FindRoles(std::vector<std::string> group) {
+  const bool is_first = group.empty() && leaders_.empty();
+  if (group.empty()) group = names_;
+  const Duration limit = is_first ? play_.options().start_wait : limit_;
+  const std::string leader = probes_.AwaitLeader(group, limit);
+  if (leader.empty()) {
+    const std::string why = Concat("no leader among ", absl::StrJoin(group, ", "),
+                                   " acknowledged a write within ", workload::Seconds(limit));
+    return is_first ? absl::UnavailableError(why) : absl::DeadlineExceededError(why);
+  }
+  NoteLeader(leader);
+  if (is_first) {
+    first_roles_at_ = world_.Now();
+    for (const std::string& from : names_) {
+      for (const std::string& to : names_) {
+        if (from == leader || to == leader || from == to) continue;
+        // In some designs followers talk to each other, and have done so during the last probe.
+        const auto last = last_arrival_.find({from, to});
+        if (last == last_arrival_.end() || last->second < probes_.last_search())
+          unused_links_.emplace_back(from, to);
+      }
+    }
+  }
+  std::stable_partition(group.begin(), group.end(),
+                        [&](const std::string& node) { return world_.Running(node); });
+  std::stable_partition(group.begin(), group.end(),
+                        [&](const std::string& node) { return node == leader; });
+  return group;
+}
+
+absl::Status Elections::CheckFirstRoles() const {
+  for (const Link& link : unused_links_) {
+    const auto last = last_arrival_.find(link);
+    if (last == last_arrival_.end() || last->second <= first_roles_at_) continue;
+    return absl::DeadlineExceededError(
+        Concat(link.first, " seems to have begun an election before the first fault"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Elections::AwaitMessage(const Link& link, bool only_new) {
+  cluster::Network& network = world_.network();
+  Watch watch(this);
+  network.Intercept(link);
+  const bool sent = trial_.Until(
+      [&] { return only_new ? watch.Count(link) > 0 : network.Intercepted(link); }, limit_);
+  network.Intercept(std::nullopt);
+  if (sent) return absl::OkStatus();
+  return absl::DeadlineExceededError(
+      Concat(link.first, " sent nothing to ", link.second, " within ", workload::Seconds(limit_)));
+}
+
+absl::Status Elections::AwaitLeader(const std::string& node) {
+  Watch watch(this);
+  if (interval_ == Duration()) {
+    trial_.Until([&] { return watch.Interval(node, world_.Now()).has_value(); }, limit_);
+    interval_ = watch.Interval(node, world_.Now()).value_or(Duration());
+  }
+  if (interval_ == Duration()) {
+    return absl::DeadlineExceededError(
+        Concat(node, " sent no heartbeats within ", workload::Seconds(limit_)));
+  }
+  const absl::Status status = AwaitWin(
+      watch, node, [&] { return watch.Leads(node, interval_); }, "did not lead");
+  if (status.ok()) trial_.clients().set_leader(node);
+  return status;
+}
+
+std::string Elections::Rival(const Heartbeats& heartbeats, const std::string& node) const {
+  for (const std::string& other : names_) {
+    if (other != node && IsOpen({other, node}) && IsOpen({node, other}) &&
+        heartbeats.Leads(other, interval_))
+      return other;
+  }
+  return "";
+}
+
+absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string& node,
+                                 const std::function<bool()>& done, const std::string& what) {
+  trial_.Until([&] { return done() || !Rival(heartbeats, node).empty(); }, limit_);
+  if (done()) {
+    NoteLeader(node);
+    return absl::OkStatus();
+  }
+  const std::string rival = Rival(heartbeats, node);
+  if (rival.empty())
+    return absl::DeadlineExceededError(
+        Concat(node, " ", what, " within ", workload::Seconds(limit_)));
+  NoteLeader(rival);
+  return absl::DeadlineExceededError(Concat(rival, " was elected instead of ", node));
+}
+
+// --- Changes of the leader ---
+
+void Elections::LetThrough(const std::vector<Link>& links) {
+  Duration delay;
+  for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
+  // A message is held only when it would arrive. The second step delivers also if the first was
+  // late.
+  trial_.Pass(delay);
+  trial_.Pass(Duration::Millis(1));
+  for (const auto& [from, to] : links) {
+    play_.Inject(cluster::Release{{from, to}});
+    play_.Inject(cluster::Hold{{from, to}});
+  }
+}
+
+// Some nodes campaign as soon as they have stepped down. If they got their votes, there would be no
+// silence between the two terms. So the node gets the refusals of its heartbeats, and nothing more.
+absl::Status Elections::AwaitStepDown(const std::string& node) {
+  constexpr int kRounds = 3;
+  std::vector<Link> links;
+  for (const std::string& peer : names_) {
+    if (peer != node && IsOpen({peer, node})) links.emplace_back(peer, node);
+  }
+  for (const auto& [from, to] : links) play_.Inject(cluster::Hold{{from, to}});
+  Watch watch(this);
+  const auto silent = [&] { return watch.Silence(node, world_.Now()) * 2 >= interval_ * 5; };
+  // The first message to the node may be a pre-vote, which deposes nobody.
+  const auto refused = [&] {
+    return std::ranges::any_of(links, [&](const Link& link) {
+      return watch.Count({node, link.first}) >= 2 && watch.Count(link) >= 2;
+    });
+  };
+  const Duration round = std::max(probes_.timeout(), interval_ * 10);
+  trial_.Until([&] { return silent() || refused() || links.empty(); }, round);
+  bool stepped_down = silent();
+  for (int i = 0; i < kRounds && !stepped_down; ++i) {
+    LetThrough(links);
+    stepped_down = trial_.Until(silent, round);
+  }
+  for (const auto& [from, to] : links) play_.Inject(cluster::Release{{from, to}});
+  if (stepped_down) return absl::OkStatus();
+  return absl::DeadlineExceededError(Concat(node, " did not step down"));
+}
+
+// The two get each other's first requests, and then the replies. Without pre-vote they refuse each
+// other. With pre-vote they grant each other a real election, whose requests stay held.
+absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
+  const Link there = {one, other}, back = {other, one};
+  play_.Inject(cluster::Hold{});
+  Watch watch(this);
+  const auto both_sent = [&](size_t sent_there, size_t sent_back) {
+    return [&, sent_there, sent_back] {
+      return watch.Count(there) > sent_there && watch.Count(back) > sent_back;
+    };
+  };
+  const Time began = world_.Now();
+  if (!trial_.Until(both_sent(0, 0), limit_)) {
+    return absl::DeadlineExceededError(
+        Concat(one, " and ", other, " did not both campaign within ", workload::Seconds(limit_)));
+  }
+  const Duration election_timeout = world_.Now() - began;
+  // The node that has campaigned more often has a later term, and would get the other's vote.
+  trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
+  const auto replied = both_sent(watch.Count(there), watch.Count(back));
+  LetThrough({there, back});
+  const Time asked = world_.Now();
+  trial_.Until(replied, Duration{election_timeout.us / 3});  // a node need not send its refusal
+  // On a busy machine, the nodes' next messages will take longer too.
+  const Duration reaction = {
+      std::min((world_.Now() - asked).us * 2 + Duration::Millis(30).us, election_timeout.us / 5)};
+  trial_.Pass(Duration{reaction.us / 3});  // there may be several requests to reply to
+  const auto campaigned = both_sent(watch.Count(there), watch.Count(back));
+  LetThrough({there, back});
+  trial_.Until(campaigned, reaction);
+  return absl::OkStatus();
+}
+
+// Whoever has the only up-to-date log among a majority wins, with any timers and with pre-vote.
+absl::Status Elections::Elect(const std::string& node) {
+  constexpr int kAttempts = 3;
+  std::string leader;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    play_.Inject(cluster::Heal{});
+    leader = probes_.AwaitLeader(names_, limit_);
+    if (leader.empty()) break;
+    NoteLeader(leader);
+    if (leader == node) return absl::OkStatus();
+    const std::vector<std::string> voters = Favour(node, leader);
+    if (voters.empty()) continue;
+    const std::string former = std::exchange(leader, probes_.AwaitLeader(voters, limit_));
+    if (leader.empty()) break;
+    NoteLeader(leader);
+    if (leader != node) continue;
+    play_.Inject(cluster::Partition{{{former}}});
+    return absl::OkStatus();
+  }
+  return absl::DeadlineExceededError(
+      leader.empty() ? Concat("no leader was elected within ", workload::Seconds(limit_))
+                     : Concat(leader, " was elected instead of ", node));
+}
+
+// Commits a write on the smallest majority with these two nodes, and cuts off the rest of that
+// majority. Returns the nodes that are left; none if the write failed.
+std::vector<std::string> Elections::Favour(const std::string& node, const std::string& leader) {
+  const size_t majority = names_.size() / 2 + 1;
+  std::vector<std::string> have_it = {leader}, voters = {node};
+  for (const std::string& name : names_) {
+    if (name == node || name == leader) continue;
+    (have_it.size() + 1 < majority ? have_it : voters).push_back(name);
+  }
+  play_.Inject(cluster::Partition{{{voters.begin() + 1, voters.end()}}});
+  if (!trial_.Await(probes_.Write(leader), Duration{limit_.us / 3})) return {};
+  // An even number of nodes needs one more voter, which may then win.
+  if (voters.size() < majority && have_it.size() > 1) {
+    voters.push_back(have_it.back());
+    have_it.pop_back();
+  }
+  play_.Inject(cluster::Partition{{have_it}});
+  return voters;
+}
+
+// --- Cuts at a chosen message ---
+
+void Elections::NoteBurst(const std::string& node, std::vector<std::string> marks) {
+  marks_.NoteBurst(node, std::move(marks), probes_.AcknowledgedMarks(), names_);
+}
+
+void Elections::Cut(const Link& link) { play_.Inject(cluster::Drop{link.first, link.second}); }
+
+// A leader that searches backwards for the end of a follower's log sends the later writes first,
+// and the follower refuses them. So a write counts only after all those before it.
+void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool in_new_term) {
+  cuts_after_ = [this, link, marks = std::move(marks),
+                 in_new_term](const Tracer::Delivery& message) mutable {
+    if (Link(message.from, message.to) != link) return false;
+    if (in_new_term && !marks_.HadMessageWithoutWrites(link)) return false;
+    marks.erase(marks.begin(), std::ranges::find_if(marks, [&](const std::string& mark) {
+                  return message.line.find(mark) == std::string::npos;
+                }));
+    return marks.empty();
+  };
+}
+
+void Elections::DropAfterWrites(const Link& link, int64_t count) {
+  Watch watch(this);
+  bool shown = true;  // a message has shown a write of the burst lately
+  watch.on_send = [&](const Link& sent, std::string_view line) {
+    shown = shown || (sent == link && IsOpen(link) && marks_.ShowsBurst(line, link.first));
+  };
+  const auto wait = [&] { trial_.Until([&] { return !cuts_after_; }, probes_.timeout()); };
+  CutAfter(link, marks_.Needed(link, count), /*in_new_term=*/false);
+  const Time end = world_.Now() + limit_;
+  while (cuts_after_ && std::exchange(shown, false) && world_.Now() < end) wait();
+  if (cuts_after_) CutAfter(link, {}, /*in_new_term=*/false);
+  wait();
+  if (std::exchange(cuts_after_, nullptr)) Cut(link);
+}
+
+absl::Status Elections::DropOnceElected(const Link& link, int64_t count) {
+  const std::string& node = link.first;
+  Watch watch(this);
+  const auto leads = [&] { return watch.Leads(node, interval_); };
+  if (count == 0) {
+    bool cut = false;
+    watch.on_send = [&](const Link& sent, std::string_view line) {
+      if (cut || sent != link || !marks_.ShowsNewWrite(line, link.second)) return;
+      cut = true;
+      Cut(link);
+    };
+    const absl::Status won = AwaitWin(
+        watch, node, [&] { return cut || leads(); }, "did not lead");
+    if (won.ok() && !cut) Cut(link);
+    return won;
+  }
+  if (marks_.visible()) {
+    CutAfter(link, marks_.Needed(link, count), /*in_new_term=*/true);
+  } else {
+    if (absl::Status won = AwaitWin(watch, node, leads, "did not lead"); !won.ok()) return won;
+    CutAfter(link, {}, /*in_new_term=*/false);
+  }
+  const absl::Status sent = AwaitWin(
+      watch, node, [&] { return !cuts_after_; },
+      Concat("did not copy its writes to ", link.second));
+  cuts_after_ = nullptr;
+  return sent;
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,136 @@
+#include "harness/transcript/play/checked_steps.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+
+namespace tidemark::transcript {
+
+void CheckedSteps::Do(const CheckedRequest& request) {
+  Require(checker().Ask(request, play_.ValueOf(request.node)));
+}
+
+void CheckedSteps::Do(const Burst& burst) {
+  checker().Burst(burst.count, play_.ValueOf(burst.node));
+}
+
+void CheckedSteps::Do(const DropAfterWrites& step) {
+  const cluster::Link link = {play_.ValueOf(step.drop.from), play_.ValueOf(step.drop.to)};
+  if (!step.once_elected) return checker().elections().DropAfterWrites(link, step.writes);
+  Require(checker().elections().DropOnceElected(link, step.writes));
+}
+
+void CheckedSteps::Do(const Await& await) {
+  const cluster::Link link = {play_.ValueOf(await.from), play_.ValueOf(await.to)};
+  Require(checker().elections().AwaitMessage(link, await.only_new));
+}
+
+void CheckedSteps::Do(const AwaitLeader& await) {
+  Require(checker().elections().AwaitLeader(play_.ValueOf(await.node)));
+}
+
+// A candidate that repeats its requests never falls silent, and the later steps may still work.
+void CheckedSteps::Do(const AwaitStepDown& await) {
+  CarriedOut(checker().elections().AwaitStepDown(play_.ValueOf(await.node)));
+}
+
+void CheckedSteps::Do(const SplitVote& split) {
+  Require(checker().elections().SplitVote(play_.ValueOf(split.one), play_.ValueOf(split.other)));
+}
+
+void CheckedSteps::Do(const Elect& elect) {
+  Require(checker().elections().Elect(play_.ValueOf(elect.node)));
+}
+
+void CheckedSteps::Do(const IfServed& condition) {
+  if (checker().LastWasServed(condition.client)) return;
+  skips_ = true;
+  if (!condition.otherwise.empty()) Require(absl::DeadlineExceededError(condition.otherwise));
+}
+
+void CheckedSteps::Do(const Roles& roles) {
+  const absl::StatusOr<std::vector<std::string>> nodes =
+      checker().elections().FindRoles(play_.ValuesOf(roles.among));
+  if (!nodes.ok()) return Require(nodes.status());
+  for (size_t i = 0; i < roles.captures.size(); ++i)
+    play_.comparer().Bind(roles.captures[i], (*nodes)[i]);
+}
+
+void CheckedSteps::Do(const ReadBack& read_back) {
+  if (read_back.nodes.empty()) EndFaults();
+  Require(checker().ReadBack(play_.ValuesOf(read_back.nodes)));
+}
+
+// Ends partitions, drops, holds and pauses.
+void CheckedSteps::EndFaults() {
+  play_.Inject(cluster::Heal{});
+  play_.Inject(cluster::Release{});
+  for (const std::string& node : play_.script().run) {
+    if (play_.world().Paused(node)) play_.Inject(cluster::Resume{node});
+  }
+}
+
+bool CheckedSteps::Skips(const ScriptLine& line) const {
+  const auto* const read_back = std::get_if<ReadBack>(&line.step);
+  return skips_ && (read_back == nullptr || !read_back->nodes.empty());
+}
+
+// The fault may then hit another role than it was meant for, which is still worth playing.
+void CheckedSteps::BeforeFault() {
+  if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
+  CarriedOut(checker_->elections().CheckFirstRoles());
+}
+
+void CheckedSteps::AwaitReplies() {
+  if (checker_) checker_->AwaitReplies();
+}
+
+void CheckedSteps::Judge() {
+  if (!checker_) return;
+  checker_->trial().Judge();
+  if (checker_->trial().violated()) play_.Stop();
+}
+
+// A violation replaces any other mismatch, so that no update can accept the reply.
+void CheckedSteps::Finish() {
+  if (!play_.script().check || !play_.has_world()) return;
+  const Time now = play_.world().Now();
+  play_.world().network().LoseHeld(now);
+  const workload::Result& result = play_.played().checked.emplace(checker().trial().Finish());
+  if (!result.violations.empty()) {
+    play_.played().mismatch = {
+        Mismatch::Kind::kViolation, play_.line(), result.violations[0].check, "", now, {}};
+  } else if (!play_.stopped()) {
+    play_.set_line(play_.script().lines.size() - 1);
+    Require(result.unjudged.empty() ? checker().CheckServed()
+                                    : absl::UnavailableError(result.unjudged));
+  }
+}
+
+Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
+
+// A checked transcript passes without the steps that the design of the nodes does not allow, unless
+// it would leave expected lines uncompared.
+bool CheckedSteps::CarriedOut(const absl::Status& status) {
+  Judge();
+  if (status.ok() || play_.stopped()) return true;
+  const Script& script = play_.script();
+  const bool expects_more = std::any_of(
+      script.lines.begin() + static_cast<ptrdiff_t>(play_.line()), script.lines.end(),
+      [](const ScriptLine& line) { return std::holds_alternative<Expected>(line.step); });
+  if (!absl::IsDeadlineExceeded(status) || !script.check || expects_more ||
+      play_.options().strict) {
+    play_.Cannot(MessageOf(status));
+  } else {
+    play_.played().not_carried_out.push_back(
+        Concat(play_.current().number, ": ", MessageOf(status)));
+  }
+  return false;
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,58 @@
+// Plays the steps that fit any correct node: those that wait for the nodes, and the requests whose
+// replies the history checker judges. Decides what follows if such a step cannot be carried out.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
+
+#include <optional>
+
+#include "absl/status/status.h"
+#include "harness/transcript/checked/checker.h"
+#include "harness/transcript/play/playback.h"
+
+namespace tidemark::transcript {
+
+class CheckedSteps {
+ public:
+  // `playback` must outlive this object.
+  explicit CheckedSteps(Playback* playback) : play_(*playback) {}
+
+  // All REQUIRE: the playback has a world.
+  void Do(const CheckedRequest& request);
+  void Do(const Burst& burst);
+  void Do(const DropAfterWrites& step);
+  void Do(const Await& await);
+  void Do(const AwaitLeader& await);
+  void Do(const AwaitStepDown& await);
+  void Do(const SplitVote& split);
+  void Do(const Elect& elect);
+  void Do(const IfServed& condition);
+  void Do(const Roles& roles);
+  void Do(const ReadBack& read_back);
+  void Pass(Duration span) { checker().trial().Pass(span); }
+
+  // Returns whether the line is left out, because an earlier step could not be carried out.
+  bool Skips(const ScriptLine& line) const;
+  // To be called before each fault of the script.
+  void BeforeFault();
+  void AwaitReplies();
+  // Stops the playback if a reply is wrong. Finish makes the mismatch.
+  void Judge();
+  // To be called last, also if the playback has stopped.
+  void Finish();
+
+ private:
+  Checker& checker();
+  void EndFaults();
+  // Skips the rest of the schedule if the step was not carried out.
+  void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
+  bool CarriedOut(const absl::Status& status);
+
+  Playback& play_;
+  std::optional<Checker> checker_;  // once a step needs it
+  bool skips_ = false;
+  bool had_fault_ = false;
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_

@@ -1,0 +1,222 @@
+#include "harness/transcript/play/golden_steps.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "cluster/envelope.h"
+#include "common/base/concat.h"
+#include "harness/transcript/match/assign.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// Returns whether the reply to the second request may depend on the first.
+bool MayConflict(const std::string& first, const std::string& second) {
+  const std::optional<cluster::Envelope> one = cluster::ParseEnvelope(first),
+                                         other = cluster::ParseEnvelope(second);
+  return one && other &&
+         (one->type() != other->type() || other->body.find("\"key\"") != std::string::npos);
+}
+
+}  // namespace
+
+GoldenSteps::GoldenSteps(Playback* playback)
+    : play_(*playback),
+      script_(playback->script()),
+      options_(playback->options()),
+      conversation_(playback->conversation()),
+      in_turn_(script_.check.has_value()),
+      wait_(options_.wait) {}
+
+// --- Inputs ---
+
+void GoldenSteps::Do(const Input& input) {
+  if (!play_.has_world()) {
+    play_.Begin({.nodes = {input.node}});
+    if (!play_.Check(play_.world().Start(input.node))) return;
+  }
+  if (!after_request_) TakeUnexpected();
+  if (input.request) AwaitTurn(input.request->src, input.bytes);
+  if (play_.stopped()) return;
+  play_.Anchor();
+  after_request_ = true;
+  const std::string bytes = input.has_captures ? play_.Filled(input.bytes) : input.bytes;
+  const std::string node = play_.ValueOf(input.node);
+  if (play_.stopped()) return;
+  if (!play_.world().Running(node)) return play_.Cannot(Concat(node, " is not running"), node);
+  // A `raw` sends something else than its own line.
+  const bool is_message = input.bytes == play_.current().text;
+  const Time retry_until = play_.world().Now() + std::exchange(retry_for_, Duration{0});
+  sent_ = {play_.line(), node, bytes, is_message, input.request, retry_until};
+  if (input.request) {
+    last_request_[input.request->src] = play_.line();
+    play_.NoteUncheckedRequest();
+  }
+  Send();
+}
+
+void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes) {
+  constexpr Duration kMaxTurnWait = Duration::Millis(5000);
+  const auto last = last_request_.find(client);
+  const auto is_open = [&] {
+    return std::ranges::any_of(conversation_.requests().all(), [&](const Request& request) {
+      return request.line == last->second && !request.lost;
+    });
+  };
+  if (last == last_request_.end()) return;
+  if (!in_turn_) {
+    int& raced_line = play_.played().raced_line;
+    if (raced_line == 0 && is_open() && MayConflict(script_.lines[last->second].text, bytes))
+      raced_line = play_.current().number;
+    return;
+  }
+  const Time limit = play_.world().Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
+  while (!play_.stopped() && is_open() && play_.world().Now() < limit) play_.TakeStep(limit);
+  if (options_.tolerant) TakeUnexpected();  // an update writes each reply below its request
+}
+
+void GoldenSteps::Send() {
+  conversation_.Send(play_.world().Now(), sent_.bytes, sent_.is_message);
+  if (sent_.request) {
+    conversation_.Ask(sent_.line, {sent_.request->src, sent_.node, sent_.request->msg_id});
+  }
+  play_.Check(play_.world().Send(sent_.node, sent_.bytes));
+}
+
+// Sends the last request again if this is not the answer that `line` expects, and there is time.
+bool GoldenSteps::Retries(size_t line, const Arrival& arrival) {
+  constexpr Duration kRetryInterval = Duration::Millis(50);
+  if (!sent_.request || play_.world().Now() >= sent_.retry_until) return false;
+  const std::optional<cluster::Envelope> envelope = cluster::ParseEnvelope(arrival.text);
+  const bool answers = envelope && envelope->dest == sent_.request->src &&
+                       envelope->Integer("in_reply_to") == sent_.request->msg_id;
+  if (!answers || play_.comparer().Same(line, arrival.text)) return false;
+  if (play_.Check(play_.world().Pass(kRetryInterval))) Send();
+  return true;
+}
+
+// --- Expected lines ---
+
+void GoldenSteps::Do(const Expected& expected) {
+  after_request_ = false;
+  if (!play_.NeedWorld()) return;
+  group_.push_back(play_.line());
+  if (!expected.continues) CompareGroup(std::exchange(group_, {}));
+}
+
+// Compares expected lines with as many messages, in any order.
+void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
+  std::vector<Arrival> taken;
+  while (taken.size() < group.size()) {
+    std::optional<Arrival> next = Next();
+    if (play_.stopped()) return;
+    if (!next) break;
+    if (group.size() > 1 || !Retries(group[0], *next)) taken.push_back(*std::move(next));
+  }
+  const std::vector<size_t> partners = PairUp(group, taken);
+  for (size_t i = 0; i < group.size() && !play_.stopped(); ++i) {
+    play_.block().expected.push_back(group[i]);
+    if (partners[i] == kNoPartner) {
+      Missing(group[i]);
+      continue;
+    }
+    const Arrival& one = taken[partners[i]];
+    if (!play_.comparer().Same(group[i], one.text)) Differ(Mismatch::Kind::kDiffers, group[i], one);
+    play_.block().actual.push_back({one.text, one.line});
+  }
+}
+
+std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
+                                        const std::vector<Arrival>& taken) {
+  if (group.size() == 1) return {taken.empty() ? kNoPartner : 0};
+  std::vector<std::string> texts;
+  texts.reserve(taken.size());
+  for (const Arrival& one : taken) texts.push_back(one.text);
+  return play_.comparer().PairUp(group, texts);
+}
+
+// Returns the oldest thing that came and was not compared yet. Waits for one if there is none.
+std::optional<Arrival> GoldenSteps::Next() {
+  cluster::World& world = play_.world();
+  play_.Listen();
+  const Time limit = world.Now() + wait_;
+  while (conversation_.waiting().empty() && world.AnyRuns() && world.Now() < limit &&
+         !play_.stopped()) {
+    if (play_.Check(world.Poll(limit - world.Now()))) play_.Listen();
+  }
+  return conversation_.Take();
+}
+
+void GoldenSteps::Missing(size_t line) {
+  // In real time, the other lines are still of interest, but not worth as long a wait.
+  if (options_.tolerant && options_.real_clock) {
+    wait_ = Duration{options_.wait.us / 10};
+    return;
+  }
+  const json::Json* src = std::get<Expected>(script_.lines[line].step).json.Find("src");
+  const std::string node = src != nullptr && src->is_string() ? src->string_value() : "";
+  const std::string unfinished(play_.world().UnfinishedLine(node));
+  play_.Note({Mismatch::Kind::kNothing, line, unfinished, node, play_.world().Now(), {}},
+             conversation_.exchanges().count());
+}
+
+void GoldenSteps::TakeUnexpected() {
+  if (options_.real_clock && !play_.Check(play_.world().Pass(Duration{0}))) return;
+  play_.Listen();
+  while (!play_.stopped()) {
+    const std::optional<Arrival> next = conversation_.Take();
+    if (!next) return;
+    Differ(Mismatch::Kind::kUnexpected, play_.line(), *next);
+    play_.block().actual.push_back({next->text, next->line});
+  }
+}
+
+// Notes a mismatch. An update continues instead, if a transcript can expect what came.
+void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
+  const absl::StatusOr<Step> step = ParseStep(arrival.text, script_.run);
+  const bool expectable = step.ok() && std::holds_alternative<Expected>(*step);
+  if (!options_.tolerant || !expectable) play_.Note(kind, line, arrival);
+}
+
+// --- The end ---
+
+void GoldenSteps::End() {
+  // In real time, how long to wait for unexpected messages.
+  constexpr Duration kGrace = Duration::Millis(100);
+  if (options_.real_clock && !play_.Check(play_.world().Pass(kGrace))) return;
+  TakeUnexpected();
+  if (!play_.stopped()) CheckAnswers();
+}
+
+void GoldenSteps::CheckAnswers() {
+  OpenRequests open = conversation_.requests();
+  bool excuses_lost = false;
+  for (size_t i = 0; i < script_.lines.size(); ++i) {
+    const auto* unanswered = std::get_if<Unanswered>(&script_.lines[i].step);
+    if (unanswered == nullptr) continue;
+    excuses_lost |= unanswered->requests.empty();
+    for (const RequestName& name : unanswered->requests) {
+      if (open.Remove({name.src, play_.ValueOf(name.dest), name.msg_id})) continue;
+      play_.set_line(i);
+      return play_.Cannot(Concat("there is no unanswered request ", name.msg_id, " of ", name.src,
+                                 " to ", name.dest),
+                          name.dest);
+    }
+  }
+  for (const Request& request : std::vector(open.all())) {
+    if (excuses_lost && request.lost) open.Remove(request.name);
+  }
+  if (open.all().empty()) return;
+  const Request& first = open.all().front();
+  play_.Note({Mismatch::Kind::kUnanswered,
+              first.line,
+              std::string(play_.world().UnfinishedLine(first.name.dest)),
+              first.name.dest,
+              play_.world().Now(),
+              {},
+              open.all()},
+             conversation_.exchanges().count());
+}
+
+}  // namespace tidemark::transcript

@@ -1,0 +1,71 @@
+// Plays the lines of a golden transcript: sends its inputs, and compares its expected lines with
+// what comes.
+#ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_
+#define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/transcript/play/playback.h"
+
+namespace tidemark::transcript {
+
+class GoldenSteps {
+ public:
+  // `playback` must outlive this object.
+  explicit GoldenSteps(Playback* playback);
+
+  void Do(const Input& input);
+  void Do(const Expected& expected);
+  void Do(const RetryMs& retry) { retry_for_ = Duration::Millis(retry.ms); }
+  void Do(const InTurn& in_turn) { in_turn_ = in_turn.on; }
+  // To be called at other lines that do something. Requests in a row count as one input.
+  void set_after_request(bool after) { after_request_ = after; }
+
+  // Takes what has come and no line expects, which is a mismatch except in an update.
+  void TakeUnexpected();
+  // To be called after the last line.
+  void End();
+
+ private:
+  // An input, as it was sent last.
+  struct Sent {
+    size_t line = 0;
+    std::string node;
+    std::string bytes;
+    bool is_message = false;
+    std::optional<RequestName> request;
+    Time retry_until;
+  };
+
+  void AwaitTurn(const std::string& client, const std::string& bytes);
+  void Send();
+  bool Retries(size_t line, const Arrival& arrival);
+
+  void CompareGroup(const std::vector<size_t>& group);
+  std::vector<size_t> PairUp(const std::vector<size_t>& group, const std::vector<Arrival>& taken);
+  std::optional<Arrival> Next();
+  void Missing(size_t line);
+  void Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival);
+  void CheckAnswers();
+
+  Playback& play_;
+  const Script& script_;
+  const PlayOptions& options_;
+  Conversation& conversation_;
+  Duration retry_for_;  // of a `retry_ms` above the next input
+  Sent sent_;
+  bool after_request_ = false;
+  bool in_turn_;
+  Duration wait_;              // how long to wait for an expected line
+  std::vector<size_t> group_;  // expected lines that are compared together with the next one
+  // The line of each client's last request. Checked requests are not here.
+  std::map<std::string, size_t> last_request_;
+};
+
+}  // namespace tidemark::transcript
+
+#endif  // TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_

@@ -1,0 +1,155 @@
+#include "harness/transcript/play/playback.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "common/base/concat.h"
+#include "common/base/status_text.h"
+#include "harness/transcript/script/fill_in.h"
+
+namespace tidemark::transcript {
+
+Playback::Playback(const Script& script, const PlayOptions& options)
+    : script_(script),
+      options_(options),
+      comparer_(script, options.match),
+      conversation_(options.trace, options.recording) {
+  played_.blocks.emplace_back();
+}
+
+Playback::~Playback() = default;
+
+// --- The cluster ---
+
+void Playback::Begin(const Start& start) {
+  // They may be of an earlier round of an update.
+  std::error_code error;
+  for (const std::string& node : script_.run) {
+    std::filesystem::remove(StderrFile(options_, node), error);
+  }
+  world_ = MakeWorld(options_, start, script_.restarts_with_data, script_.check.has_value());
+  tracer_ = std::make_unique<Tracer>(*world_, options_.recording);
+  cluster::Network::Observer* const recording = options_.recording;
+  world_->network().set_observer(script_.check ? tracer_.get() : recording);
+}
+
+bool Playback::NeedWorld() {
+  return has_world() || Check(absl::FailedPreconditionError("no node has been started yet"));
+}
+
+void Playback::Inject(const cluster::Fault& fault) {
+  conversation_.RecordDirective(world_->Now(), cluster::FaultLine(fault));
+  Check(world_->Inject(fault));
+}
+
+void Playback::TakeStep(Time limit) {
+  constexpr Duration kCancelInterval = Duration::Millis(50);
+  if (options_.cancelled()) {
+    Check(absl::CancelledError("the replay was cancelled"));
+  } else if (Check(world_->Step(std::min(limit, world_->Now() + kCancelInterval)).status())) {
+    Listen();
+  }
+}
+
+void Playback::Listen() {
+  if (!has_world()) return;
+  const size_t first_new = conversation_.Hear(
+      world_.get(), line_, [this](const cluster::Line& line, const Arrival& arrival) {
+        return on_message && on_message(line, arrival);
+      });
+  for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
+    CheckNever(conversation_.waiting()[i]);
+  }
+  // No line can be for this, and after a crash there is nothing to wait for.
+  if (script_.check && !script_.expects && !has_unchecked_request_ &&
+      !conversation_.waiting().empty()) {
+    Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());
+  }
+}
+
+void Playback::CheckNever(const Arrival& arrival) {
+  for (const size_t line : never_) {
+    if (comparer_.IsForbidden(line, arrival.text)) Note(Mismatch::Kind::kForbidden, line, arrival);
+  }
+}
+
+// --- Captures ---
+
+std::string Playback::ValueOf(const std::string& name) {
+  absl::StatusOr<std::string> node = comparer_.NodeNamed(name);
+  if (!node.ok() && options_.tolerant) {
+    LearnCaptures();
+    node = comparer_.NodeNamed(name);
+  }
+  if (node.ok()) return *std::move(node);
+  Cannot(MessageOf(node.status()));
+  return name;
+}
+
+std::vector<std::string> Playback::ValuesOf(std::vector<std::string> names) {
+  for (std::string& name : names) name = ValueOf(name);
+  return names;
+}
+
+std::string Playback::Filled(const std::string& bytes) {
+  absl::StatusOr<std::string> filled = FillIn(bytes, comparer_.captures());
+  if (!filled.ok() && options_.tolerant) {
+    LearnCaptures();
+    filled = FillIn(bytes, comparer_.captures());
+  }
+  if (filled.ok()) return *std::move(filled);
+  Cannot(Concat(MessageOf(filled.status()), ", because the line that captures it did not match"));
+  return "";
+}
+
+// After a mismatch, lines are compared with messages that do not belong to them. So looks for the
+// answers from which the captures would have taken their values.
+void Playback::LearnCaptures() {
+  for (const Block& block : played_.blocks) {
+    for (const Actual& actual : block.actual) {
+      for (const size_t line : block.expected) comparer_.Learn(line, actual.text);
+    }
+  }
+}
+
+// --- Blocks ---
+
+void Playback::Anchor() {
+  if (block().expected.empty() && block().actual.empty()) {
+    block().anchor = line_;
+  } else {
+    played_.blocks.push_back({line_, {}, {}});
+  }
+}
+
+// --- Stopping ---
+
+bool Playback::Check(const absl::Status& status) {
+  if (status.ok()) return true;
+  Stop();
+  const int number = line_ < script_.lines.size() ? current().number : 0;
+  played_.run_error = MessageOf(status);
+  played_.run = absl::Status(status.code(), Concat(number, ": ", played_.run_error));
+  return false;
+}
+
+void Playback::Note(Mismatch mismatch, size_t number) {
+  Stop();
+  if (played_.mismatch) return;
+  mismatch.before = conversation_.exchanges().Before(number);
+  mismatch.captures = comparer_.captures();
+  played_.mismatch = std::move(mismatch);
+}
+
+void Playback::Note(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
+  Note({kind, line, arrival.text, arrival.node, arrival.at, {}}, arrival.number);
+}
+
+void Playback::Cannot(std::string why, const std::string& node) {
+  Note({Mismatch::Kind::kCannot, line_, std::move(why), node, world_->Now(), {}},
+       conversation_.exchanges().count());
+}
+
+}  // namespace tidemark::transcript
