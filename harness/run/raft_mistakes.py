@@ -155,8 +155,8 @@ SCENARIOS = {
     "forgets_its_vote_at_a_heartbeat": "late_candidate voter_behind_two_candidates",
     "forgets_its_vote_and_has_a_no_op": "voter_behind_two_candidates",
     "counts_votes_of_old_terms": "late_vote",
-    "leader_adopts_a_newer_term": "old_leader two_candidates",
-    "follows_an_old_leader": "old_leader leader_paused",
+    "leader_adopts_a_newer_term": "long_log_candidate",
+    "follows_an_old_leader": "old_leader_heard_late",
     "ignores_the_previous_term": "long_log_candidate",
     "always_truncates": "reordered_entries",
     "never_truncates": "leader_elected_again",
@@ -195,7 +195,7 @@ def plant(name: str, folder: Path, traits: Iterable[str] = ()) -> str:
 def run(node: str, store: Path, flags: list[str], needs_test: bool) -> tuple[int, str]:
     """Returns the status and the output. Unless `needs_test`, ends the search for the test of a failure."""
     said = ""
-    with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), *flags], text=True,
+    with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), "--init-seconds=60", *flags], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:
         for line in harness.stdout or []:
             said += line
@@ -217,14 +217,16 @@ def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[b
     if name in VARIANTS:
         status, _ = run(node, store, ["--strict"], needs_test=False)
         return status == 0, f"status {status} in {time.monotonic() - began:.0f} s"
-    status, said = run(node, store, [f"--only={one}" for one in SCENARIOS[name].split()], options.replays > 0)
+    # Under lin-kv a mistake hides more easily, because followers forward every read.
+    only = ["--workload=lin-kv,ryw", *(f"--only={one}" for one in SCENARIOS[name].split())]
+    status, said = run(node, store, only, options.replays > 0)
     how = "found"
-    if status != 1:
+    if status != 1 and not options.quick:
         how = "found in a whole run"
         status, said = run(node, store, [], options.replays > 0)
     if status != 1:
         return False, f"missed, with status {status}"
-    row = f"{how} in {time.monotonic() - began:.0f} s"
+    row = f"{how} under {re.findall('FAILED  ([a-z-]+)', said)[0]} in {time.monotonic() - began:.0f} s"
     row += "".join(f"  ({scenario})" for scenario in re.findall(r"run --only (\S+)", said))
     if options.replays > 0 and (test := store / "failure.jsonl").exists():
         replays = subprocess.run([HARNESS, "replay", "--clock=real", "--jobs=5", "--node", node, *[test] * options.replays],
@@ -238,6 +240,7 @@ def main() -> None:
     parser.add_argument("--timeout", type=float, default=0.3, help="the shortest election timeout")
     parser.add_argument("--combinations", type=lambda text: [int(number) for number in text.split(",")],
                         default=range(len(COMBINATIONS)), help="their numbers [all]")
+    parser.add_argument("--quick", action="store_true", help="never play the other scenarios")
     parser.add_argument("--replays", type=int, default=0, help="of the test that each run leaves")
     parser.add_argument("--jobs", type=int, default=1, help="runs at a time")
     parser.add_argument("folder", type=Path)

@@ -80,7 +80,9 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    conditional |= std::holds_alternative<transcript::IfServed>(line.step);
+    // A condition with an `else` is one that every node should meet.
+    const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
+    conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
     const std::optional<FaultKind> kind = fault == nullptr ? std::nullopt : KindOf(*fault);
     // A node need not keep anything on disk, unless it acknowledges a write that only it has.

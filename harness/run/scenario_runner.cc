@@ -141,7 +141,7 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
     replaces_leaders_ = replaces_leaders_ || played.outcome.ReplacedLeader();
     last.took = {last.took.us + played.outcome.took.us};
     if (IsWorthAnotherTry(last, played.outcome)) {
-      status_.Begin(Concat("again, because ", played.outcome.not_carried_out));
+      status_.Begin(Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
     // After trouble, those that run may still show the wrong answer behind it.

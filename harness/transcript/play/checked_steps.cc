@@ -20,6 +20,7 @@ void CheckedSteps::Do(const Burst& burst) {
 }
 
 void CheckedSteps::Do(const DropAfterWrites& step) {
+  BeforeFault();
   const cluster::Link link = {play_.ValueOf(step.drop.from), play_.ValueOf(step.drop.to)};
   if (!step.once_elected) return checker().elections().DropAfterWrites(link, step.writes);
   Require(checker().elections().DropOnceElected(link, step.writes));
@@ -40,10 +41,12 @@ void CheckedSteps::Do(const AwaitStepDown& await) {
 }
 
 void CheckedSteps::Do(const SplitVote& split) {
+  BeforeFault();
   Require(checker().elections().SplitVote(play_.ValueOf(split.one), play_.ValueOf(split.other)));
 }
 
 void CheckedSteps::Do(const Elect& elect) {
+  BeforeFault();
   Require(checker().elections().Elect(play_.ValueOf(elect.node)));
 }
 
