@@ -132,6 +132,11 @@ class Transcripts(unittest.TestCase):
             self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
         self.assertIn("n1 did not step down", self.replay(0, [*begin, {"await_step_down": "$L"}], *example("right.py")))
 
+    def test_a_split_vote_is_not_carried_out_if_a_candidate_gives_up_waiting(self):
+        split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
+        self.replay(0, [*split, {"read_back": True}], "--strict")
+        self.assertIn("campaigned again", self.replay(0, [*split, {"advance_ms": 5000}, {"read_back": True}]))
+
     def test_a_new_await_ignores_a_message_that_is_held_already(self):
         link = ["$L", "$A"]
         held = [START, CHECK, ROLES, WRITE, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]

@@ -33,12 +33,15 @@ struct Outcome {
     }
     return "";
   }
+  static bool KeepsAway(const cluster::FaultPeriod& period) {
+    return period.isolates || period.kind == cluster::FaultKind::kKill ||
+           period.kind == cluster::FaultKind::kPause;
+  }
   // Returns whether the node was cut off, paused or dead from the call's beginning to its end.
   bool WasAway(const std::string& node, const workload::Call& call) const {
     return std::ranges::any_of(result.faults.periods(), [&](const cluster::FaultPeriod& period) {
-      const bool away = period.isolates || period.kind == cluster::FaultKind::kKill ||
-                        period.kind == cluster::FaultKind::kPause;
-      return away && period.node == node && period.from <= call.invoked && period.to >= call.ended;
+      return KeepsAway(period) && period.node == node && period.from <= call.invoked &&
+             period.to >= call.ended;
     });
   }
   bool ReplacedLeader() const {

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Plants classic mistakes in examples/ryw_nodes/raft.py, and reports which of them `harness run` finds.
 
-    harness/run/raft_mistakes.py [--timeout SECONDS] [--combinations N,N...] [--replays N] FOLDER [NAME...]
+    harness/run/raft_mistakes.py [--timeout SECONDS] [--combinations N,N...] [--quick] FOLDER [NAME...]
 
 Each mistake is planted in the example itself, which is combination 0, and in six combinations of harmless traits that
-other Rafts have. A run plays only the scenarios that are meant for its mistake, and all others if those pass. The exit
-status is 1 if a mistake is missed, or if a correct node does not pass with every scenario carried out.
+other Rafts have. The scenarios that are meant for the mistake are played first, one at a time. A whole run follows only
+if they all pass. The exit status is 1 if a mistake is missed, or if a correct node does not pass with `--strict`.
 
 Run it at the top of the tree. FOLDER gets each node, and the results of its run.
 """
@@ -135,17 +135,17 @@ COMBINATIONS = [
 ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
 HARMLESS_WITH = {
     "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
-    "acknowledges_its_log_length": ENDS_IN_CURRENT_TERM,
     "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
     "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
+    # The first message that a follower accepts then always ends what is left of its own entries.
+    "acknowledges_its_log_length": {"no_op"},
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
 # These bring the no-op themselves, so the combinations would only repeat other rows.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
-FIGURE_8 = "figure_8 figure_8_in_batches figure_8_with_a_new_entry"
 # The scenarios that are meant for each mistake.
 SCENARIOS = {
     "votes_for_any_log": "short_log_candidate",
@@ -160,15 +160,15 @@ SCENARIOS = {
     "ignores_the_previous_term": "long_log_candidate",
     "always_truncates": "reordered_entries",
     "never_truncates": "leader_elected_again",
-    "applies_before_the_commit": "figure_8 figure_8_in_batches",
+    "applies_before_the_commit": "figure_8_in_batches figure_8",
     "matches_its_own_log_length": "late_acknowledgement",
-    "acknowledges_its_log_length": "long_log_acknowledged long_log_probed_too_early",
+    "acknowledges_its_log_length": "long_log_acknowledged",
     "counts_acknowledgements_of_old_terms": "acknowledgement_of_an_old_term",
     "counts_old_replies_and_has_a_no_op": "acknowledgement_of_an_old_term",
     "commits_without_a_majority": "leader_alone",
-    "commits_entries_of_old_terms": FIGURE_8,
-    "commits_a_batch_before_its_no_op": FIGURE_8,
-    "checks_the_term_of_its_last_entry": FIGURE_8,
+    "commits_entries_of_old_terms": "figure_8_in_batches figure_8",
+    "commits_a_batch_before_its_no_op": "figure_8_in_batches",
+    "checks_the_term_of_its_last_entry": "figure_8_with_a_new_entry figure_8_in_batches",
     "answers_old_clients_when_it_leads_again": "leader_elected_again",
     "answers_by_index_alone": "leader_elected_again",
     "refuses_writes_that_may_commit": "one_way_cut",
@@ -176,6 +176,9 @@ SCENARIOS = {
     "leader_ignores_the_index": "leader_paused",
     "compares_before_appending": "rival_updates",
 }
+# The others are tried with lin-kv first, where they hide more easily, because followers forward every read.
+ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
+TRIES = 4  # of a scenario that is not carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")
 
 
@@ -192,16 +195,31 @@ def plant(name: str, folder: Path, traits: Iterable[str] = ()) -> str:
     return f"'{sys.executable}' -S '{path}'"
 
 
-def run(node: str, store: Path, flags: list[str], needs_test: bool) -> tuple[int, str]:
-    """Returns the status and the output. Unless `needs_test`, ends the search for the test of a failure."""
+def play(node: str, scenario: str, workload: str, store: Path) -> str:
+    """Returns the output. `harness run --only` would start two more clusters first, which takes most of its time."""
+    (source,) = Path("harness/run/scenarios").glob(f"??_{scenario}.jsonl")
+    text, path = source.read_text(), store / f"{scenario}.{workload}.jsonl"
+    path.write_text(text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read") if workload == "lin-kv" else text)
+    for _ in range(TRIES):
+        said = subprocess.run([HARNESS, "replay", "--clock=real", "--node", node, path], capture_output=True, text=True,
+                              check=False).stdout
+        with open(store / "output", "a") as output:
+            output.write(said)
+        if "not carried out" not in said:
+            break
+    return said
+
+
+def run(node: str, store: Path, *flags: str) -> tuple[int, str]:
+    """Returns the status and the output. Does not wait for the test of a failure."""
     said = ""
     with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), "--init-seconds=60", *flags], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:
         for line in harness.stdout or []:
             said += line
-            if line.startswith("FAILED") and not needs_test:
+            if line.startswith("FAILED"):
                 harness.send_signal(signal.SIGINT)
-    store.with_suffix(".some" if "--only" in "".join(flags) else ".all").write_text(said)
+    (store / "run").write_text(said)
     return 1 if re.search("^FAILED", said, re.MULTILINE) else harness.returncode, said
 
 
@@ -210,29 +228,24 @@ def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[b
     traits = COMBINATIONS[combination]
     if name in HARMLESS_WITH and HARMLESS_WITH[name] <= set(traits):
         return True, "cannot give a wrong answer"
-    folder = options.folder / str(combination)
-    folder.mkdir(parents=True, exist_ok=True)
-    node, store = f"{plant(name, folder, traits)} {options.timeout}", folder / name
-    began = time.monotonic()
+    store = options.folder / str(combination) / name
+    store.mkdir(parents=True, exist_ok=True)
+    node = f"{plant(name, store, traits)} {options.timeout}"
+    flags = [f"--jobs={options.clusters}"] if options.clusters else []
     if name in VARIANTS:
-        status, _ = run(node, store, ["--strict"], needs_test=False)
+        began = time.monotonic()
+        status, _ = run(node, store, "--strict", *flags)
         return status == 0, f"status {status} in {time.monotonic() - began:.0f} s"
-    # Under lin-kv a mistake hides more easily, because followers forward every read.
-    only = ["--workload=lin-kv,ryw", *(f"--only={one}" for one in SCENARIOS[name].split())]
-    status, said = run(node, store, only, options.replays > 0)
-    how = "found"
-    if status != 1 and not options.quick:
-        how = "found in a whole run"
-        status, said = run(node, store, [], options.replays > 0)
+    for workload in ["ryw"] if name in ONLY_IN_RYW else ["lin-kv", "ryw"]:
+        for scenario in SCENARIOS[name].split():
+            if "found a wrong reply" in play(node, scenario, workload, store):
+                return True, f"found by {workload}/{scenario}"
+    if options.quick:
+        return False, "missed by its scenarios"
+    status, said = run(node, store, *flags)
     if status != 1:
         return False, f"missed, with status {status}"
-    row = f"{how} under {re.findall('FAILED  ([a-z-]+)', said)[0]} in {time.monotonic() - began:.0f} s"
-    row += "".join(f"  ({scenario})" for scenario in re.findall(r"run --only (\S+)", said))
-    if options.replays > 0 and (test := store / "failure.jsonl").exists():
-        replays = subprocess.run([HARNESS, "replay", "--clock=real", "--jobs=5", "--node", node, *[test] * options.replays],
-                                 capture_output=True, text=True, check=False).stdout
-        row += f"  its test fails {replays.count('found a wrong reply')} of {options.replays} times"
-    return True, row
+    return True, " ".join(["found by a whole run", *re.findall(r"run --only (\S+)", said)])
 
 
 def main() -> None:
@@ -240,9 +253,9 @@ def main() -> None:
     parser.add_argument("--timeout", type=float, default=0.3, help="the shortest election timeout")
     parser.add_argument("--combinations", type=lambda text: [int(number) for number in text.split(",")],
                         default=range(len(COMBINATIONS)), help="their numbers [all]")
-    parser.add_argument("--quick", action="store_true", help="never play the other scenarios")
-    parser.add_argument("--replays", type=int, default=0, help="of the test that each run leaves")
-    parser.add_argument("--jobs", type=int, default=1, help="runs at a time")
+    parser.add_argument("--quick", action="store_true", help="give a mistake no whole run")
+    parser.add_argument("--clusters", type=int, help="at a time in a whole run")
+    parser.add_argument("--jobs", type=int, default=1, help="nodes that are tested at a time")
     parser.add_argument("folder", type=Path)
     parser.add_argument("names", nargs="*", default=[*MISTAKES, *VARIANTS])
     options = parser.parse_args()

@@ -48,6 +48,12 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
                 what, stderr_of(mismatch.node));
 }
 
+// On a busy machine, the nodes' start may take longer than the scenario.
+Duration TimeAfterStart(const Outcome& outcome) {
+  const auto first = std::ranges::find_if(outcome.result.calls, &Call::ok);
+  return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
+}
+
 // Returns nothing if it was cancelled.
 std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::string& text,
                                       const transcript::PlayOptions& play) {
@@ -124,7 +130,7 @@ bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) 
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;
   const Duration limit = options_.ElectionLimit();
   return last.number < kMaxTries && last.took < limit * 2 &&
-         (replaces_leaders_ || outcome.took * 3 < limit);
+         (replaces_leaders_ || TimeAfterStart(outcome) < limit);
 }
 
 std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& scenarios,
@@ -139,9 +145,10 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
   const auto may_start = [&] { return starts_more && !waiting.empty() && !cancelled(); };
   const auto take = [&](Try last, PlayedScenario played) {
     replaces_leaders_ = replaces_leaders_ || played.outcome.ReplacedLeader();
-    last.took = {last.took.us + played.outcome.took.us};
+    last.took = {last.took.us + TimeAfterStart(played.outcome).us};
     if (IsWorthAnotherTry(last, played.outcome)) {
-      status_.Begin(Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
+      status_.Begin(
+          Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
     // After trouble, those that run may still show the wrong answer behind it.

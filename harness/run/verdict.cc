@@ -129,7 +129,15 @@ std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
     return "No write was acknowledged while one node was down or cut off. A Raft needs only a "
            "majority, so check how yours counts votes and copies.";
   }
-  if (std::ranges::any_of(outcomes, &Outcome::ReplacedLeader)) return "";
+  const auto lost_leader = [](const Outcome& outcome) {
+    const std::string leader = outcome.FirstLeader();
+    return std::ranges::any_of(outcome.result.faults.periods(), [&](const auto& period) {
+      return period.node == leader && Outcome::KeepsAway(period);
+    });
+  };
+  if (std::ranges::none_of(outcomes, lost_leader) ||
+      std::ranges::any_of(outcomes, &Outcome::ReplacedLeader))
+    return "";
   return "The leader never changed while it was down or cut off. A design need not have elections. "
          "If yours has, check that a majority of votes wins, or give them more time with --hold.";
 }

@@ -229,6 +229,25 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   const auto campaigned = both_sent(watch.Count(there), watch.Count(back));
   LetThrough({there, back});
   trial_.Until(campaigned, reaction);
+  candidates_ = there;
+  split_at_ = world_.Now();
+  return absl::OkStatus();
+}
+
+absl::Status Elections::CheckSplitVote() const {
+  const auto& [one, other] = candidates_;
+  for (const auto& [node, rival] : {Link(one, other), Link(other, one)}) {
+    Time heard = Time::Never(), campaigned = Time::Never();
+    for (const workload::Trace::Message& message : play_.tracer().trace().messages()) {
+      const bool of_voter = message.from != rival && world_.Owns(message.from);
+      if (of_voter && message.to == node && message.arrived > split_at_)
+        heard = std::min(heard, message.arrived);
+      if (message.from == node && message.to == rival && message.sent > split_at_)
+        campaigned = std::min(campaigned, message.sent);
+    }
+    if (campaigned < heard)
+      return absl::DeadlineExceededError(Concat(node, " campaigned again before it got a reply"));
+  }
   return absl::OkStatus();
 }
 

@@ -41,6 +41,9 @@ class Elections {
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
   absl::Status SplitVote(const std::string& one, const std::string& other);
+  // An error if a candidate of the last SplitVote began another election before any voter's message
+  // reached it. REQUIRES: no message is held any more.
+  absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
   // Waits until the link has delivered the first `count` writes of its sender's last burst, and
@@ -78,6 +81,8 @@ class Elections {
   Duration interval_;              // of a leader's heartbeats; 0 until it is measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
+  cluster::Link candidates_;  // of the last SplitVote
+  Time split_at_ = Time::Never();
   Time first_roles_at_;
   std::vector<cluster::Link> unused_links_;  // between the first followers
   // Of CutAfter: is told each message that arrives on a link, and is null once it has cut that

@@ -112,6 +112,7 @@ void CheckedSteps::Finish() {
     play_.set_line(play_.script().lines.size() - 1);
     Require(result.unjudged.empty() ? checker().CheckServed()
                                     : absl::UnavailableError(result.unjudged));
+    Require(checker().elections().CheckSplitVote());
   }
 }
 
