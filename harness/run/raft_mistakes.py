@@ -159,7 +159,7 @@ SCENARIOS = {
     "follows_an_old_leader": "old_leader_heard_late",
     "ignores_the_previous_term": "long_log_candidate",
     "always_truncates": "reordered_entries",
-    "never_truncates": "leader_elected_again",
+    "never_truncates": "old_leader long_log_candidate",
     "applies_before_the_commit": "figure_8_in_batches figure_8",
     "matches_its_own_log_length": "late_acknowledgement",
     "acknowledges_its_log_length": "long_log_acknowledged",

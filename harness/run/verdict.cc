@@ -164,9 +164,10 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
     add("The scenarios find more bugs with three nodes, so run those too.");
   if (SomeWasNotCarriedOut(outcomes)) {
     if (const std::string missing = WhatIsMissing(outcomes); !missing.empty()) add(missing);
-    if (!options.strict)
+    if (!options.strict) {
       add("A scenario that was not carried out has not tested its rule. To demand all, add "
           "--strict.");
+    }
   }
   return absl::StrJoin(notes, "\n");
 }

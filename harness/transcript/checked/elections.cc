@@ -148,22 +148,27 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
     return absl::OkStatus();
   }
   const std::string rival = Rival(heartbeats, node);
-  if (rival.empty())
+  if (rival.empty()) {
     return absl::DeadlineExceededError(
         Concat(node, " ", what, " within ", workload::Seconds(limit_)));
+  }
   NoteLeader(rival);
   return absl::DeadlineExceededError(Concat(rival, " was elected instead of ", node));
 }
 
 // --- Changes of the leader ---
 
-void Elections::LetThrough(const std::vector<Link>& links) {
+// A message is held only when it would arrive. The second step also takes what the first has
+// missed.
+void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
-  // A message is held only when it would arrive. The second step delivers also if the first was
-  // late.
   trial_.Pass(delay);
   trial_.Pass(Duration::Millis(1));
+}
+
+void Elections::LetThrough(const std::vector<Link>& links) {
+  AwaitHeld(links);
   for (const auto& [from, to] : links) {
     play_.Inject(cluster::Release{{from, to}});
     play_.Inject(cluster::Hold{{from, to}});
@@ -229,6 +234,7 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   const auto campaigned = both_sent(watch.Count(there), watch.Count(back));
   LetThrough({there, back});
   trial_.Until(campaigned, reaction);
+  AwaitHeld({there, back});
   candidates_ = there;
   split_at_ = world_.Now();
   return absl::OkStatus();

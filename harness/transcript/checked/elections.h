@@ -62,6 +62,7 @@ class Elections {
   // Waits until `done`, for which `node` must win an election. `what` ends the text of a timeout.
   absl::Status AwaitWin(const Heartbeats& heartbeats, const std::string& node,
                         const std::function<bool()>& done, const std::string& what);
+  void AwaitHeld(const std::vector<cluster::Link>& links);
   // Delivers what has been sent on these held links, and holds later messages.
   void LetThrough(const std::vector<cluster::Link>& links);
   std::vector<std::string> Favour(const std::string& node, const std::string& leader);
