@@ -406,7 +406,7 @@ class Scenarios(Case):
         super().write(request)""")
         said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", "--hold=60")
         self.assertIn("1 of 1 scenario passed", said)
-        self.assertIn("again, because no write was acknowledged", self.progress)
+        self.assertIn("missed_writes again, because no write was acknowledged", self.progress)
 
     def test_a_failed_start_replaces_the_last_report(self) -> None:
         green = '<testsuites><testsuite><testcase name="old"/></testsuite></testsuites>'
