@@ -130,7 +130,8 @@ class Transcripts(unittest.TestCase):
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
             self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
-        self.assertIn("n1 did not step down", self.replay(0, [*begin, {"await_step_down": "$L"}], *example("right.py")))
+        patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}  # it does not miss its followers
+        self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
     def test_a_split_vote_is_not_carried_out_if_a_candidate_gives_up_waiting(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
