@@ -267,7 +267,8 @@ def main() -> None:
              if number == 0 or name not in ONLY_IN_EXAMPLE]
     wrong = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        for (name, number), (right, row) in zip(cells, pool.map(lambda cell: measure(*cell, options), cells), strict=True):
+        results = pool.map(lambda cell: measure(cell[0], cell[1], options), cells)
+        for (name, number), (right, row) in zip(cells, results, strict=True):
             wrong += not right
             print(f"{'ok   ' if right else 'WRONG'}  {name:40} {number}  {row}", flush=True)
     print(f"{len(cells) - wrong} right, {wrong} wrong")
