@@ -199,7 +199,9 @@ def play(node: str, scenario: str, workload: str, store: Path) -> str:
     """Returns the output. `harness run --only` would start two more clusters first, which takes most of its time."""
     (source,) = Path("harness/run/scenarios").glob(f"??_{scenario}.jsonl")
     text, path = source.read_text(), store / f"{scenario}.{workload}.jsonl"
-    path.write_text(text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read") if workload == "lin-kv" else text)
+    if workload == "lin-kv":
+        text = text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read").replace(', "prefer_follower": false', "")
+    path.write_text(text)
     for _ in range(TRIES):
         said = subprocess.run([HARNESS, "replay", "--clock=real", "--node", node, path], capture_output=True, text=True,
                               check=False).stdout

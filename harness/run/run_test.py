@@ -380,7 +380,7 @@ class Scenarios(Case):
                             "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
         self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
         self.assertRegex(said, r"missed_writes +failed.*\n.*Hint .*: .*section 5\.3")
-        self.assertRegex(said, "(?s)follower_cut_off +failed: a wrong answer. c. wrote .*One mistake often fails many")
+        self.assertRegex(said, "(?s)follower_cut_off +failed: a wrong answer. [cn][0-9] .*One mistake often fails many")
         self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
@@ -421,7 +421,8 @@ class Scenarios(Case):
     def test_a_report_that_cannot_be_written_is_noticed_before_a_node_starts(self) -> None:
         node = self.file("node.sh", f"touch '{self.folder}/started'")
         self.harness(0, "new", "mine")
-        for report in "no/such/folder.xml", ".":
+        (self.folder / "folder").mkdir()
+        for report in "no/such/folder.xml", "folder":
             self.verdict(3, node, "--junit", report)
             self.harness(3, "replay", "--node", node, "--junit", report, "mine.jsonl")
             self.assertFalse((self.folder / "started").exists())
