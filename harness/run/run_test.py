@@ -527,7 +527,8 @@ class Traits(Case):
 
     def loses_a_write(self, mistake: str, scenario: str, *traits: str) -> None:
         node = raft_mistakes.plant(mistake, self.folder, traits) + " 0.6"
-        path = self.file("scenario.jsonl", self.harness(0, "run", "--print-scenario", scenario).replace('"ryw"', '"lin-kv"'))
+        text = self.harness(0, "run", "--print-scenario", scenario)
+        path = self.file("scenario.jsonl", text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read"))
         said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
         self.assertIn("An acknowledged write was not found", said)
 
