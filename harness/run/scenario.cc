@@ -80,11 +80,18 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    conditional |= std::holds_alternative<transcript::IfServed>(line.step);
+    // A condition with an `else` is one that every node should meet.
+    const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
+    conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
     const std::optional<FaultKind> kind = fault == nullptr ? std::nullopt : KindOf(*fault);
     // A node need not keep anything on disk, unless it acknowledges a write that only it has.
     if (kind) kinds.insert(conditional && kind == FaultKind::kRestart ? FaultKind::kKill : *kind);
+    if (std::holds_alternative<transcript::DropAfterWrites>(line.step) ||
+        std::holds_alternative<transcript::Elect>(line.step))
+      kinds.insert(FaultKind::kPartition);
+    // `await_step_down` holds messages too, but only briefly, and inside a partition.
+    if (std::holds_alternative<transcript::SplitVote>(line.step)) kinds.insert(FaultKind::kLag);
   }
   if (kinds.contains(FaultKind::kRestart)) kinds.erase(FaultKind::kKill);
   return kinds;
@@ -138,6 +145,7 @@ std::string Resized(std::vector<Json> lines, const Options& options) {
 Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
   transcript::Script script = *transcript::ParseScript(built_in.text);
   Scenario scenario = {std::string(built_in.name), "", script.check.value_or(Workload::kRyw)};
+  scenario.built_in = true;
   scenario.arguments = Concat("--only ", built_in.name);
   if (!options.faults.contains(FaultKind::kLag) && options.faults.contains(FaultKind::kPartition) &&
       PartitionInsteadOfHold(&script)) {
