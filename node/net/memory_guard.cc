@@ -8,6 +8,8 @@ namespace {
 // For the log, the history of changes, and requests under way.
 constexpr uint64_t kMemoryBesideData = uint64_t{160} << 20;
 constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
+// Without room, outcomes are dropped whenever they take this much, and not after each write.
+constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
 }  // namespace
@@ -40,22 +42,23 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  // Kept reads above their floor give way to the data.
+  // Surplus outcomes, and kept reads above their floor, give way to the data.
   const uint64_t lowest_reads =
       std::min(usage.kept_read_bytes, usage.kept_read_floor.value_or(UINT64_MAX));
-  const uint64_t outcome_bytes = usage.outcome_bytes - usage.kept_read_bytes + lowest_reads;
-  const uint64_t held = usage.memory.present + outcome_bytes;
+  lasting_outcome_bytes_ =
+      usage.outcome_bytes - usage.surplus_outcome_bytes - usage.kept_read_bytes + lowest_reads;
+  const uint64_t held = usage.memory.present + lasting_outcome_bytes_;
   if (usage.is_current) lowest_ = std::min(lowest_.value_or(held), held);
   const bool grows = usage.is_current && held > *lowest_ + best_ / 64;
   // At a limit nothing grows, and that is when operators add memory.
   const bool is_limited = limit_ != 0 || usage.max_kept_read_bytes != 0;
-  const bool keeps_much = usage.kept_read_bytes > lowest_reads;
+  const bool keeps_much = usage.outcome_bytes > lasting_outcome_bytes_;
   if ((grows || is_limited || keeps_much) && now >= find_again_at_) {
     find_again_at_ = now + kCapacityInterval;
     best_ = find_capacity_();
   }
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
-  const uint64_t for_data = best_ - std::min(outcome_bytes, best_ - best_ / 8);
+  const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
   room_ = capacity_ - std::min(capacity_, usage.data_bytes + margin);
@@ -79,11 +82,19 @@ std::optional<uint64_t> MemoryGuard::Limit(const Usage& usage, uint64_t unapplie
 std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const {
   if (!usage.is_current || !usage.kept_read_floor) return std::nullopt;
   const uint64_t floor = *usage.kept_read_floor;
-  const uint64_t room = room_ < floor ? 0 : room_;
+  const uint64_t left = room_ - std::min(room_, usage.surplus_outcome_bytes);
+  const uint64_t room = left < floor ? 0 : left;
   const uint64_t limit = floor + room / 4;
   if (usage.kept_read_bytes > floor + room / 2) return limit;
   if (usage.max_kept_read_bytes != 0 && usage.max_kept_read_bytes <= limit / 2) return 0;
   return std::nullopt;
+}
+
+// A retry needs its outcome more than the values that it has read, so outcomes may fill the room.
+uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
+  const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
+  if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
+  return usage.surplus_outcome_bytes - room_ / 2;
 }
 
 }  // namespace tidemark::net

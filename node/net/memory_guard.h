@@ -1,6 +1,6 @@
-// Decides when a cluster needs a limit for its data or for the reads that it keeps for retries,
-// because its nodes would run out of memory together. The limits go through the log: a node that
-// refused writes by itself could refuse a retry whose first copy commits.
+// Decides when a cluster has to limit its data, or what it keeps for retries, because its nodes
+// would run out of memory together. The limits go through the log: a node that refused writes by
+// itself could refuse a retry whose first copy commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -37,6 +37,8 @@ class MemoryGuard {
     uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
     // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
     std::optional<uint64_t> kept_read_floor = {};
+    // The part of outcome_bytes, without kept reads, that the guard may drop.
+    uint64_t surplus_outcome_bytes = 0;
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -52,13 +54,18 @@ class MemoryGuard {
   // The limit that the kept reads need now, if that is not their present one. Zero removes it. Call
   // NeedsLimit first.
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
+  // How many bytes of the surplus outcomes have to be dropped now. Call NeedsLimit first.
+  uint64_t OutcomeBytesToDrop(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
+  // The bytes of the outcomes that do not give way to the data, as of the same call.
+  uint64_t lasting_outcome_bytes() const { return lasting_outcome_bytes_; }
 
  private:
   const std::function<uint64_t()> find_capacity_;
   uint64_t best_;
   uint64_t capacity_;
+  uint64_t lasting_outcome_bytes_ = 0;
   uint64_t room_ = 0;  // by how much the data could still grow
   Time find_again_at_;
   uint64_t limit_ = 0;

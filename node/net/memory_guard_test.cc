@@ -13,10 +13,11 @@ class GuardedMemory : public ::testing::Test {
               {data * percent_held_ / 100, data * 9 / 10},
               limit,
               is_current,
-              outcomes_ + reads_,
+              outcomes_ + surplus_ + reads_,
               reads_,
               max_reads_,
-              floor_};
+              floor_,
+              surplus_};
     return guard_.NeedsLimit(now_, usage_);
   }
 
@@ -30,6 +31,7 @@ class GuardedMemory : public ::testing::Test {
   uint64_t max_reads_ = 0;
   std::optional<uint64_t> floor_ = 200;
   uint64_t outcomes_ = 0;
+  uint64_t surplus_ = 0;
   MemoryGuard::Usage usage_;
   Time now_;
   uint64_t capacity_ = 6'400;
@@ -87,6 +89,33 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
   outcomes_ = 10'000;
   EXPECT_FALSE(NeedsLimit(500));
   EXPECT_EQ(guard_.capacity(), 800u);
+}
+
+TEST_F(GuardedMemory, DropsSurplusOutcomesOnlyWhenTheDataNeedsTheirRoom) {
+  EXPECT_FALSE(NeedsLimit(0));
+  surplus_ = 5'000;
+  EXPECT_FALSE(NeedsLimit(1'200));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+  EXPECT_FALSE(NeedsLimit(4'200));
+  EXPECT_EQ(guard_.capacity(), 6'400u);
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 4'000u) << "half of the 2,000 that are left stay";
+  EXPECT_FALSE(NeedsLimit(4'200, /*limit=*/0, /*is_current=*/false));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+}
+
+TEST_F(GuardedMemory, DropsSurplusOutcomesInBatchesWhileTheDataIsFull) {
+  surplus_ = 100;
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+  surplus_ = 101;
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 101u);
+}
+
+TEST_F(GuardedMemory, GivesKeptReadsOnlyTheRoomThatOutcomesLeave) {
+  reads_ = 2'900;
+  surplus_ = 2'000;
+  EXPECT_EQ(LimitForReads(2'007), 700u) << "the floor, and a quarter of the 2,000 that are left";
 }
 
 TEST_F(GuardedMemory, LimitsKeptReadsOnlyWhenTheyTakeHalfOfTheRoom) {

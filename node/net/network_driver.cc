@@ -12,6 +12,7 @@
 #include "common/text/shell_word.h"
 #include "node/flags/timestamp.h"
 #include "node/kv/commands/command_bytes.h"
+#include "node/kv/writers/surplus.h"
 #include "node/log_messages/server_notices.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
@@ -24,6 +25,9 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 // No connection has a name of these lengths.
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
+constexpr std::string_view kOutcomesClient = "old outcomes";
+// To drop so many takes a step a few milliseconds.
+constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 // What a remembered client takes beside its outcomes, with its node in a map.
 constexpr uint64_t kBytesOfClient = sizeof(kv::Writer) + 48;
@@ -260,7 +264,8 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
                                          raft.log().TermAt(server.applied()) == raft.term(),
                            .outcome_bytes = clients.bytes() + clients.size() * kBytesOfClient,
                            .kept_read_bytes = clients.read_bytes(),
-                           .max_kept_read_bytes = state.max_kept_read_bytes()};
+                           .max_kept_read_bytes = state.max_kept_read_bytes(),
+                           .surplus_outcome_bytes = clients.surplus() * kv::kOutcomeBytes};
   if (allows(protocol::LimitKeptReads{})) usage.kept_read_floor = KeptReadFloor(state.limits());
   const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
@@ -268,6 +273,7 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
   if (const std::optional<uint64_t> bytes = memory_guard_->LimitForKeptReads(usage)) {
     ask(kKeptReadsClient, protocol::LimitKeptReads{*bytes});
   }
+  DropOutcomes(now, memory_guard_->OutcomeBytesToDrop(usage), inputs);
   if (!needs_limit) return;
   const std::optional<uint64_t> bytes =
       memory_guard_->Limit(usage, raft.log().BytesAfter(server.applied()));
@@ -282,6 +288,25 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
                ". Give it more memory, or set a lower limit with `", NameOf(Program::kClient),
                " limit BYTES`"));
   }
+}
+
+void NetworkDriver::DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs) {
+  const server::Server& server = node_->server();
+  if (bytes == 0 || !server.raft().leads() || now < drop_again_at_) return;
+  drop_again_at_ = now + options_.server.request_timeout;
+  const uint64_t count = std::min(bytes / kv::kOutcomeBytes + 1, kOutcomesPerDrop);
+  for (const protocol::WriteId& id :
+       kv::IdsThatDropSurplus(server.machine().writers().clients(), count)) {
+    inputs->insert(inputs->begin(),
+                   protocol::ClientRequest{{std::string(kOutcomesClient)},
+                                           protocol::WriteRequest{protocol::Txn(), id}});
+  }
+  if (now < report_drops_at_) return;
+  report_drops_at_ = now + kMemoryWarningInterval;
+  Log(logging::Level::kInfo,
+      Concat(options_.id,
+             " is short of memory (--memory-guard), so the cluster forgets the oldest outcomes of "
+             "clients that keep many. Clients free their outcomes by sending first_unanswered"));
 }
 
 void NetworkDriver::LimitAnswered(const protocol::Reply& reply) {
@@ -315,6 +340,10 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
   if (reply.to.client == kMemoryGuardClient || reply.to.client == kKeptReadsClient) {
     return LimitAnswered(reply);
   }
+  if (reply.to.client == kOutcomesClient) {
+    drop_again_at_ = Now() + kLimitRetryInterval;
+    return;
+  }
   // Only this front end has the flag.
   auto* const error = std::get_if<protocol::Error>(&reply.body);
   if (error != nullptr && error->code == protocol::ErrorCode::kUnavailable &&
@@ -332,11 +361,16 @@ void NetworkDriver::SendReply(protocol::Reply&& reply) {
       const uint64_t capacity = memory_guard_->capacity();
       const kv::StateMachine& state = node_->server().machine();
       const uint64_t needed = std::max(state.max_data_bytes(), state.data_bytes());
-      ConcatTo(&error->text, ". The memory of ", options_.id, " safely holds ", capacity,
-               capacity > needed + needed / 8
-                   ? " bytes; if the other nodes have as much, you can remove the limit with `"
-                   : " bytes; for more, give all nodes more memory and then run `",
-               NameOf(Program::kClient), " limit none`");
+      ConcatTo(&error->text, ". The data takes ", state.data_bytes(),
+               " bytes, and the outcomes that are remembered for ",
+               state.writers().clients().size(), " client ids take ",
+               memory_guard_->lasting_outcome_bytes());
+      ConcatTo(
+          &error->text, ". The memory of ", options_.id, " safely holds ", capacity,
+          capacity > needed + needed / 8
+              ? " bytes of data; if the other nodes have as much, you can remove the limit with `"
+              : " bytes of data; for more, give all nodes more memory and then run `",
+          NameOf(Program::kClient), " limit none`");
     }
   }
   SendToClient(std::move(reply));

@@ -74,6 +74,32 @@ class Resilience(unittest.TestCase):
             wait_for(lambda node=node: "no longer known" in node.ask(**sent[0]).get("text", ""), "dropped values")
         self.assertEqual(decided(nodes[1], type="read", key="count")["value"], 50)
 
+    def test_old_outcomes_give_way_to_data(self):
+        nodes = self.cluster(3, "--memory-guard", "16MiB")
+        opened = decided(nodes[0], type="open")
+
+        def write(seq):
+            once = {"client": opened["client"], "key": opened["key"], "seq": seq}
+            return {"type": "write", "key": "last", "value": seq, "once": once}
+
+        # Their outcomes take 3 MB of the 5 MB that such a node has for data.
+        with socket.create_connection((nodes[0].host, nodes[0].client_port)) as link, link.makefile() as replies:
+            for first in range(0, 20_000, 500):
+                link.sendall("".join(json.dumps({"msg_id": 1, **write(first + i)}) + "\n" for i in range(500)).encode())
+                for _ in range(500):
+                    replies.readline()
+        self.assertEqual(decided(nodes[1], **write(0))["type"], "write_ok", "there is still room for all outcomes")
+        newest = decided(nodes[1], **write(20_000))
+        replies = (decided(nodes[1], type="write", key=key, value="v" * 10_000) for key in range(1_000))
+        refusal = next(reply for reply in replies if reply["type"] == "error")
+        self.assertGreater(decided(nodes[1], type="status")["data_bytes"], 4_000_000)
+        self.assertRegex(refusal["text"], r"The data takes \d+ bytes, and the outcomes .* 1 client ids take 16\d{4}\.")
+        for node in nodes:
+            wait_for(lambda node=node: node.ask(**write(0)).get("reason") == "outcome_forgotten", "a dropped outcome")
+            self.assertEqual(decided(node, **write(20_000))["commit_index"], newest["commit_index"])
+        self.assertEqual(decided(nodes[2], type="read", key="last")["value"], 20_000)
+        self.assertEqual(decided(nodes[2], **write(20_001))["type"], "write_ok")
+
     def test_closed_connections_make_room_for_new_watchers(self):
         [node] = self.cluster(1, "--max-waiting-changes", 2)
         for _ in range(2):

@@ -1,5 +1,6 @@
 #include "node/kv/writers/outcomes.h"
 
+#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -35,8 +36,7 @@ using protocol::WriterClosed;
 
 namespace {
 
-// Fixed numbers, because sizeof differs between libraries.
-constexpr size_t kOutcomeBytes = 160;
+// Fixed, as kOutcomeBytes is.
 constexpr size_t kOpBytes = 72;
 
 size_t TextBytes(const Done&) { return 0; }
@@ -89,6 +89,11 @@ const Outcomes::Kept* Outcomes::Find(uint64_t seq) const {
   if (base_ == nullptr || Dropped(seq)) return nullptr;
   const auto below = base_->own_.find(seq);
   return below == base_->own_.end() ? nullptr : &below->second;
+}
+
+uint64_t Outcomes::LowestSeqAfter(size_t count) const {
+  TM_ASSERT(base_ == nullptr && count < size_);
+  return std::next(own_.begin(), static_cast<ptrdiff_t>(count))->first;
 }
 
 void Outcomes::Add(uint64_t seq, std::optional<uint64_t> operation_hash, const Outcome& outcome) {

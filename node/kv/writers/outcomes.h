@@ -15,6 +15,9 @@ namespace tidemark::kv {
 class KeptReads;
 class Slice;
 
+// What an outcome without texts counts. It is fixed, because sizeof differs between libraries.
+inline constexpr size_t kOutcomeBytes = 160;
+
 // Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it
 // must be the same on every node, whichever compiler and library built it.
 size_t OutcomeBytes(const protocol::Outcome& outcome);
@@ -40,6 +43,9 @@ class Outcomes {
   const Kept* Find(uint64_t seq) const;
   // REQUIRES: size() > 0.
   uint64_t lowest_seq() const { return Lowest()->first; }
+  // The lowest seq that is left after `count` calls of DropLowest. REQUIRES: count < size(), and
+  // this is not a fork. O(count).
+  uint64_t LowestSeqAfter(size_t count) const;
   // Calls visit(kept) for each outcome that DropUpTo(seq) would drop.
   template <typename Visit>
   void ForEachUpTo(uint64_t seq, const Visit& visit) const;

@@ -48,6 +48,7 @@ WriterSet::WriterSet(const WriterSet* base)
       last_forgotten_(base->last_forgotten_),
       size_(base->size_),
       outcomes_(base->outcomes_),
+      surplus_(base->surplus_),
       bytes_(base->bytes_),
       sum_(base->sum_),
       reads_(&base->reads_),
@@ -156,6 +157,7 @@ uint64_t WriterSet::Hash(uint64_t seed) const {
 void WriterSet::Count(const Writer& writer) {
   ++size_;
   outcomes_ += writer.outcomes.size();
+  surplus_ += writer.surplus();
   bytes_ += writer.outcomes.bytes();
   sum_ += HashOf(writer);
 }
@@ -163,6 +165,7 @@ void WriterSet::Count(const Writer& writer) {
 void WriterSet::Uncount(const Writer& writer) {
   --size_;
   outcomes_ -= writer.outcomes.size();
+  surplus_ -= writer.surplus();
   bytes_ -= writer.outcomes.bytes();
   sum_ -= HashOf(writer);
 }

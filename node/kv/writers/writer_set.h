@@ -18,7 +18,14 @@ namespace tidemark::kv {
 
 class Slice;
 
+// The memory guard leaves each client its newest 1,024 outcomes, and one of its own (surplus.h).
+inline constexpr size_t kOutcomesLeftByGuard = 1'024 + 1;
+
 struct Writer {
+  size_t surplus() const {
+    return outcomes.size() > kOutcomesLeftByGuard ? outcomes.size() - kOutcomesLeftByGuard : 0;
+  }
+
   protocol::OpenWriter opened_as;  // for a client's writer: only `bits` is set
   uint64_t opened_hash = 0;        // of that, and of the writer's index
   bool closed = false;
@@ -97,6 +104,8 @@ class WriterSet {
   const Limits& limits() const { return limits_; }
   size_t size() const { return size_; }
   size_t outcomes() const { return outcomes_; }
+  // How many outcomes the writers have beyond kOutcomesLeftByGuard each.
+  size_t surplus() const { return surplus_; }
   size_t bytes() const { return bytes_ + reads_.bytes(); }  // of the outcomes
   size_t read_bytes() const { return reads_.bytes(); }      // the part of that which reads take
   // Depends only on what is kept and what has been dropped. O(1).
@@ -153,6 +162,7 @@ class WriterSet {
   // Sums over all writers that are kept, base's included:
   size_t size_ = 0;
   size_t outcomes_ = 0;
+  size_t surplus_ = 0;
   size_t bytes_ = 0;
   uint64_t sum_ = 0;  // of the writers' hashes
   KeptReads reads_;   // of the writers' transactions
