@@ -42,6 +42,7 @@ bundled_library(
         "data/arena.cc",
         "data/block_pool.cc",
         "data/data.cc",
+        "data/deadlines.cc",
         "data/item.cc",
         "data/item_pools.cc",
         "data/ordered_keys.cc",

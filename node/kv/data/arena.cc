@@ -50,7 +50,7 @@ const Item* Arena::After(ExpiryQueue queue, const Item* passed) const {
 Item* Arena::MoveItem(Item* item, BlockPool* to, BlockPool* from) {
   ++moves_;
   Region& region = Of(item->key());
-  if (item->expires()) region.deadlines->Remove(*item);
+  if (item->expires()) region.Expiring().Remove(*item);
   item = item->MoveTo(to, from);
   region.ordered->Move(*item, item);
   if (item->expires()) region.deadlines->Add(*item);

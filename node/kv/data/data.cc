@@ -281,13 +281,30 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
     hash_ += share.hash;
     items_.present += share.footprint;
     items_.when_loaded += share.footprint;
-    for (size_t i = 0; i < share.keys.size(); ++i) {
-      if (!share.keys[i].version.expires()) continue;
-      ++expiring_;
-      region.Expiring().Add(*static_cast<Item*>(share.places[i].block));
-    }
+    for (const KeyPart& part : share.keys) expiring_ += part.version.expires() ? 1 : 0;
   }
   return true;
+}
+
+// The items of a table were loaded together, so they lie close to each other.
+void Data::QueueLoaded(RunBoth run_both) {
+  if (expiring_ == 0) return;
+  // The two queues fill it from both ends.
+  std::vector<Deadlines::Place> places(expiring_);
+  auto new_end = places.begin();
+  auto fixed_begin = places.end();
+  for (const Table& table : tables_) {
+    for (const Slot& slot : table) slot.Prefetch();
+    for (const Slot& slot : table) {
+      if (!slot.item->expires()) continue;
+      const bool is_new = Deadlines::QueueFor(*slot.item) == ExpiryQueue::kNew;
+      *(is_new ? new_end++ : --fixed_begin) = Deadlines::PlaceOf(*slot.item);
+    }
+  }
+  TM_ASSERT(new_end == fixed_begin);
+  Deadlines& deadlines = arena_->Of("").Expiring();
+  deadlines.Assign(ExpiryQueue::kNew, {places.begin(), new_end}, run_both);
+  deadlines.Assign(ExpiryQueue::kFixed, {fixed_begin, places.end()}, run_both);
 }
 
 void Data::Fill(Share* share) {

@@ -87,6 +87,9 @@ class Data {
   // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
   // if a key is there twice; this object must not be used after that.
   bool Load(std::span<const KeyPart> keys, RunBoth run_both);
+  // Load leaves its keys out of the queues, and this sorts them in. Between the two, keys may only
+  // be added.
+  void QueueLoaded(RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 
   // Begins a copy of the current keys and values, as StateMachine::BeginCopy does. EndCopy ends it,

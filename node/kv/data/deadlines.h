@@ -6,23 +6,38 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 
 #include "node/kv/data/item.h"
 #include "node/kv/data/pooled_set.h"
 #include "node/kv/data/sort_key.h"
+#include "node/kv/snapshot/run_both.h"
 
 namespace tidemark::kv {
 
 class Deadlines {
  public:
+  // Up to a thousand items share a deadline. So a search in a long queue reads about ten keys from
+  // all over the memory, and the functions below avoid searches where they can.
+  struct Place {
+    uint64_t number;
+    const Item* item;
+    bool operator<(const Place& other) const {
+      if (number != other.number) return number < other.number;
+      return item != other.item && KeyBefore(item->key(), other.item->key());
+    }
+  };
+
   // `nodes` must outlive it.
   explicit Deadlines(BlockPool* nodes)
       : queues_{NewPooledSet<Place>(nodes, std::less<>()),
                 NewPooledSet<Place>(nodes, std::less<>())} {}
 
   // An item must not change while it is here. REQUIRES: item.expires().
-  void Add(const Item& item) { QueueOf(item).insert(PlaceOf(item)); }
-  void Remove(const Item& item) { QueueOf(item).erase(PlaceOf(item)); }
+  void Add(const Item& item);
+  void Remove(const Item& item);
+  // Replaces the items of a queue, several times as fast as adding each. Reorders `places`.
+  void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
 
   // The item after `passed` in that queue, or the first if that is null; null if there is none.
   const Item* After(ExpiryQueue which, const Item* passed) const {
@@ -33,25 +48,18 @@ class Deadlines {
   // The order of two items that belong into the same queue.
   static bool Before(const Item& a, const Item& b) { return PlaceOf(a) < PlaceOf(b); }
 
- private:
-  struct Place {
-    uint64_t number;
-    const Item* item;
-    bool operator<(const Place& other) const {
-      if (number != other.number) return number < other.number;
-      return item != other.item && KeyBefore(item->key(), other.item->key());
-    }
-  };
-  using Queue = PooledSet<Place, std::less<>>;
-
   static Place PlaceOf(const Item& item) {
     const KeyVersion version = item.version();
     return {version.deadline_ms != 0 ? version.deadline_ms : version.mod_index, &item};
   }
-  Queue& QueueOf(const Item& item) {
-    const bool fixed = item.version().deadline_ms != 0;
-    return *queues_[static_cast<size_t>(fixed ? ExpiryQueue::kFixed : ExpiryQueue::kNew)];
+  static ExpiryQueue QueueFor(const Item& item) {
+    return item.version().deadline_ms != 0 ? ExpiryQueue::kFixed : ExpiryQueue::kNew;
   }
+
+ private:
+  using Queue = PooledSet<Place, std::less<>>;
+
+  Queue& QueueOf(const Item& item) { return *queues_[static_cast<size_t>(QueueFor(item))]; }
 
   std::array<Queue*, 2> queues_;
 };

@@ -69,12 +69,12 @@ absl::Status StateBuilder::Add(const StatePart& part) {
 }
 
 absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::Finish() {
-  absl::StatusOr<std::shared_ptr<StateMachine>> machine = FinishUnsorted();
+  absl::StatusOr<std::shared_ptr<StateMachine>> machine = FinishUnsorted(RunInTurn);
   if (machine.ok()) (*machine)->EndLoad();
   return machine;
 }
 
-absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted() {
+absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted(RunBoth run_both) {
   TM_ASSERT(machine_ != nullptr);
   if (!head_.has_value()) return Wrong("the state is empty: not even its head is there");
   const auto all = [](uint64_t received, uint64_t promised, const char* what) {
@@ -89,6 +89,7 @@ absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted() {
   if (machine_->Hash() != head_->hash) {
     return Wrong("the state is not the one that its head promises: its hash is another one");
   }
+  machine_->data_.QueueLoaded(run_both);
   return std::move(machine_);
 }
 

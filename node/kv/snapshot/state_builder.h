@@ -34,7 +34,7 @@ class StateBuilder {
   // missing, or if the state does not have the hash that its head states. Call this once only.
   absl::StatusOr<std::shared_ptr<StateMachine>> Finish();
   // The same, but the caller must still call the machine's EndLoad. It may apply commands first.
-  absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted();
+  absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted(RunBoth run_both);
 
  private:
   absl::Status Take(const StateHead& head);

@@ -85,7 +85,8 @@ absl::StatusOr<LoadedSnapshot> SnapshotLoader::Finish(Sorting sorting) {
   const absl::Status whole = parts_.Finish();
   if (!whole.ok()) return reader_->Damaged(std::string(whole.message()));
   const raft::Snapshot& snapshot = reader_->snapshot();
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = builder_.FinishUnsorted();
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
+      builder_.FinishUnsorted(RunOnFreeCores);
   if (!machine.ok())
     return DamageAt(path_, snapshot.bytes, std::string(machine.status().message()));
   const uint64_t last_included = snapshot.last_included.index.value();

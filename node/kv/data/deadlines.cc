@@ -1,0 +1,96 @@
+#include "node/kv/data/deadlines.h"
+
+#include <algorithm>
+#include <string_view>
+#include <vector>
+
+namespace tidemark::kv {
+namespace {
+
+using Places = std::span<Deadlines::Place>;
+
+// Sorts places with one number. Their items are read once, and not for each comparison.
+void SortByKeys(Places places) {
+  if (places.size() < 2) return;
+  for (const Deadlines::Place& place : places) {
+    for (const int at : {0, 63}) __builtin_prefetch(reinterpret_cast<const char*>(place.item) + at);
+  }
+  const std::string_view first = places.front().item->key();
+  std::string_view prefix = CommonPrefix(first, first);
+  for (const Deadlines::Place& place : places) {
+    prefix = prefix.substr(0, CommonPrefix(first, place.item->key()).size());
+  }
+  struct Entry {
+    SortKey bytes;
+    const Item* item;
+  };
+  std::vector<Entry> entries;
+  entries.reserve(places.size());
+  for (const Deadlines::Place& place : places) {
+    entries.push_back({SortKey::After(prefix, place.item->key(), 0), place.item});
+  }
+  std::sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) {
+    return a.bytes.Decides(b.bytes) ? a.bytes.BytesBefore(b.bytes)
+                                    : KeyBefore(a.item->key(), b.item->key());
+  });
+  for (size_t i = 0; i < places.size(); ++i) places[i].item = entries[i].item;
+}
+
+// Moves the places for which `is_first` holds to the front, removes them from `*places`, and
+// returns them. It has no branch that depends on them, because the processor would guess half of
+// those wrong.
+template <typename IsFirst>
+Places TakeIf(Places* places, const IsFirst& is_first) {
+  size_t count = 0;
+  for (Deadlines::Place& place : *places) {
+    const Deadlines::Place moved = place;
+    place = (*places)[count];
+    (*places)[count] = moved;
+    count += is_first(moved.number) ? 1 : 0;
+  }
+  const Places taken = places->first(count);
+  *places = places->subspan(count);
+  return taken;
+}
+
+// After `depth` partitions the rest is left to std::sort, which no input makes slow.
+void SortPlaces(Places places, int depth, RunBoth run_both) {
+  constexpr size_t kWorthPartitioning = 32;
+  constexpr size_t kPlacesWorthAThread = 16'384;
+  if (places.size() < kWorthPartitioning || depth == 0) {
+    return std::sort(places.begin(), places.end());
+  }
+  const RunBoth run = places.size() >= kPlacesWorthAThread ? run_both : RunInTurn;
+  const auto [low, high] = std::minmax(places.front().number, places.back().number);
+  const uint64_t pivot = std::clamp(places[places.size() / 2].number, low, high);
+  const Places lower = TakeIf(&places, [pivot](uint64_t number) { return number < pivot; });
+  SortByKeys(TakeIf(&places, [pivot](uint64_t number) { return number == pivot; }));
+  run([&] { SortPlaces(lower, depth - 1, run); }, [&] { SortPlaces(places, depth - 1, run); });
+}
+
+}  // namespace
+
+// A new item mostly belongs at the end, and ticks take the first one.
+void Deadlines::Add(const Item& item) {
+  Queue& queue = QueueOf(item);
+  queue.insert(queue.end(), PlaceOf(item));
+}
+
+void Deadlines::Remove(const Item& item) {
+  Queue& queue = QueueOf(item);
+  if (!queue.empty() && queue.begin()->item == &item) {
+    queue.erase(queue.begin());
+  } else {
+    queue.erase(PlaceOf(item));
+  }
+}
+
+void Deadlines::Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both) {
+  constexpr int kMaxPartitions = 64;
+  SortPlaces(places, kMaxPartitions, run_both);
+  Queue& queue = *queues_[static_cast<size_t>(which)];
+  queue.clear();
+  for (const Place& place : places) queue.insert(queue.end(), place);
+}
+
+}  // namespace tidemark::kv

@@ -1,0 +1,77 @@
+// The order of the queues is replicated state, so a load must give the order that writes give.
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/concat.h"
+#include "common/base/random.h"
+#include "gtest/gtest.h"
+#include "node/kv/testing/store.h"
+
+namespace tidemark::kv {
+namespace {
+
+// Keys that a few bytes sort, and keys that they do not.
+std::string KeyOfFamily(uint64_t family, uint64_t number) {
+  switch (family) {
+    case 0:
+      return Concat(R"("session/)", number, R"(")");
+    case 1:
+      return Concat(R"("session/with/a/long/common/part/)", number, R"(")");
+    case 2:
+      return Concat(R"("session/)", number % 10, number % 3 == 0 ? R"(\n)" : R"(\")", number,
+                    R"(")");
+    default:
+      return Concat(number);
+  }
+}
+
+// As a start does: most keys are queued, and those that span two blocks of the file are added.
+std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
+  std::vector<StatePart> parts;
+  original->BeginCopy();
+  original->NextParts(SIZE_MAX, &parts);
+  StateBuilder builder;
+  for (size_t i = 0; i < parts.size(); ++i) {
+    const auto* const key = std::get_if<KeyPart>(&parts[i]);
+    EXPECT_TRUE(
+        (key != nullptr && i % 100 != 0 ? builder.Queue(*key) : builder.Add(parts[i])).ok());
+    EXPECT_TRUE(i % 1'000 != 0 || builder.AddQueued(RunInTurn).ok());
+  }
+  EXPECT_TRUE(builder.AddQueued(RunInTurn).ok());
+  return builder.FinishUnsorted(RunInTurn).value();
+}
+
+TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterALoad) {
+  using Kind = protocol::TxnOp::Kind;
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    Random random(seed);
+    Store store;
+    for (int entry = 0; entry < 12; ++entry) {
+      protocol::Txn txn;
+      for (uint64_t left = 1 + random.Next() % 1'000; left > 0; --left) {
+        const std::string key = KeyOfFamily(random.Next() % (1 + seed % 4), random.Next() % 50'000);
+        txn.ops.push_back({Kind::kWrite, key, "1"});
+        const uint64_t ttl_ms = 1'000 + random.Next() % (seed <= 4 ? 2 : 500);
+        if (left % 10 != 0) txn.ops.push_back({Kind::kSetTtl, key, Concat(ttl_ms)});
+      }
+      store.Do(txn);
+      if (entry < 9) store.Pass(random.Next() % 2);
+    }
+    const std::shared_ptr<StateMachine> loaded = LoadedUnsorted(store.get());
+    ASSERT_EQ(loaded->expiring(), store->expiring());
+    // A start replays ticks before it sorts the keys.
+    while (store->expiring() > 0) {
+      store.Pass(300);
+      loaded->Apply(store->last_applied(), {{}, protocol::Tick{300}});
+      ASSERT_TRUE(std::ranges::equal(loaded->changed(), store->changed())) << "seed " << seed;
+      ASSERT_EQ(loaded->Hash(), store->Hash()) << "seed " << seed;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::kv
