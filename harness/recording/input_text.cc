@@ -72,6 +72,9 @@ std::string InputText(const NodeId& node, const server::Input& input) {
           [](const server::ClientLeft&) {
             return std::string("a client has closed its connection");
           },
+          [](const server::HistorySize& size) {
+            return Concat("it may keep ", size.bytes, " bytes of changes");
+          },
           [](const server::Draining&) {
             return std::string("it is going to stop, and lets no request wait for a change");
           },

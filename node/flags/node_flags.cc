@@ -171,11 +171,13 @@ void DescribeLimits(CLI::App* app, NodeFlags* flags) {
                   "try again")
       ->check(CLI::Range(size_t{1}, size_t{1'000'000}))
       ->capture_default_str();
-  app->add_option("--change-history-bytes", flags->change_history_bytes,
-                  "how much memory the latest changes may use; a client that asks for older ones "
-                  "must scan again")
-      ->check(CLI::Range(size_t{1'024}, size_t{1} << 40))
-      ->capture_default_str();
+  flags->change_history =
+      app->add_option(
+             "--change-history-bytes", flags->change_history_bytes,
+             "how much memory the latest changes may use; a client that asks for older ones "
+             "must scan again. Without this flag, serve keeps up to an eighth of the data")
+          ->check(CLI::Range(size_t{1'024}, size_t{1} << 40))
+          ->capture_default_str();
   app->add_option("--max-line-bytes", flags->max_line_bytes,
                   "the longest message that a new cluster accepts from a client. The log records "
                   "this limit and the next three when the cluster is bootstrapped, and they never "

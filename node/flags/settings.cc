@@ -32,9 +32,11 @@ std::string NameOf(const CLI::Option& option) {
 }
 
 // Whether a file that names the option's default has the same effect as one that leaves it out.
-// Any value of --follower-wait-ms replaces the usual wait with a fixed timer.
+// Any value of --follower-wait-ms replaces the usual wait with a fixed timer, and any value of
+// --change-history-bytes keeps the history from growing.
 bool DefaultCanBeSaved(const CLI::Option& option) {
-  return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms";
+  return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
+         NameOf(option) != "change-history-bytes";
 }
 
 std::string VariableOf(const std::string& name) {

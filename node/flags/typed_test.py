@@ -168,6 +168,10 @@ class PrintConfig(InAFolder):
             self.assertIn('\n# follower-wait-ms = "100"  # default\n', run(NODE, command, "--config", saved, "--print-config")[1])
             self.assertIn('\nfollower-wait-ms = "100"', run(NODE, command, "--follower-wait-ms=100", "--print-config")[1])
 
+    def test_a_saved_copy_lets_the_history_of_changes_grow(self):
+        for command in "serve", "replica":
+            self.assertIn('\n# change-history-bytes = "16777216"', run(NODE, command, "--print-config")[1])
+
     def test_it_shows_the_bound_that_a_lazy_replica_has(self):
         for flags, bound in ([], 1000), (["--lazy"], 3600000), (["--lazy", "--http-max-staleness-ms=2s"], 2000):
             self.assertIn(f'\nhttp-max-staleness-ms = "{bound}"', run(NODE, "replica", *flags, "--print-config")[1])

@@ -6,7 +6,6 @@
 
 #include "common/base/concat.h"
 #include "common/net/clock.h"
-#include "common/process/memory.h"
 #include "common/text/one_line.h"
 #include "node/monitoring/metrics.h"
 #include "node/monitoring/probes.h"
@@ -16,11 +15,8 @@
 namespace tidemark::monitoring {
 namespace {
 
-// A replica that loads a new copy keeps the old one, so it needs as much memory as a node.
 void ExposeCapacity(const replica::Copy& copy, Exposition* out) {
-  constexpr uint64_t kUsualThreads = 7;
-  const uint64_t best =
-      net::DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
+  const uint64_t best = net::DataCapacityOfReplica();
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
       .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
 }

@@ -247,6 +247,7 @@ cc_library(
     hdrs = ["memory_guard.h"],
     deps = [
         "//common/base",
+        "//common/process",
         "//node/kv",
         "//protocol",
     ],

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/process/memory.h"
+
 namespace tidemark::net {
 namespace {
 
@@ -10,6 +12,11 @@ constexpr uint64_t kMemoryBesideData = uint64_t{160} << 20;
 constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 // Without room, outcomes are dropped whenever they take this much, and not after each write.
 constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
+constexpr uint64_t kDataBytesPerHistoryByte = 8;
+// The history's size changes in such steps, and falls by only a few of them at a time, because
+// freeing changes takes time.
+constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
+constexpr uint64_t kMaxHistoryStepsDown = 2;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
 }  // namespace
@@ -18,6 +25,11 @@ constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 // files of up to three snapshots.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
   return (memory - std::min(kMemoryBesideData, memory / 3)) / (snapshots_in_memory ? 4 : 2);
+}
+
+uint64_t DataCapacityOfReplica() {
+  constexpr uint64_t kUsualThreads = 7;
+  return DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
 }
 
 // `best` assumes two states that take just what the data counts. But the first has spare room and
@@ -95,6 +107,21 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
   if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
   return usage.surplus_outcome_bytes - room_ / 2;
+}
+
+// What is beyond `least` gets half of the room that outcomes and kept reads leave. Short changes
+// take several times the memory that is counted for them, but a second state has no history.
+std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
+                                                  uint64_t present) const {
+  const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);
+  const uint64_t free = room_ - std::min(room_, taken);
+  const uint64_t wanted =
+      std::clamp(usage.data_bytes / kDataBytesPerHistoryByte, least, least + free / 2);
+  if (wanted >= present + kHistoryStepBytes) return wanted;
+  if (wanted + kHistoryStepBytes > present && (wanted > least || wanted >= present)) {
+    return std::nullopt;
+  }
+  return present - std::min(present - wanted, kMaxHistoryStepsDown * kHistoryStepBytes);
 }
 
 }  // namespace tidemark::net

@@ -18,6 +18,9 @@ namespace tidemark::net {
 // Returns how much data a node can hold at best in `memory` bytes, if it still has to take
 // snapshots, to receive them, and to restart.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
+// The same for this process if it is a read replica. It keeps its old copy while it loads a new
+// one, so it needs as much memory as a node.
+uint64_t DataCapacityOfReplica();
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
@@ -56,6 +59,9 @@ class MemoryGuard {
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
   // How many bytes of the surplus outcomes have to be dropped now. Call NeedsLimit first.
   uint64_t OutcomeBytesToDrop(const Usage& usage) const;
+  // The size that the history of changes is to get now, if that is not its `present` one. It is
+  // never below `least`. Call NeedsLimit first.
+  std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
   // The bytes of the outcomes that do not give way to the data, as of the same call.

@@ -164,6 +164,49 @@ TEST_F(GuardedMemory, NoticesMoreMemoryWhileTheDataStandsAtItsLimit) {
   EXPECT_EQ(guard_.capacity(), 12'800u);
 }
 
+class GuardedHistory : public GuardedMemory {
+ protected:
+  static constexpr uint64_t kMiB = uint64_t{1} << 20;
+
+  GuardedHistory() {
+    capacity_ = 3'200 * kMiB;
+    NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
+  }
+
+  // Returns the history's MiB once the guard leaves it alone.
+  uint64_t SettleAt(uint64_t data_mib) {
+    NeedsLimit(data_mib * kMiB);
+    while (const std::optional<uint64_t> next = guard_.HistoryBytes(usage_, 16 * kMiB, history_)) {
+      EXPECT_LE(history_, *next + 2 * kMiB) << "one step would free too much";
+      history_ = *next;
+    }
+    return history_ / kMiB;
+  }
+
+  uint64_t history_ = 16 * kMiB;
+};
+
+TEST_F(GuardedHistory, FollowsAnEighthOfTheData) {
+  EXPECT_EQ(SettleAt(100), 16u);
+  EXPECT_EQ(SettleAt(1'600), 200u);
+  EXPECT_EQ(SettleAt(1'596), 200u) << "it does not change with each write";
+  EXPECT_EQ(SettleAt(136), 17u);
+  EXPECT_EQ(SettleAt(0), 16u);
+}
+
+TEST_F(GuardedHistory, GivesWayToDataWithoutLoweringTheCapacity) {
+  EXPECT_EQ(SettleAt(2'400), 300u);
+  EXPECT_EQ(SettleAt(3'000), 66u);
+  EXPECT_EQ(SettleAt(3'100), 16u);
+  EXPECT_EQ(guard_.capacity(), 3'200 * kMiB);
+}
+
+TEST_F(GuardedHistory, GivesWayToOutcomes) {
+  EXPECT_EQ(SettleAt(2'900), 116u);
+  surplus_ = 100 * kMiB;
+  EXPECT_EQ(SettleAt(2'900), 16u);
+}
+
 TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
   EXPECT_EQ(KeptReadFloor({.answer = 1'000}), 4u << 20);
   EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);

@@ -273,6 +273,11 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
   if (const std::optional<uint64_t> bytes = memory_guard_->LimitForKeptReads(usage)) {
     ask(kKeptReadsClient, protocol::LimitKeptReads{*bytes});
   }
+  if (const std::optional<uint64_t> bytes = memory_guard_->HistoryBytes(
+          usage, options_.server.change_history_bytes, server.max_history_bytes());
+      bytes && options_.history_grows) {
+    inputs->emplace_back(server::HistorySize{*bytes});
+  }
   DropOutcomes(now, memory_guard_->OutcomeBytesToDrop(usage), inputs);
   if (!needs_limit) return;
   const std::optional<uint64_t> bytes =

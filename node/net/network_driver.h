@@ -41,6 +41,7 @@ struct NetworkOptions : ClientSide {
   std::optional<absl::Time> bootstrap_until;
   bool has_other_data = false;              // another node's data keeps this one from bootstrapping
   std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
+  bool history_grows = false;  // beyond change_history_bytes, as far as the MemoryGuard allows
 };
 
 class NetworkDriver final : public Driver, private host::FrontEnd {

@@ -61,6 +61,7 @@ constexpr CaseLabel LabelOf(const Stopping*) { return {14, "stopping"}; }
 constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
 constexpr CaseLabel LabelOf(const ClientLeft*) { return {16, "client_left"}; }
 constexpr CaseLabel LabelOf(const LogEntries*) { return {17, "log_entries"}; }
+constexpr CaseLabel LabelOf(const HistorySize*) { return {18, "history_size"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
@@ -159,6 +160,12 @@ void Describe(Visitor& visit, FieldRef<Visitor, ClientLeft> left) {
   auto& [client, may_read] = left;
   visit.Bytes("client", client, kMaxCount);
   visit.Bool("may_read", may_read);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, HistorySize> size) {
+  auto& [bytes] = size;
+  visit.Count("bytes", bytes);
 }
 
 }  // namespace tidemark::server

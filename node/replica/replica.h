@@ -64,6 +64,13 @@ class Replica final : private Subscription::Listener {
   // For tests and the simulator: asserts what must be true after a step (invariants.cc).
   void CheckInvariants() const;
 
+  // Replaces Options::change_history_bytes. Call it between steps.
+  void ResizeHistory(size_t bytes) {
+    changes_.Resize(bytes);
+    changes_.Trim();
+  }
+  size_t max_history_bytes() const { return changes_.max_bytes(); }
+
   // The copy that it serves, or null.
   const Copy* copy() const { return subscription_.copy(); }
   // Returns why a read with these bounds could not be answered from the copy at `now`, or nullopt

@@ -166,7 +166,7 @@ void Subscription::Take(const protocol::FeedOk& page) {
 }
 
 void Subscription::FinishLoad() {
-  port_.Discard(std::exchange(copy_, std::move(loading_)));
+  port_.Discard(changes_.RetireWith(std::exchange(copy_, std::move(loading_))));
   changes_.BeginAfter(copy_->position()->index);
   after_verdict_ = false;
   ++loads_completed_;
@@ -225,7 +225,7 @@ void Subscription::Drop(const std::string& why) {
   if (Target() == nullptr) return;
   port_.Report(Event::Kind::kCopyDropped, Concat("has dropped its copy, because ", why));
   port_.Discard(std::move(loading_));
-  port_.Discard(std::move(copy_));
+  port_.Discard(changes_.RetireWith(std::move(copy_)));
   after_verdict_ = true;
   compacted_at_.reset();
   freshness_.Forget();

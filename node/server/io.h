@@ -114,10 +114,15 @@ struct Stopping {};
 // This node will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 
+// The history of changes may take so many bytes from now on, instead of change_history_bytes.
+struct HistorySize {
+  uint64_t bytes = 0;
+};
+
 using Input = std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
                            DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken,
                            SnapshotBytes, PieceWritten, SnapshotReceived, TransferLeadership,
-                           Stopping, Draining, ClientLeft, LogEntries>;
+                           Stopping, Draining, ClientLeft, LogEntries, HistorySize>;
 
 // --- Output -------------------------------------------------------------------------------------
 

@@ -93,6 +93,7 @@ class Server {
             backups_.size() + gate_.size(),
             feeds_.open_requests()};
   }
+  size_t max_history_bytes() const { return history_.max_bytes(); }
   size_t subscribers() const { return feeds_.subscribers(); }
   // The read replicas that this node feeds, directly or through others.
   std::vector<protocol::ReplicaReport> replicas(Time now) const {
@@ -162,6 +163,7 @@ class Server {
   void Handle(TransferLeadership& transfer);
   void Handle(Stopping&);
   void Handle(Draining&);
+  void Handle(HistorySize& size);
   void Receive(const raft::Header& header, raft::Body& consensus);
   void Receive(const raft::Header& header, Question& question);
   void Receive(const raft::Header& header, Answer& answer);
@@ -184,6 +186,7 @@ class Server {
   bool MayApplyMore() const;
   void Apply(Index index);
   void RecordChanges(protocol::Operation&& operation);
+  void TrimHistory();
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();

@@ -87,6 +87,15 @@ void Server::RecordChanges(protocol::Operation&& operation) {
   if (watchers.HasWaiting()) {
     for (const kv::ChangedKey& change : state_->changed()) watchers.Changed(change.key);
   }
+  TrimHistory();
+}
+
+void Server::Handle(HistorySize& size) {
+  history_.Resize(size.bytes);
+  TrimHistory();
+}
+
+void Server::TrimHistory() {
   if (!history_.overfull()) return;
   // A step may apply more than the history holds.
   ryw_reads_.DecideWoken();
@@ -109,8 +118,8 @@ void Server::Handle(SnapshotReceived& received) {
   if (!applies) return;
   snapshots_.Abandon(state_.get());
   ryw_reads_.watchers().WakeAll();
+  out_.replaced_state = history_.RetireWith(std::exchange(state_, std::move(received.machine)));
   history_.BeginAfter(last.value());
-  out_.replaced_state = std::exchange(state_, std::move(received.machine));
   node_.set_state(state_.get());
   node_.set_applied(received.snapshot.last_included.index);
   state_check_.Replaced(node_.applied(), state_->Hash());

@@ -247,6 +247,7 @@ inline std::string Word(const server::Input& input) {
                  [](const server::DeadlinePassed&) -> std::string { return "?"; },
                  [](const server::TransferLeadership&) -> std::string { return "?"; },
                  [](const server::Stopping&) -> std::string { return "?"; },
+                 [](const server::HistorySize&) -> std::string { return "?"; },
                  [](const server::ClientLeft&) -> std::string { return "?"; },
                  [](const server::LogEntries& found) { return found.problem; },
                  [](const server::Draining&) -> std::string { return "?"; }},

@@ -29,6 +29,7 @@ class ValueRefs : public std::enable_shared_from_this<ValueRefs> {
  public:
   // While the copies take more than `max_bytes`, further values are lost instead.
   explicit ValueRefs(size_t max_bytes) : max_bytes_(max_bytes) {}
+  void set_max_bytes(size_t max_bytes) { max_bytes_ = max_bytes; }
 
   // REQUIRES: the value of `key` has at least kMinReferredBytes.
   std::shared_ptr<const ValueRef> Take(std::string_view key, protocol::LogIndex index);
@@ -45,7 +46,7 @@ class ValueRefs : public std::enable_shared_from_this<ValueRefs> {
  private:
   void Release(ValueRef* ref);
 
-  const size_t max_bytes_;
+  size_t max_bytes_;
   std::map<std::string_view, std::weak_ptr<ValueRef>> in_state_;
   size_t bytes_ = 0;
   uint64_t copied_ = 0;

@@ -303,6 +303,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
     options->server.keep_fresh = std::min(kAlwaysKeptFresh, options->http.max_staleness);
   }
   options->server.applied_bytes_per_step = kAppliedBytesPerStep;
+  options->history_grows = flags.node.change_history->count() == 0;
   options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap =

@@ -42,6 +42,7 @@ struct ReplicaFlags {
   const CLI::Option* follower_wait = nullptr;  // whether it was given
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
+  const CLI::Option* change_history = nullptr;  // whether it was given
   logging::Options log;
 };
 
@@ -78,8 +79,10 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
          "the memory for requests that wait for their answer");
   number("--max-waiting-changes", &flags->limits.max_waiting_changes, size_t{1}, kHuge,
          "how many requests for changes may wait");
-  number("--change-history-bytes", &flags->limits.change_history_bytes, size_t{1'024}, kHuge,
-         "the memory for the latest changes, from which watchers and further replicas resume");
+  flags->change_history =
+      number("--change-history-bytes", &flags->limits.change_history_bytes, size_t{1'024}, kHuge,
+             "the memory for the latest changes, from which watchers and further replicas resume. "
+             "Without this flag, up to an eighth of the data");
 }
 
 void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
@@ -202,6 +205,7 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   replica.max_staleness = Duration::Millis(flags.clients.http_max_staleness_ms);
   replica.follower_wait = Duration::Millis(flags.follower_wait_ms);
   replica.wait_from_reply = flags.follower_wait->count() == 0;
+  options->history_grows = flags.change_history->count() == 0;
   replica.request_timeout = Duration::Millis(flags.request_timeout_ms);
   return problem;
 }

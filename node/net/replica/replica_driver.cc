@@ -36,7 +36,10 @@ logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
 ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, logging::Log* log)
     : Driver(options, Limits(), signals, log),
       upstream_options_(options.upstreams),
-      replica_(options.replica, host::SystemEntropy(), Now()) {}
+      least_history_bytes_(options.replica.change_history_bytes),
+      replica_(options.replica, host::SystemEntropy(), Now()) {
+  if (options.history_grows) memory_guard_.emplace(DataCapacityOfReplica);
+}
 
 ReplicaDriver::~ReplicaDriver() { StopThreads(); }
 
@@ -83,9 +86,22 @@ void ReplicaDriver::Step() {
   if (phase() == Phase::kGivingUp) inputs_.emplace_back(replica::Stopping{});
   const Time begun_at = Now();
   log_->PassDeadline(begun_at);
+  ResizeHistory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
   EndStep(Now() - begun_at);
+}
+
+void ReplicaDriver::ResizeHistory(Time now) {
+  const replica::Copy* const copy = replica_.copy();
+  if (!memory_guard_ || copy == nullptr) return;
+  const MemoryGuard::Usage usage{
+      .data_bytes = copy->data_bytes(), .memory = copy->data().memory(), .is_current = true};
+  memory_guard_->NeedsLimit(now, usage);
+  if (const std::optional<uint64_t> bytes =
+          memory_guard_->HistoryBytes(usage, least_history_bytes_, replica_.max_history_bytes())) {
+    replica_.ResizeHistory(*bytes);
+  }
 }
 
 void ReplicaDriver::CarryOut(replica::Output* out) {

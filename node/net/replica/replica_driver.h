@@ -2,10 +2,13 @@
 #ifndef TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 #define TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "node/net/driver.h"
+#include "node/net/memory_guard.h"
 #include "node/net/replica/upstream_port.h"
 #include "node/replica/replica.h"
 
@@ -14,6 +17,7 @@ namespace tidemark::net {
 struct ReplicaOptions : ClientSide {
   UpstreamOptions upstreams;
   replica::Options replica;
+  bool history_grows = false;  // beyond change_history_bytes, while memory is free
 };
 
 class ReplicaDriver final : public Driver {
@@ -31,9 +35,12 @@ class ReplicaDriver final : public Driver {
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
+  void ResizeHistory(Time now);
   void CarryOut(replica::Output* out);
 
   const UpstreamOptions upstream_options_;
+  const uint64_t least_history_bytes_;
+  std::optional<MemoryGuard> memory_guard_;  // only sizes the history, if that grows
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
   std::vector<replica::Input> inputs_;  // of the next step

@@ -163,8 +163,7 @@ void ChangeHistory::AppendDelta(const kv::Item& item, protocol::LogIndex base, s
   const protocol::LogIndex index = item.version().mod_index;
   const bool refers = item.text().size() >= kv::kMinReferredBytes;
   if (refers && refs_ == nullptr) {
-    // Between two calls of Trim, as much may be copied as the history holds.
-    refs_ = std::make_shared<kv::ValueRefs>(2 * std::max(max_bytes_, kLargestChunk));
+    refs_ = std::make_shared<kv::ValueRefs>(MaxCopiedBytes());
     state.data().Notify(refs_);
   }
   Append(index, protocol::Change::Kind::kWrite, item.key(),
@@ -192,6 +191,27 @@ void ChangeHistory::BeginAfter(protocol::LogIndex index) {
   ticks_.clear();
   refs_.reset();
   bytes_ = 0;
+}
+
+std::shared_ptr<void> ChangeHistory::Retire(std::shared_ptr<void> state) {
+  struct Retired {
+    std::shared_ptr<void> state;
+    std::deque<Chunk> chunks;
+    std::deque<protocol::FeedTick> ticks;
+  };
+  const auto retired = std::make_shared<Retired>();
+  retired->state = std::move(state);
+  retired->chunks.swap(chunks_);
+  retired->ticks.swap(ticks_);
+  return retired;
+}
+
+// Between two calls of Trim, as much may be copied as the history holds.
+size_t ChangeHistory::MaxCopiedBytes() const { return 2 * std::max(max_bytes_, kLargestChunk); }
+
+void ChangeHistory::Resize(size_t max_bytes) {
+  max_bytes_ = max_bytes;
+  if (refs_ != nullptr) refs_->set_max_bytes(MaxCopiedBytes());
 }
 
 void ChangeHistory::TakeOver(ChangeHistory* other) {

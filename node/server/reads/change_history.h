@@ -42,6 +42,16 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
+  // Removes all changes, which must be followed by BeginAfter. They are freed with the returned
+  // pointer to `state`, the state that they belong to, because a large history takes long to free.
+  template <typename State>
+  std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
+    State* const retired = state.get();
+    return {Retire(std::move(state)), retired};
+  }
+  size_t max_bytes() const { return max_bytes_; }
+  // The history may be overfull afterwards.
+  void Resize(size_t max_bytes);
   bool overfull() const { return bytes_ + (refs_ == nullptr ? 0 : refs_->bytes()) > max_bytes_; }
   // Forgets the oldest changes until it is not overfull, but never those of the last entry.
   void Trim();
@@ -110,6 +120,8 @@ class ChangeHistory {
     const Record* record;
   };
 
+  std::shared_ptr<void> Retire(std::shared_ptr<void> state);
+  size_t MaxCopiedBytes() const;
   // Takes the memory of `long_value`, if given, instead of copying `value`. It fills a chunk.
   void Append(protocol::LogIndex index, protocol::Change::Kind kind, std::string_view key,
               std::string_view value, std::string* long_value = nullptr);
@@ -123,7 +135,7 @@ class ChangeHistory {
   static bool AddEntry(const std::vector<Found>& entry, const protocol::Watch& watch,
                        const kv::Keyspace& state, protocol::ChangePage* page, size_t* bytes);
 
-  const size_t max_bytes_;
+  size_t max_bytes_;
   const size_t chunk_bytes_;
   protocol::LogIndex horizon_ = 0;
   std::deque<Chunk> chunks_;  // none is empty

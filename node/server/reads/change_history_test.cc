@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,35 @@ TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
   EXPECT_EQ(PageAfter(3).changes, all_);
   Apply(protocol::Write{"e", TextOf(70'000)});
   EXPECT_EQ(history_.horizon(), 5u);
+}
+
+TEST_F(RecordedChanges, AHistoryThatHasGrownKeepsMoreReplacedValues) {
+  const auto renew_and_replace = [this] {
+    Apply(protocol::Txn{{{Kind::kSetTtl, "a", "1000"}}});
+    Apply(protocol::Write{"a", TextOf(5'000)});
+  };
+  Apply(protocol::Write{"a", TextOf(5'000)});
+  renew_and_replace();
+  history_.Resize(20 * kHistoryBytes);
+  for (int i = 0; i < 150; ++i) renew_and_replace();
+  EXPECT_EQ(history_.horizon(), 0u);
+  history_.Resize(kHistoryBytes);
+  history_.Trim();
+  EXPECT_FALSE(history_.overfull());
+  EXPECT_GT(history_.horizon(), 280u);
+}
+
+TEST_F(RecordedChanges, RetiredChangesAreFreedWithTheirState) {
+  Apply(protocol::Write{"a", TextOf(5'000)});
+  Apply(protocol::Txn{{{Kind::kSetTtl, "a", "1000"}}});
+  auto state = std::make_shared<kv::StateMachine>();
+  const std::weak_ptr<kv::StateMachine> observed = state;
+  state = history_.RetireWith(std::move(state));
+  EXPECT_EQ(state, observed.lock());
+  EXPECT_TRUE(PageAfter(2).changes.empty());
+  history_.BeginAfter(state_.last_applied());
+  state.reset();
+  EXPECT_TRUE(observed.expired());
 }
 
 TEST_F(RecordedChanges, ATransactionShowsTheValuesThatItLeaves) {

@@ -286,23 +286,24 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
   const auto note = [this](const raft::Snapshot& snapshot) {
     snapshot_ = std::max(snapshot_, snapshot.last_included);
   };
-  std::visit(Overloaded{[&](const server::SnapshotTaken& taken) {
-                          if (taken.snapshot) note(*taken.snapshot);
-                        },
-                        [&](const server::SnapshotReceived& installed) {
-                          TM_ASSERT(installed.machine != nullptr);  // nothing damages this disk
-                          note(installed.snapshot);
-                        },
-                        // These install nothing.
-                        [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
-                        [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
-                        [](const server::Persisted&) {}, [](const server::Room&) {},
-                        [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
-                        [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
-                        [](const server::PeerDisconnected&) {},
-                        [](const server::TransferLeadership&) {}, [](const server::Stopping&) {},
-                        [](const server::ClientLeft&) {}, [](const server::Draining&) {}},
-             news);
+  std::visit(
+      Overloaded{[&](const server::SnapshotTaken& taken) {
+                   if (taken.snapshot) note(*taken.snapshot);
+                 },
+                 [&](const server::SnapshotReceived& installed) {
+                   TM_ASSERT(installed.machine != nullptr);  // nothing damages this disk
+                   note(installed.snapshot);
+                 },
+                 // These install nothing.
+                 [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
+                 [](const server::LogEntries&) {}, [](const server::PieceWritten&) {},
+                 [](const server::Persisted&) {}, [](const server::Room&) {},
+                 [](const server::DeadlinePassed&) {}, [](const protocol::ClientRequest&) {},
+                 [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
+                 [](const server::PeerDisconnected&) {}, [](const server::TransferLeadership&) {},
+                 [](const server::Stopping&) {}, [](const server::ClientLeft&) {},
+                 [](const server::Draining&) {}, [](const server::HistorySize&) {}},
+      news);
 }
 
 void SimulatedDisk::Do(const storage::SnapshotTask& task, Work* work) {

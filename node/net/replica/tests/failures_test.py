@@ -68,6 +68,19 @@ class Upstreams(FleetTest):
         self.assertEqual([slow.read("x", session), slow.read("gone", session)], [([29, LARGE], "r1"), (None, "r1")])
         self.assertEqual([one.metrics()["replica_loads_total"] for one in (slow, fast)], [2, 1])
 
+    def test_the_history_grows_with_the_data_unless_its_size_is_given(self):
+        (node,) = self.cluster("--memory-guard=2GiB")
+        for number in range(180):  # an eighth of this is 22 MB
+            since = node.write(number, LARGE * 2)
+        hub, fixed = self.replica([node]), self.replica([node], "--change-history-bytes=16MiB")
+        for _ in range(19):
+            session = node.write(0, LARGE * 2)
+            for one in hub, fixed:
+                one.read("none", session)
+        subscribe = {"type": "feed", "kind": "subscribe", "since": since, "resumes": True}
+        replies = [one.ask(**subscribe) for one in (node, hub, fixed)]
+        self.assertEqual([reply.get("reason", reply["type"]) for reply in replies], ["feed_ok", "feed_ok", "compacted"])
+
     def test_a_write_whose_connection_breaks_is_not_sent_again(self):
         (node,) = self.cluster()
 
