@@ -54,6 +54,7 @@ bundled_library(
         "replica_collector.h",
         "replica_monitor.h",
         "service_manager.h",
+        "time_histogram.h",
     ],
     deps = [
         ":page_files",

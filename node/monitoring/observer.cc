@@ -1,17 +1,9 @@
 #include "node/monitoring/observer.h"
 
-#include <cstddef>
 #include <utility>
 #include <variant>
 
 namespace tidemark::monitoring {
-
-void Observer::Times::Add(Duration time) {
-  size_t bucket = 0;
-  while (bucket < kBoundsUs.size() && time.us > kBoundsUs[bucket]) ++bucket;
-  ++counts[bucket];
-  sum.us += time.us;
-}
 
 void Observer::Emit(const server::Event& event) {
   if (std::holds_alternative<server::DiskIsFull>(event)) disk_full_ = true;
@@ -41,10 +33,8 @@ void Observer::Expose(Time now, Exposition* out) const {
       .Add(elections_won_);
   out->Metric("tidemark_leaders_lost_total", "How often this node has lost the leader it followed.")
       .Add(leaders_lost_);
-  out->Histogram("tidemark_step_seconds", "The time of a step, in which no heartbeat is sent.",
-                 kBoundsUs, steps_.counts, steps_.sum);
-  out->Histogram("tidemark_sync_seconds", "The time until an appended entry is on the disk.",
-                 kBoundsUs, syncs_.counts, syncs_.sum);
+  steps_.Expose("tidemark_step_seconds", "The time of a step, in which no heartbeat is sent.", out);
+  syncs_.Expose("tidemark_sync_seconds", "The time until an appended entry is on the disk.", out);
   out->Metric("tidemark_sync_pending_seconds", "How long the present sync has taken so far.")
       .Add(sync_ ? now - sync_->begun_at : Duration());
   out->Metric("tidemark_disk_full", "1 while the disk has no room for entries.").Add(disk_full_);

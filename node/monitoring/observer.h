@@ -2,12 +2,12 @@
 #ifndef TIDEMARK_NODE_MONITORING_OBSERVER_H_
 #define TIDEMARK_NODE_MONITORING_OBSERVER_H_
 
-#include <array>
 #include <cstdint>
 #include <optional>
 
 #include "common/base/time.h"
 #include "node/monitoring/exposition.h"
+#include "node/monitoring/time_histogram.h"
 #include "node/raft/raft.h"
 #include "node/server/events.h"
 
@@ -24,23 +24,14 @@ class Observer {
   void Expose(Time now, Exposition* out) const;
 
  private:
-  static constexpr auto kBoundsUs =
-      std::to_array<int64_t>({50, 100, 250, 500, 1'000, 2'500, 5'000, 10'000, 25'000, 50'000,
-                              100'000, 250'000, 500'000, 1'000'000, 5'000'000});
-  struct Times {
-    void Add(Duration time);
-
-    std::array<uint64_t, kBoundsUs.size() + 1> counts = {};
-    Duration sum;
-  };
   // One entry at a time is followed on its way to the disk.
   struct Sync {
     Index index;
     Time begun_at;
   };
 
-  Times steps_;
-  Times syncs_;
+  TimeHistogram steps_;
+  TimeHistogram syncs_;
   std::optional<Sync> sync_;
   uint64_t elections_won_ = 0;
   uint64_t leaders_lost_ = 0;

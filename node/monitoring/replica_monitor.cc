@@ -54,6 +54,8 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
              {{"reason", replica::NameOf(static_cast<replica::ForwardReason>(i))}});
   }
   ExposeReads(all.reads, out);
+  parts.steps->Expose("tidemark_step_seconds", "The time of a step, for which all reads wait.",
+                      out);
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
       .Add(all.open_requests);
   out->Metric("tidemark_subscribers", "The read replicas that are fed from here.")

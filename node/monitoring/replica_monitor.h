@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "node/monitoring/time_histogram.h"
 #include "node/net/clients/client_port.h"
 #include "node/net/http/routes.h"
 #include "node/net/mailbox.h"
@@ -20,6 +21,7 @@ struct ReplicaParts {
   const net::Security* security = nullptr;
   net::Mailbox* core = nullptr;                // for tasks
   replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
+  const TimeHistogram* steps = nullptr;
 };
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);

@@ -60,9 +60,9 @@ absl::Status ReplicaDriver::StartCore() {
   upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
-  monitoring::AddReplicaRoutes(
-      {side_.id, &replica_, clients_.get(), security_.get(), &mailbox_, replica_.lazy_report()},
-      &site_.routes);
+  monitoring::AddReplicaRoutes({side_.id, &replica_, clients_.get(), security_.get(), &mailbox_,
+                                replica_.lazy_report(), &steps_},
+                               &site_.routes);
   ServeHttp(*ports);
   return absl::OkStatus();
 }
@@ -89,7 +89,9 @@ void ReplicaDriver::Step() {
   ResizeHistory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
-  EndStep(Now() - begun_at);
+  const Duration step = Now() - begun_at;
+  steps_.Add(step);
+  EndStep(step);
 }
 
 void ReplicaDriver::ResizeHistory(Time now) {

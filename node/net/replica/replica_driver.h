@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/monitoring/time_histogram.h"
 #include "node/net/driver.h"
 #include "node/net/memory_guard.h"
 #include "node/net/replica/upstream_port.h"
@@ -45,6 +46,7 @@ class ReplicaDriver final : public Driver {
   std::unique_ptr<UpstreamPort> upstreams_;
   std::vector<replica::Input> inputs_;  // of the next step
   Time deadline_;
+  monitoring::TimeHistogram steps_;
 };
 
 }  // namespace tidemark::net

@@ -137,5 +137,16 @@ class Clients(FleetTest):
         self.assertEqual(done.stdout, "[true,1,true]\nr1\n", done.stderr)
 
 
+class Steps(FleetTest):
+    def test_the_metrics_count_each_step(self):
+        replica = self.replica(self.cluster())
+        before = replica.metrics()
+        for _ in range(10):
+            replica.ask(type="status")
+        after = replica.metrics()
+        self.assertGreaterEqual(after["step_seconds_count"], before["step_seconds_count"] + 10)
+        self.assertGreater(after["step_seconds_sum"], 0)
+
+
 if __name__ == "__main__":
     unittest.main()
