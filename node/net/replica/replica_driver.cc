@@ -54,7 +54,7 @@ absl::Status ReplicaDriver::StartCore() {
   Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
   const auto deliver = [this](std::vector<replica::Input> arrived) {
     mailbox_.Put([this, arrived = std::move(arrived)]() mutable {
-      for (replica::Input& input : arrived) inputs_.push_back(std::move(input));
+      for (replica::Input& input : arrived) arrived_.Add(std::move(input));
     });
   };
   upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
@@ -71,6 +71,7 @@ void ReplicaDriver::Step() {
   MailboxContents contents = mailbox_.TakeAll();
   for (Task& task : contents.tasks) task();
   Unpack(std::move(contents));
+  arrived_.TakeNext(&inputs_);
   RefillRequests();
   std::vector<server::Input> requests;
   TakeRequests(&requests);

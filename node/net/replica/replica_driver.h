@@ -10,6 +10,7 @@
 #include "node/monitoring/time_histogram.h"
 #include "node/net/driver.h"
 #include "node/net/memory_guard.h"
+#include "node/net/replica/upstream_inputs.h"
 #include "node/net/replica/upstream_port.h"
 #include "node/replica/replica.h"
 
@@ -32,6 +33,7 @@ class ReplicaDriver final : public Driver {
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override { return deadline_; }
+  bool CoreHasWork() const override { return !arrived_.empty(); }
   // Where a leader hands over, a replica signs off.
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
@@ -44,6 +46,7 @@ class ReplicaDriver final : public Driver {
   std::optional<MemoryGuard> memory_guard_;  // only sizes the history, if that grows
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
+  UpstreamInputs arrived_;
   std::vector<replica::Input> inputs_;  // of the next step
   Time deadline_;
   monitoring::TimeHistogram steps_;

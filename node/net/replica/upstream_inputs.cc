@@ -1,0 +1,46 @@
+#include "node/net/replica/upstream_inputs.h"
+
+#include <cstddef>
+#include <set>
+#include <variant>
+
+#include "node/server/sizes.h"
+
+namespace tidemark::net {
+namespace {
+
+// Less than a full page of a load, so that a step gets only one of those.
+constexpr size_t kPageBytesPerStep = size_t{128} << 10;
+
+// Returns zero for an input of no connection.
+replica::ConnectionId ConnectionOf(const replica::Input& input) {
+  const auto connection_of = [](const auto& one) -> replica::ConnectionId {
+    if constexpr (requires { one.connection; }) return one.connection;
+    return 0;
+  };
+  return std::visit(connection_of, input);
+}
+
+// Returns zero unless the input is a page of a feed.
+size_t FeedBytesOf(const replica::Input& input) {
+  const auto* const arrived = std::get_if<replica::UpstreamReply>(&input);
+  const bool is_page =
+      arrived != nullptr && std::holds_alternative<protocol::FeedOk>(arrived->reply.body);
+  return is_page ? server::AnswerBytes(arrived->reply.body) : 0;
+}
+
+}  // namespace
+
+void UpstreamInputs::TakeNext(std::vector<replica::Input>* inputs) {
+  std::set<replica::ConnectionId> held;
+  size_t taken_bytes = 0;
+  for (replica::Input& input : std::exchange(waiting_, {})) {
+    const replica::ConnectionId connection = ConnectionOf(input);
+    const size_t bytes = held.contains(connection) ? 0 : FeedBytesOf(input);
+    if (bytes > 0 && taken_bytes >= kPageBytesPerStep) held.insert(connection);
+    taken_bytes += bytes;
+    (held.contains(connection) ? waiting_ : *inputs).push_back(std::move(input));
+  }
+}
+
+}  // namespace tidemark::net
