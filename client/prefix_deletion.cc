@@ -10,9 +10,10 @@
 namespace tidemark::client {
 namespace {
 
-// Each page and each transaction takes a round trip to the node, and one to a majority.
+// Each page and each transaction takes a round trip to the node, and one to a majority. But a
+// node applies a transaction in one step, and among millions of keys a deletion takes up to 20 µs.
 constexpr size_t kKeysPerPage = 10'000;
-constexpr size_t kKeysPerTxn = 5'000;
+constexpr size_t kKeysPerTxn = 2'000;
 
 // A single key needs no transaction, whose answer might have no room for its old value.
 WriteRequest DeletionOf(std::span<const Item> items) {

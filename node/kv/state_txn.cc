@@ -35,6 +35,8 @@ void Prefetch(const Data& data, std::span<const TxnOp> ops) {
   data.Prefetch({keys.data(), count});
 }
 
+bool Deletes(const TxnOp& op) { return op.kind == TxnOp::Kind::kDelete; }
+
 bool ReplacesValue(TxnOp::Kind kind) {
   switch (kind) {
     case TxnOp::Kind::kRead:
@@ -63,9 +65,11 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
+  // Deletions alone change each key at most once, so there is nothing to merge.
+  const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {
-    if (op.kind == TxnOp::Kind::kDelete) existed.emplace(op.key, get(op.key).has_value());
+    if (!only_deletes && Deletes(op)) existed.emplace(op.key, get(op.key).has_value());
   }
   TxnDone done{txn.ops};
   for (size_t i = 0; i < done.ops.size(); ++i) {

@@ -50,10 +50,10 @@ const Item* Arena::After(ExpiryQueue queue, const Item* passed) const {
 Item* Arena::MoveItem(Item* item, BlockPool* to, BlockPool* from) {
   ++moves_;
   Region& region = Of(item->key());
-  if (item->expires()) region.Expiring().Remove(*item);
+  const Item** const queued = item->expires() ? region.Expiring().AddressOf(*item) : nullptr;
   item = item->MoveTo(to, from);
   region.ordered->Move(*item, item);
-  if (item->expires()) region.deadlines->Add(*item);
+  if (queued != nullptr) *queued = item;
   return item;
 }
 

@@ -85,6 +85,12 @@ void Deadlines::Remove(const Item& item) {
   }
 }
 
+const Item** Deadlines::AddressOf(const Item& item) {
+  Queue& queue = QueueOf(item);
+  const auto at = queue.find(PlaceOf(item));
+  return at == queue.end() ? nullptr : &at->item;
+}
+
 void Deadlines::Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both) {
   constexpr int kMaxPartitions = 64;
   SortPlaces(places, kMaxPartitions, run_both);

@@ -21,7 +21,7 @@ class Deadlines {
   // all over the memory, and the functions below avoid searches where they can.
   struct Place {
     uint64_t number;
-    const Item* item;
+    mutable const Item* item;  // so that an item can move without a change of the queue
     bool operator<(const Place& other) const {
       if (number != other.number) return number < other.number;
       return item != other.item && KeyBefore(item->key(), other.item->key());
@@ -36,6 +36,8 @@ class Deadlines {
   // An item must not change while it is here. REQUIRES: item.expires().
   void Add(const Item& item);
   void Remove(const Item& item);
+  // Returns where the address of `item` is kept, until the next change. Null if it is not here.
+  const Item** AddressOf(const Item& item);
   // Replaces the items of a queue, several times as fast as adding each. Reorders `places`.
   void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
 

@@ -1,5 +1,6 @@
 #include "node/kv/data/item_pools.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/kv/data/data.h"
@@ -45,8 +46,8 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
     next_ = std::make_unique<BlockPool>();
   }
   std::unique_ptr<BlockPool>& pool = pools_.at(next_table_ / kTablesPerPool);
-  for (size_t work = 0; work < kBytesPerMove;) {
-    work += move(next_table_, next_.get(), pool.get());
+  for (last_work_ = 0; last_work_ < kBytesPerMove;) {
+    last_work_ += move(next_table_, next_.get(), pool.get());
     if (++next_table_ % kTablesPerPool != 0) continue;
     pool = std::move(next_);
     return;
@@ -55,10 +56,12 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
+// With millions of keys, one table is several times the work of a usual move, and pays for as much.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
-  if (owed_work_ < kBytesPerMove) return 0;
-  const size_t moves = std::exchange(owed_work_, owed_work_ % kBytesPerMove) / kBytesPerMove;
+  const size_t per_move = std::max(kBytesPerMove, last_work_);
+  if (owed_work_ < per_move) return 0;
+  const size_t moves = std::exchange(owed_work_, owed_work_ % per_move) / per_move;
   return Sum(&BlockPool::gaps) > Sum(&BlockPool::used) / kUrgentBytesPerGap ? moves : 0;
 }
 

@@ -24,8 +24,8 @@ class ItemPools {
 
   // Whether a move has begun, or is worth its cost.
   bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
-  // Moves the next tables, in about a millisecond at most. `move` must move all items of a table,
-  // and return the sum of their WorkOf. REQUIRES: WantsToMove().
+  // Moves the next tables, for about a millisecond, and at least one table. `move` must move all
+  // items of a table, and return the sum of their WorkOf. REQUIRES: WantsToMove().
   void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
   static size_t WorkOf(size_t item_bytes);
 
@@ -49,6 +49,7 @@ class ItemPools {
   std::unique_ptr<BlockPool> next_;
   size_t next_table_ = 0;
   size_t owed_work_ = 0;
+  size_t last_work_ = 0;  // of the last MoveSome
 };
 
 }  // namespace tidemark::kv
