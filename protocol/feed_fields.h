@@ -65,7 +65,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, ReplicaReport> report) {
 template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, FeedRequest> request) {
   auto& [kind, prefix, since, resumes, loads, after, received, max_age, deltas, window, confirm,
-         reports] = request;
+         reports, zstd] = request;
   DescribeCase(visit, "kind", kind, kFeedRequestKinds);
   DescribePrefix(visit, prefix);
   DescribeAdded(visit, "since", since, AsObject{});
@@ -81,6 +81,7 @@ void Describe(Visitor& visit, FieldRef<Visitor, FeedRequest> request) {
   if (visit.Has("window", window != 0)) visit.Count("window", window, 1);
   DescribeAddedFlag(visit, "confirm", confirm);
   if (visit.Has("reports", !reports.empty())) visit.List("reports", reports, 1, kMaxSentReports);
+  DescribeAddedFlag(visit, "zstd", zstd);
 }
 
 template <typename Visitor>

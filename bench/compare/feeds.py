@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import functools
+import secrets
 import socket
 import sys
 import time
@@ -19,7 +20,7 @@ from slow_links import SlowLinks  # type: ignore[import]
 
 LONG_ROUND_TRIP_MS = 300
 LINK_BYTES_PER_S = 20e6
-VALUE, VALUES_PER_WRITE = "v" * 10_000, 25
+VALUE_BYTES, VALUES_PER_WRITE = 10_000, 25
 SUBSCRIBERS = 6
 
 Row = tuple[str, str, Rounds]  # its title, and the field of the rounds that it shows
@@ -53,7 +54,7 @@ def measure_link(settings: Settings) -> list[Row]:
     say(f"a replica's load and a plain stream, at {LONG_ROUND_TRIP_MS} ms")
     writes = max(1, round(100 * settings.seconds))
     keys = writes * VALUES_PER_WRITE  # of each half
-    half = keys * len(VALUE)
+    half = keys * VALUE_BYTES
 
     def transfer(time_halves: Callable[[int], float]) -> Json:
         """The difference leaves out the start, because a relay spares a plain stream TCP's slow start."""
@@ -62,7 +63,9 @@ def measure_link(settings: Settings) -> list[Row]:
 
     with Fleet(settings) as fleet, contextlib.closing(SlowLinks()) as links:
         for write in range(2 * writes):
-            fleet.ask(fleet.order[0], type="txn", txn=[["w", f"k{write % 2}/{write}/{i}", VALUE] for i in range(VALUES_PER_WRITE)])
+            # Random, so that compression does not shorten them.
+            values = [secrets.token_urlsafe(VALUE_BYTES * 3 // 4) for _ in range(VALUES_PER_WRITE)]
+            fleet.ask(fleet.order[0], type="txn", txn=[["w", f"k{write % 2}/{write}/{i}", one] for i, one in enumerate(values)])
         fleet.settle()
         links.slow_down(LONG_ROUND_TRIP_MS / 1000, LINK_BYTES_PER_S)
         port = links.relay(fleet.follower_ports()[0])

@@ -49,6 +49,7 @@ bundled_library(
         "clients/client_connection.cc",
         "clients/client_connections.cc",
         "clients/client_port.cc",
+        "clients/compressed_reply.cc",
         "clients/refusal.cc",
         "clients/request_counts.cc",
         "clients/served_connection.cc",
@@ -58,6 +59,7 @@ bundled_library(
         "clients/client_connections.h",
         "clients/client_options.h",
         "clients/client_port.h",
+        "clients/compressed_reply.h",
         "clients/own_ports.h",
         "clients/refusal.h",
         "clients/request_counts.h",
@@ -71,6 +73,7 @@ bundled_library(
         ":hello",
         ":mailbox",
         "//common/base",
+        "//common/json",
         "//common/net:connection",
         "//common/net:sockets",
         "//common/text",
@@ -83,6 +86,7 @@ bundled_library(
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
+        "//third_party:zstd",
     ],
 )
 
@@ -299,5 +303,6 @@ bundled_tests(
         "//node/wire/testing:sealed_frame",
         "//third_party:absl",
         "//third_party:gtest_main",
+        "//third_party:zstd",
     ],
 )

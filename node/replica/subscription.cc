@@ -122,8 +122,9 @@ bool Subscription::Handle(UpstreamReply& input) {
   auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
     const size_t bytes = server::AnswerBytes(reply.body);
-    bytes_received_ += bytes;
-    if (!page->keys.empty()) bytes_loaded_ += bytes;
+    const size_t on_link = input.compressed_bytes != 0 ? input.compressed_bytes : bytes;
+    bytes_received_ += on_link;
+    if (!page->keys.empty()) bytes_loaded_ += on_link;
     freshness_.FeedArrived();
     credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
     Take(*page);

@@ -63,7 +63,7 @@ class Subscription {
   const Limits& limits() const { return Target()->limits(); }
   // That of the copy which the feed is for. REQUIRES: receives().
   const protocol::Session& position() const { return *Target()->position(); }
-  // Of all pages since the start.
+  // What all pages since the start have taken on the link.
   uint64_t bytes_received() const { return bytes_received_; }
   // The same for the pages with keys.
   uint64_t bytes_loaded() const { return bytes_loaded_; }

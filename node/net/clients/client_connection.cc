@@ -13,6 +13,7 @@
 #include "common/net/clock.h"
 #include "node/net/clients/authorize.h"
 #include "node/net/clients/client_connections.h"
+#include "node/net/clients/compressed_reply.h"
 #include "node/net/clients/refusal.h"
 #include "protocol/reply_codec.h"
 
@@ -138,8 +139,11 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
     return;
   }
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request->body);
-  const bool waits = (changes != nullptr && changes->max_wait > Duration()) ||
-                     std::holds_alternative<protocol::FeedRequest>(request->body);
+  const auto* const feed = std::get_if<protocol::FeedRequest>(&request->body);
+  if (feed != nullptr && feed->kind == protocol::FeedRequest::Kind::kSubscribe) {
+    compresses_keys_ = feed->zstd;
+  }
+  const bool waits = (changes != nullptr && changes->max_wait > Duration()) || feed != nullptr;
   const size_t place =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
                      waits, CountedTypeOf(request->body), permission.hides_value, lines_read_at_});
@@ -220,8 +224,13 @@ void ClientConnection::AddReply(protocol::Reply reply) {
   reply.to.client = std::move(request.src);
   reply.to.request = request.msg_id;
   const size_t before = unsent_bytes();
+  const size_t begin = out()->size();
   protocol::AppendReply(owner()->options().node, TakeMsgId(request.bare), reply, /*stock=*/false,
                         out());
+  const auto* const page = std::get_if<protocol::FeedOk>(&reply.body);
+  if (compresses_keys_ && page != nullptr && !page->keys.empty()) {
+    CompressReply(request.msg_id, begin, out());
+  }
   out()->push_back('\n');
   answer_bytes_ = std::max(unsent_bytes() - before, answer_bytes_ - answer_bytes_ / 8);
 }

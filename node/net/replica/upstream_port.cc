@@ -14,6 +14,7 @@
 #include "common/text/one_line.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
+#include "node/net/clients/compressed_reply.h"
 #include "protocol/reply_codec.h"
 #include "protocol/request_codec.h"
 
@@ -116,10 +117,17 @@ class UpstreamPort::UpstreamConnection final : public Connection {
     };
     auto [request, reply] = protocol::ReadReplyLine(line.text);
     if (request > kAuthId) {
+      size_t compressed_bytes = 0;
+      if (!reply) {
+        const std::optional<std::string> plain = DecompressReply(line.text);
+        if (plain) reply = protocol::ReadReplyLine(*plain).reply;
+        compressed_bytes = line.text.size();
+      }
       if (!reply) return stranger();
       has_replied_ = true;
       reply->to.request = *request;
-      replies->emplace_back(replica::UpstreamReply{connect_.connection, *std::move(reply)});
+      replies->emplace_back(
+          replica::UpstreamReply{connect_.connection, *std::move(reply), compressed_bytes});
       return "";
     }
     const auto* const error = reply ? std::get_if<protocol::Error>(&reply->body) : nullptr;
@@ -156,6 +164,10 @@ UpstreamPort::~UpstreamPort() = default;
 
 void UpstreamPort::CarryOut(replica::Output* out) {
   if (out->connects.empty() && out->requests.empty() && out->closes.empty()) return;
+  for (replica::UpstreamRequest& sent : out->requests) {
+    auto* const feed = std::get_if<protocol::FeedRequest>(&sent.request.body);
+    if (feed != nullptr) feed->zstd = feed->loads;
+  }
   replica::Output taken{std::move(out->connects), std::move(out->requests), std::move(out->closes)};
   thread_->loop()->Post([this, taken = std::move(taken)] { Run(taken); });
 }

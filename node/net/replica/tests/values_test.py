@@ -80,6 +80,25 @@ class Values(FleetTest):
         replica = self.replica([upstream])
         self.assertEqual((texts, replica.web.get("/v1/keys/x", NEW).body), ([], STORED + b"\n"))
 
+    def test_keys_are_compressed_only_for_a_subscriber_that_asks(self):
+        (node,) = self.cluster()
+        values = {f"session/{number}": {"user": number, "name": "Zoë " * 50} for number in range(3_000)}
+        for first in range(0, 3_000, 1_000):
+            node.ask(type="txn", txn=[["w", *item] for item in list(values.items())[first:first + 1_000]])
+        session = node.write("last", 1)
+        received = []
+
+        def note_size(reply):
+            received.append(len(reply))
+            return reply
+
+        replica = self.replica([self.rewriting(node, note_size)])
+        self.assertLess(sum(received), 200_000, "the values have 800 kB")
+        page = replica.ask(type="scan", prefix="session/", limit=3_000, session=session, if_behind="wait")
+        self.assertEqual((page["served_by"], {item["key"]: item["value"] for item in page["items"]}), ("r1", values))
+        for upstream in node, replica:
+            self.assertEqual(upstream.ask(type="feed", kind="subscribe", loads=True)["type"], "feed_ok")
+
 
 if __name__ == "__main__":
     unittest.main()
