@@ -48,12 +48,6 @@ Json NumberOrText(std::string_view part) {
   return number ? Json::NumberText(std::string(part)) : Json::String(std::string(part));
 }
 
-std::string Hex(uint64_t number, int digits) {
-  std::string text;
-  AppendHex(number, digits, &text);
-  return text;
-}
-
 // Returns the position after the number that is at `begin`.
 size_t EndOfNumber(std::string_view text, size_t begin) {
   return std::min(text.find_first_not_of("0123456789", begin), text.size());
@@ -75,9 +69,19 @@ absl::Status NotASession(std::string_view why) {
 }  // namespace
 
 void AppendSessionText(const Session& session, std::string* out, uint64_t up_to) {
-  ConcatTo(out, Hex(session.cluster, 8), ":", session.index);
-  if (up_to > session.index) ConcatTo(out, "-", up_to);
-  ConcatTo(out, ":", session.term, ":", Hex(session.stamp, 8));
+  constexpr size_t kMaxDigits = 20;
+  char text[5 * (kMaxDigits + 1)];
+  char* end = WriteHex(session.cluster, 8, text);
+  const auto put = [&end](char separator, uint64_t number) {
+    *end++ = separator;
+    end = std::to_chars(end, end + kMaxDigits, number).ptr;
+  };
+  put(':', session.index);
+  if (up_to > session.index) put('-', up_to);
+  put(':', session.term);
+  *end++ = ':';
+  end = WriteHex(session.stamp, 8, end);
+  out->append(text, static_cast<size_t>(end - text));
 }
 
 absl::StatusOr<Session> ParseSessionText(std::string_view text) {

@@ -48,6 +48,7 @@ bundled_library(
         "cursor.cc",
         "cursor.h",
         "exchange.cc",
+        "head_text.h",
         "headers.cc",
         "headers.h",
         "keys.cc",

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "node/net/clients/authorize.h"
+#include "node/net/http/head_text.h"
 
 namespace tidemark::http {
 
@@ -50,11 +51,11 @@ void Exchange::WriteHead(int status, std::string_view content_type) {
   const std::string_view for_proxies =
       content_type == kEventStream ? ", no-transform\r\nX-Accel-Buffering: no" : "";
   // Without nosniff, a page could run a value as its script.
-  ConcatTo(out, "HTTP/1.1 ", status, " ", TitleOf(status), "\r\nDate: ", channel_->Date(),
-           "\r\nCache-Control: no-store", for_proxies, "\r\nX-Content-Type-Options: nosniff\r\n",
-           headers_);
+  AppendAtOnce(out, "HTTP/1.1 ", status, " ", TitleOf(status), "\r\nDate: ", channel_->Date(),
+               "\r\nCache-Control: no-store", for_proxies,
+               "\r\nX-Content-Type-Options: nosniff\r\n", headers_);
   headers_.clear();
-  if (!content_type.empty()) ConcatTo(out, "Content-Type: ", content_type, "\r\n");
+  if (!content_type.empty()) AppendAtOnce(out, "Content-Type: ", content_type, "\r\n");
   if (closes_) {
     out->append("Connection: close\r\n");
   } else if (request_->is_1_0) {
@@ -68,8 +69,7 @@ void Exchange::Respond(int status, std::string_view content_type, std::string_vi
   if (out->empty()) out->reserve(kOtherHeaderBytes + headers_.size() + body.size());
   WriteHead(status, content_type);
   const bool has_body = status != 204 && status != 304;
-  if (has_body) ConcatTo(out, "Content-Length: ", body.size(), "\r\n");
-  out->append("\r\n");
+  has_body ? AppendAtOnce(out, "Content-Length: ", body.size(), "\r\n\r\n") : ConcatTo(out, "\r\n");
   if (has_body && request_->method != "HEAD") out->append(body);
   Leave(State::kEnded);
 }

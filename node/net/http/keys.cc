@@ -1,5 +1,6 @@
 // Reads and writes of keys.
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "common/base/concat.h"
 #include "common/json/checked.h"
+#include "node/net/http/head_text.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/reply_json.h"
 #include "node/net/http/store.h"
@@ -27,9 +29,10 @@ struct Version {
 
 void SetVersionHeaders(const Version& version, Exchange* exchange) {
   std::string* const headers = exchange->headers();
-  ConcatTo(headers, "ETag: \"", version.index, version.stamp ? "-" : "");
-  if (version.stamp) AppendHex(*version.stamp, 8, headers);
-  headers->append("\"\r\n");
+  if (!version.stamp) return AppendAtOnce(headers, "ETag: \"", version.index, "\"\r\n");
+  std::array<char, 8> stamp;
+  WriteHex(*version.stamp, stamp.size(), stamp.data());
+  AppendAtOnce(headers, "ETag: \"", version.index, "-", stamp, "\"\r\n");
 }
 
 bool IsETag(std::string_view tag) {
@@ -109,7 +112,7 @@ void RespondWithValue(std::string value, const std::optional<protocol::KeyMeta>&
                       Exchange* exchange) {
   if (meta) SetVersionHeaders({meta->mod_index, meta->mod_stamp}, exchange);
   if (meta && meta->ttl_ms) {
-    ConcatTo(exchange->headers(), "Tidemark-Ttl-Ms: ", *meta->ttl_ms, "\r\n");
+    AppendAtOnce(exchange->headers(), "Tidemark-Ttl-Ms: ", *meta->ttl_ms, "\r\n");
   }
   const std::optional<std::string_view> match = exchange->request().Find(Header::kIfMatch);
   if (match && !ListsVersion(*match, meta)) {

@@ -56,7 +56,7 @@ Problem Unsupported(int status, std::string text) {
 std::string Excerpt(std::string_view bytes) { return Concat("\"", json::Escaped(bytes, 60), "\""); }
 
 std::string_view TitleOf(int status) {
-  constexpr std::pair<int, std::string_view> kTitles[] = {
+  static constexpr std::pair<int, std::string_view> kTitles[] = {
       {200, "OK"},
       {204, "No Content"},
       {304, "Not Modified"},

@@ -11,6 +11,7 @@
 #include "common/base/concat.h"
 #include "common/json/checked.h"
 #include "common/json/json.h"
+#include "node/net/http/head_text.h"
 #include "node/net/http/header_values.h"
 #include "node/net/http/url.h"
 #include "protocol/request_codec.h"
@@ -58,13 +59,20 @@ size_t QuotedBytes(std::string_view text) {
   return bytes;
 }
 
+size_t MaxQuotedBytes(std::string_view text) { return 6 * text.size() + 2; }
+
+size_t LineBytes(Exchange* exchange, size_t (*quoted_bytes)(std::string_view)) {
+  size_t bytes = exchange->request().body.size();
+  if (!exchange->key().empty()) bytes += quoted_bytes(exchange->key());
+  for (const Parameter& parameter : exchange->parameters()) bytes += quoted_bytes(parameter.value);
+  return bytes;
+}
+
 // Log and messages between nodes have room for what a line can hold, and for no more.
 bool FitsIntoALine(Exchange* exchange) {
-  size_t bytes = exchange->request().body.size();
-  if (!exchange->key().empty()) bytes += QuotedBytes(exchange->key());
-  for (const Parameter& parameter : exchange->parameters()) bytes += QuotedBytes(parameter.value);
   const uint64_t max = exchange->max_line_bytes();
-  if (bytes <= max) return true;
+  if (LineBytes(exchange, MaxQuotedBytes) <= max || LineBytes(exchange, QuotedBytes) <= max)
+    return true;
   Problem problem = Malformed(Concat("key, parameters and body together are longer than ", max,
                                      " bytes, the limit (", NameOf(Limit::kLine), ")"),
                               413);
@@ -78,8 +86,10 @@ bool FitsIntoALine(Exchange* exchange) {
 std::optional<protocol::Session> PlainToken(std::string_view text) {
   const auto take = [&text](auto* number, int base) {
     const std::string_view part = TakeUntil(':', &text);
-    const bool spelled = base == 16 ? part.size() == 8 && part.find_first_of("ABCDEF") == part.npos
-                                    : !part.empty() && part.size() < 16 && part[0] != '0';
+    const bool spelled =
+        base == 16 ? part.size() == 8 &&
+                         std::ranges::none_of(part, [](char c) { return c >= 'A' && c <= 'F'; })
+                   : !part.empty() && part.size() < 16 && part[0] != '0';
     const char* const end = part.data() + part.size();
     return spelled && std::from_chars(part.data(), end, *number, base).ptr == end;
   };
@@ -245,10 +255,10 @@ void SetSessionHeader(const protocol::Reply& reply, Exchange* exchange,
   if (reply.session) {
     headers->append("Tidemark-Session: ");
     protocol::AppendSessionText(*reply.session, headers);
-    headers->append("\r\n");
-    if (!index) index = reply.session->index;
+    AppendAtOnce(headers, "\r\nTidemark-Index: ", index.value_or(reply.session->index), "\r\n");
+  } else if (index) {
+    AppendAtOnce(headers, "Tidemark-Index: ", *index, "\r\n");
   }
-  if (index) ConcatTo(headers, "Tidemark-Index: ", *index, "\r\n");
 }
 
 const NodeId& NodeOf(const protocol::Served& served) {
@@ -260,8 +270,8 @@ void SetServedHeaders(const protocol::Served& served, Exchange* exchange) {
   headers->append("Tidemark-Served-By: ");
   AppendEscaped(NodeOf(served), headers);
   const auto* const follower = std::get_if<protocol::ServedByFollower>(&served);
-  ConcatTo(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
-           "\r\n");
+  AppendAtOnce(headers, "\r\nTidemark-Waited-Ms: ", follower == nullptr ? 0 : follower->waited_ms,
+               "\r\n");
   if (exchange->site().is_lazy) headers->append("Tidemark-Lazy: true\r\n");
   if (exchange->site().prefix.empty()) return;
   headers->append("Tidemark-Prefix: ");

@@ -1,0 +1,47 @@
+// Writes the head of a response. Each append to a string costs as much as copying hundreds of
+// bytes, and a read's head has some forty pieces.
+#ifndef TIDEMARK_NODE_NET_HTTP_HEAD_TEXT_H_
+#define TIDEMARK_NODE_NET_HTTP_HEAD_TEXT_H_
+
+#include <charconv>
+#include <concepts>
+#include <cstddef>
+#include <cstring>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <type_traits>
+
+namespace tidemark::http {
+
+// Appends what ConcatTo would, in one piece. An array of characters must be a string literal.
+template <typename... Pieces>
+void AppendAtOnce(std::string* out, const Pieces&... pieces) {
+  constexpr size_t kMaxDigits = 20;
+  const auto max_bytes = []<typename Piece>(const Piece& piece) {
+    if constexpr (std::integral<Piece>) {
+      return kMaxDigits;
+    } else {
+      return std::size(piece) - (std::is_array_v<Piece> ? 1 : 0);
+    }
+  };
+  const size_t room = (max_bytes(pieces) + ...);
+  char usual[512];
+  const std::unique_ptr<char[]> large(room > sizeof usual ? new char[room] : nullptr);
+  char* const begin = large != nullptr ? large.get() : usual;
+  char* end = begin;
+  const auto put = [&]<typename Piece>(const Piece& piece) {
+    if constexpr (std::integral<Piece>) {
+      end = std::to_chars(end, end + kMaxDigits, piece).ptr;
+    } else if (const size_t bytes = max_bytes(piece); bytes > 0) {
+      std::memcpy(end, std::data(piece), bytes);
+      end += bytes;
+    }
+  };
+  (put(pieces), ...);
+  out->append(begin, static_cast<size_t>(end - begin));
+}
+
+}  // namespace tidemark::http
+
+#endif  // TIDEMARK_NODE_NET_HTTP_HEAD_TEXT_H_

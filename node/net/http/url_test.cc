@@ -1,0 +1,33 @@
+#include "node/net/http/url.h"
+
+#include <string>
+
+#include "gtest/gtest.h"
+
+namespace tidemark::http {
+namespace {
+
+std::string UnescapedOrError(std::string_view escaped, Plus plus) {
+  std::string text = "left over";
+  return Unescape(escaped, plus, &text).empty() ? text : "error";
+}
+
+TEST(UrlEscapes, OnlyAPlusThatIsNotEscapedIsASpace) {
+  EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsSpace), " a+ +/b  ");
+  EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsItself), "+a+++/b++");
+  EXPECT_EQ(UnescapedOrError("%2525", Plus::kIsSpace), "%25");
+  EXPECT_EQ(UnescapedOrError("", Plus::kIsSpace), "");
+}
+
+TEST(UrlEscapes, AnInvalidByteIsFoundAtAnyPlace) {
+  for (size_t before = 0; before < 20; ++before) {
+    const std::string start(before, 'a');
+    EXPECT_EQ(UnescapedOrError(start + "%C3%BCzzz", Plus::kIsSpace), start + "üzzz");
+    for (const char* wrong : {"%C3zzz", "\xC3zzz", "%", "%4", "%4z", "%+4"}) {
+      EXPECT_EQ(UnescapedOrError(start + wrong, Plus::kIsSpace), "error") << start << wrong;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::http
