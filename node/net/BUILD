@@ -49,6 +49,7 @@ bundled_library(
         "clients/client_connection.cc",
         "clients/client_connections.cc",
         "clients/client_port.cc",
+        "clients/compressed_reply.cc",
         "clients/refusal.cc",
         "clients/request_counts.cc",
         "clients/served_connection.cc",
@@ -58,6 +59,7 @@ bundled_library(
         "clients/client_connections.h",
         "clients/client_options.h",
         "clients/client_port.h",
+        "clients/compressed_reply.h",
         "clients/own_ports.h",
         "clients/refusal.h",
         "clients/request_counts.h",
@@ -71,6 +73,7 @@ bundled_library(
         ":hello",
         ":mailbox",
         "//common/base",
+        "//common/json",
         "//common/net:connection",
         "//common/net:sockets",
         "//common/text",
@@ -83,6 +86,7 @@ bundled_library(
         "//protocol",
         "//protocol:codec",
         "//third_party:absl",
+        "//third_party:zstd",
     ],
 )
 
@@ -173,6 +177,7 @@ bundled_library(
         "ports.cc",
         "replica/replica_command.cc",
         "replica/replica_driver.cc",
+        "replica/upstream_inputs.cc",
         "replica/upstream_port.cc",
         "serve_command.cc",
         "signals.cc",
@@ -191,6 +196,7 @@ bundled_library(
         "network_driver.h",
         "ports.h",
         "replica/replica_driver.h",
+        "replica/upstream_inputs.h",
         "replica/upstream_port.h",
         "serve_command.h",
         "signals.h",
@@ -246,6 +252,7 @@ cc_library(
     hdrs = ["memory_guard.h"],
     deps = [
         "//common/base",
+        "//common/process",
         "//node/kv",
         "//protocol",
     ],
@@ -297,6 +304,7 @@ bundled_tests(
         "//third_party:absl",
         "//third_party:cli11",
         "//third_party:gtest_main",
+        "//third_party:zstd",
     ],
 )
 

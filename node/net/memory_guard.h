@@ -1,6 +1,6 @@
-// Decides when a cluster needs a limit for its data or for the reads that it keeps for retries,
-// because its nodes would run out of memory together. The limits go through the log: a node that
-// refused writes by itself could refuse a retry whose first copy commits.
+// Decides when a cluster has to limit its data, or what it keeps for retries, because its nodes
+// would run out of memory together. The limits go through the log: a node that refused writes by
+// itself could refuse a retry whose first copy commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -18,6 +18,9 @@ namespace tidemark::net {
 // Returns how much data a node can hold at best in `memory` bytes, if it still has to take
 // snapshots, to receive them, and to restart.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
+// The same for this process if it is a read replica. It keeps its old copy while it loads a new
+// one, so it needs as much memory as a node.
+uint64_t DataCapacityOfReplica();
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
@@ -37,6 +40,8 @@ class MemoryGuard {
     uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
     // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
     std::optional<uint64_t> kept_read_floor = {};
+    // The part of outcome_bytes, without kept reads, that the guard may drop.
+    uint64_t surplus_outcome_bytes = 0;
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -52,13 +57,21 @@ class MemoryGuard {
   // The limit that the kept reads need now, if that is not their present one. Zero removes it. Call
   // NeedsLimit first.
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
+  // How many bytes of the surplus outcomes have to be dropped now. Call NeedsLimit first.
+  uint64_t OutcomeBytesToDrop(const Usage& usage) const;
+  // The size that the history of changes is to get now, if that is not its `present` one. It is
+  // never below `least`. Call NeedsLimit first.
+  std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
+  // The bytes of the outcomes that do not give way to the data, as of the same call.
+  uint64_t lasting_outcome_bytes() const { return lasting_outcome_bytes_; }
 
  private:
   const std::function<uint64_t()> find_capacity_;
   uint64_t best_;
   uint64_t capacity_;
+  uint64_t lasting_outcome_bytes_ = 0;
   uint64_t room_ = 0;  // by how much the data could still grow
   Time find_again_at_;
   uint64_t limit_ = 0;

@@ -13,10 +13,11 @@ class GuardedMemory : public ::testing::Test {
               {data * percent_held_ / 100, data * 9 / 10},
               limit,
               is_current,
-              outcomes_ + reads_,
+              outcomes_ + surplus_ + reads_,
               reads_,
               max_reads_,
-              floor_};
+              floor_,
+              surplus_};
     return guard_.NeedsLimit(now_, usage_);
   }
 
@@ -30,6 +31,7 @@ class GuardedMemory : public ::testing::Test {
   uint64_t max_reads_ = 0;
   std::optional<uint64_t> floor_ = 200;
   uint64_t outcomes_ = 0;
+  uint64_t surplus_ = 0;
   MemoryGuard::Usage usage_;
   Time now_;
   uint64_t capacity_ = 6'400;
@@ -89,6 +91,33 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
   EXPECT_EQ(guard_.capacity(), 800u);
 }
 
+TEST_F(GuardedMemory, DropsSurplusOutcomesOnlyWhenTheDataNeedsTheirRoom) {
+  EXPECT_FALSE(NeedsLimit(0));
+  surplus_ = 5'000;
+  EXPECT_FALSE(NeedsLimit(1'200));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+  EXPECT_FALSE(NeedsLimit(4'200));
+  EXPECT_EQ(guard_.capacity(), 6'400u);
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 4'000u) << "half of the 2,000 that are left stay";
+  EXPECT_FALSE(NeedsLimit(4'200, /*limit=*/0, /*is_current=*/false));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+}
+
+TEST_F(GuardedMemory, DropsSurplusOutcomesInBatchesWhileTheDataIsFull) {
+  surplus_ = 100;
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
+  surplus_ = 101;
+  EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
+  EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 101u);
+}
+
+TEST_F(GuardedMemory, GivesKeptReadsOnlyTheRoomThatOutcomesLeave) {
+  reads_ = 2'900;
+  surplus_ = 2'000;
+  EXPECT_EQ(LimitForReads(2'007), 700u) << "the floor, and a quarter of the 2,000 that are left";
+}
+
 TEST_F(GuardedMemory, LimitsKeptReadsOnlyWhenTheyTakeHalfOfTheRoom) {
   reads_ = 2'900;
   EXPECT_EQ(LimitForReads(0), std::nullopt);
@@ -133,6 +162,49 @@ TEST_F(GuardedMemory, NoticesMoreMemoryWhileTheDataStandsAtItsLimit) {
   capacity_ *= 2;
   EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
   EXPECT_EQ(guard_.capacity(), 12'800u);
+}
+
+class GuardedHistory : public GuardedMemory {
+ protected:
+  static constexpr uint64_t kMiB = uint64_t{1} << 20;
+
+  GuardedHistory() {
+    capacity_ = 3'200 * kMiB;
+    NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
+  }
+
+  // Returns the history's MiB once the guard leaves it alone.
+  uint64_t SettleAt(uint64_t data_mib) {
+    NeedsLimit(data_mib * kMiB);
+    while (const std::optional<uint64_t> next = guard_.HistoryBytes(usage_, 16 * kMiB, history_)) {
+      EXPECT_LE(history_, *next + 2 * kMiB) << "one step would free too much";
+      history_ = *next;
+    }
+    return history_ / kMiB;
+  }
+
+  uint64_t history_ = 16 * kMiB;
+};
+
+TEST_F(GuardedHistory, FollowsAnEighthOfTheData) {
+  EXPECT_EQ(SettleAt(100), 16u);
+  EXPECT_EQ(SettleAt(1'600), 200u);
+  EXPECT_EQ(SettleAt(1'596), 200u) << "it does not change with each write";
+  EXPECT_EQ(SettleAt(136), 17u);
+  EXPECT_EQ(SettleAt(0), 16u);
+}
+
+TEST_F(GuardedHistory, GivesWayToDataWithoutLoweringTheCapacity) {
+  EXPECT_EQ(SettleAt(2'400), 300u);
+  EXPECT_EQ(SettleAt(3'000), 66u);
+  EXPECT_EQ(SettleAt(3'100), 16u);
+  EXPECT_EQ(guard_.capacity(), 3'200 * kMiB);
+}
+
+TEST_F(GuardedHistory, GivesWayToOutcomes) {
+  EXPECT_EQ(SettleAt(2'900), 116u);
+  surplus_ = 100 * kMiB;
+  EXPECT_EQ(SettleAt(2'900), 16u);
 }
 
 TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {

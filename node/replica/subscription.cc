@@ -123,7 +123,7 @@ bool Subscription::Handle(UpstreamReply& input) {
   if (input.connection != feed_) return false;
   auto* const answer = std::get_if<protocol::FreshnessOk>(&reply.body);
   if (const auto* const page = std::get_if<protocol::FeedOk>(&reply.body)) {
-    Measure(*page, server::AnswerBytes(reply.body));
+    Measure(*page, server::AnswerBytes(reply.body), input.compressed_bytes);
     Take(*page);
   } else if (const auto* const error = std::get_if<protocol::Error>(&reply.body)) {
     Take(*error);
@@ -141,12 +141,16 @@ void Subscription::Handle(const BytesArrived& bytes) {
   freshness_.FeedArrived();
 }
 
-void Subscription::Measure(const protocol::FeedOk& page, size_t bytes) {
+void Subscription::Measure(const protocol::FeedOk& page, size_t bytes, size_t compressed_bytes) {
   freshness_.FeedArrived();
   credits_.Received(store_.now(), bytes, freshness_.shortest_round_trip());
   size_t of_keys = 0;
   for (const protocol::FeedChange& one : page.keys)
     of_keys += server::ChangeBytes(one.key.size(), one.value.size(), /*meta=*/false);
+  if (compressed_bytes != 0) {
+    of_keys = of_keys * compressed_bytes / bytes;
+    bytes = compressed_bytes;
+  }
   share_.StateArrived(static_cast<int64_t>(of_keys));
   share_.EntriesArrived(static_cast<int64_t>(bytes - of_keys), page.position.index,
                         /*link_limits=*/true);
@@ -175,7 +179,7 @@ void Subscription::Take(const protocol::FeedOk& page) {
 }
 
 void Subscription::FinishLoad() {
-  port_.Discard(std::exchange(copy_, std::move(loading_)));
+  port_.Discard(changes_.RetireWith(std::exchange(copy_, std::move(loading_))));
   changes_.BeginAfter(copy_->position()->index);
   after_verdict_ = false;
   ++loads_completed_;
@@ -239,7 +243,7 @@ void Subscription::Drop(const std::string& why) {
   if (Target() == nullptr) return;
   port_.Report(Event::Kind::kCopyDropped, Concat("has dropped its copy, because ", why));
   port_.Discard(std::move(loading_));
-  port_.Discard(std::move(copy_));
+  port_.Discard(changes_.RetireWith(std::move(copy_)));
   after_verdict_ = true;
   compacted_at_.reset();
   freshness_.Forget();

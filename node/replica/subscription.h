@@ -76,7 +76,7 @@ class Subscription {
   void Probe();
   void Probed(const protocol::Reply& reply);
   void Subscribe(const std::optional<protocol::Session>& at_least);
-  void Measure(const protocol::FeedOk& page, size_t bytes);
+  void Measure(const protocol::FeedOk& page, size_t bytes, size_t compressed_bytes);
   void Take(const protocol::FeedOk& page);
   void Take(int64_t request, protocol::FreshnessOk&& answer);
   void Take(const protocol::Error& error);

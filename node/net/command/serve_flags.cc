@@ -291,6 +291,7 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
   options->server = flags::ServeOptionsOf(flags.node, options->http.max_staleness);
+  options->history_grows = flags.node.change_history->count() == 0;
   options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap =

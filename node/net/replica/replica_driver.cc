@@ -36,7 +36,10 @@ logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
 ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, logging::Log* log)
     : Driver(options, Limits(), signals, log),
       upstream_options_(options.upstreams),
-      replica_(options.replica, host::SystemEntropy(), Now()) {}
+      least_history_bytes_(options.replica.change_history_bytes),
+      replica_(options.replica, host::SystemEntropy(), Now()) {
+  if (options.history_grows) memory_guard_.emplace(DataCapacityOfReplica);
+}
 
 ReplicaDriver::~ReplicaDriver() { StopThreads(); }
 
@@ -51,15 +54,15 @@ absl::Status ReplicaDriver::StartCore() {
   Unpack(mailbox_.TakeAll());  // the warnings, so that they stand before the news of the start
   const auto deliver = [this](std::vector<replica::Input> arrived) {
     mailbox_.Put([this, arrived = std::move(arrived)]() mutable {
-      for (replica::Input& input : arrived) inputs_.push_back(std::move(input));
+      for (replica::Input& input : arrived) arrived_.Add(std::move(input));
     });
   };
   upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
-  monitoring::AddReplicaRoutes(
-      {side_.id, &replica_, clients_.get(), security_.get(), &mailbox_, replica_.lazy_report()},
-      &site_.routes);
+  monitoring::AddReplicaRoutes({side_.id, &replica_, clients_.get(), security_.get(), &mailbox_,
+                                replica_.lazy_report(), &steps_},
+                               &site_.routes);
   ServeHttp(*ports);
   return absl::OkStatus();
 }
@@ -68,6 +71,7 @@ void ReplicaDriver::Step() {
   MailboxContents contents = mailbox_.TakeAll();
   for (Task& task : contents.tasks) task();
   Unpack(std::move(contents));
+  arrived_.TakeNext(&inputs_);
   RefillRequests();
   std::vector<server::Input> requests;
   TakeRequests(&requests);
@@ -83,9 +87,24 @@ void ReplicaDriver::Step() {
   if (phase() == Phase::kGivingUp) inputs_.emplace_back(replica::Stopping{});
   const Time begun_at = Now();
   log_->PassDeadline(begun_at);
+  ResizeHistory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
-  EndStep(Now() - begun_at);
+  const Duration step = Now() - begun_at;
+  steps_.Add(step);
+  EndStep(step);
+}
+
+void ReplicaDriver::ResizeHistory(Time now) {
+  const replica::Copy* const copy = replica_.copy();
+  if (!memory_guard_ || copy == nullptr) return;
+  const MemoryGuard::Usage usage{
+      .data_bytes = copy->data_bytes(), .memory = copy->data().memory(), .is_current = true};
+  memory_guard_->NeedsLimit(now, usage);
+  if (const std::optional<uint64_t> bytes =
+          memory_guard_->HistoryBytes(usage, least_history_bytes_, replica_.max_history_bytes())) {
+    replica_.ResizeHistory(*bytes);
+  }
 }
 
 void ReplicaDriver::CarryOut(replica::Output* out) {

@@ -2,10 +2,15 @@
 #ifndef TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 #define TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
+#include "node/monitoring/time_histogram.h"
 #include "node/net/driver.h"
+#include "node/net/memory_guard.h"
+#include "node/net/replica/upstream_inputs.h"
 #include "node/net/replica/upstream_port.h"
 #include "node/replica/replica.h"
 
@@ -14,6 +19,7 @@ namespace tidemark::net {
 struct ReplicaOptions : ClientSide {
   UpstreamOptions upstreams;
   replica::Options replica;
+  bool history_grows = false;  // beyond change_history_bytes, while memory is free
 };
 
 class ReplicaDriver final : public Driver {
@@ -27,17 +33,23 @@ class ReplicaDriver final : public Driver {
   absl::Status StartCore() override;
   void Step() override;
   Time CoreDeadline() const override { return deadline_; }
+  bool CoreHasWork() const override { return !arrived_.empty(); }
   // Where a leader hands over, a replica signs off.
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
+  void ResizeHistory(Time now);
   void CarryOut(replica::Output* out);
 
   const UpstreamOptions upstream_options_;
+  const uint64_t least_history_bytes_;
+  std::optional<MemoryGuard> memory_guard_;  // only sizes the history, if that grows
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
+  UpstreamInputs arrived_;
   std::vector<replica::Input> inputs_;  // of the next step
   Time deadline_;
+  monitoring::TimeHistogram steps_;
 };
 
 }  // namespace tidemark::net
