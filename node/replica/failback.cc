@@ -67,6 +67,7 @@ void Failback::Advance() {
     } else {
       probation.question = 0;
       probation.renewed_until = Time();
+      probation.first_index = 0;
       probation.is_ahead = false;
     }
   }
@@ -101,12 +102,15 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
+  // The next page may bring the copy past the hub, so an answer counts only when it arrives.
+  const bool outruns = is_preferred && Outruns(*better);
+  probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
     probation.bad_answers = 0;
     upstreams_.Disconnect(better);
   } else if (now < probation.renewed_until && (lags() || port_.IsDue(probation.ends))) {
     BeginTrial(better);
-  } else if (is_preferred && Outruns(*better)) {
+  } else if (outruns) {
     BeginTrial(better);
     probation.outruns = true;
   } else if (probation.question == 0 && port_.IsDue(probation.next_question)) {
@@ -150,7 +154,8 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
     return &one == better || &one == upstreams_.feeder();
   };
   const bool is_wanted = lags() || &*std::ranges::find_if(upstreams_.all(), is_either) == better;
-  if (!is_wanted || !better->status() ||
+  const bool has_caught_up = better->probation.outruns && !subscription_.lag().IsDueToLink();
+  if (!is_wanted || has_caught_up || !better->status() ||
       (!loads && !std::holds_alternative<protocol::FeedOk>(answer)))
     return better->Close(Lane::kFeed);
   if (loads) subscription_.LoadAtNextUpstream();
@@ -190,9 +195,10 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   probation->question = 0;
   const protocol::LogIndex index =
       ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
-  const protocol::LogIndex before = std::exchange(probation->index, index);
-  probation->is_ahead = before != 0 && index > before && subscription_.follows() &&
-                        index > subscription_.position().index;
+  if (probation->first_index == 0) probation->first_index = index;
+  // Between two large pages, even a much slower hub would get ahead of the copy.
+  probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
+                        index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {
     probation->renewed_until = Time();
     ++probation->bad_answers;

@@ -22,6 +22,8 @@ constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
 // more feed on the link that may be the cause.
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
 constexpr Duration kShortestLag = Duration::Millis(1'000);
+// Of a backlog.
+constexpr int64_t kUsualPageBytes = 256 << 10;
 
 bool IsVerdict(const protocol::Error& error) {
   return error.reason == Reason::kTokenOtherCluster || error.reason == Reason::kTokenLostHistory ||
@@ -109,7 +111,7 @@ void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
                                                  .after = target.loaded() ? "" : target.loaded_to(),
                                                  .deltas = true}});
   feed_ = feeder->connection(Lane::kFeed);
-  progress_at_ = store_.now();
+  subscribed_at_ = progress_at_ = store_.now();
   freshness_.Use(feeder);
   SendCredits();
 }
@@ -270,8 +272,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     lag_ = Lag();
     return;
   }
-  // On a link that a hub's sidecars have just filled, even the first page takes long.
-  if (!receives() && !(follows() && upstreams_.feeder()->entry() > 0)) return;
+  if (!receives() && !IsFirstPageOverdue()) return;
   Lag::Sample sample{.upstream_lags = too_old_};
   // A new feeder's first pages come before its first word on how many entries it has.
   if (receives() && upstream_index >= position().index)
@@ -291,6 +292,18 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   // The only address may be that of a load balancer, with better servers behind it.
   if (lag_.lasting_seconds() > 0 && too_old_ && upstreams_.size() == 1)
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
+}
+
+// A fallback that has not brought one page while more than that was written is slower than the
+// writes, as when all sidecars of a hub have come to one link.
+bool Subscription::IsFirstPageOverdue() const {
+  const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
+  return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;
+}
+
+bool Subscription::HasJustAdvanced() const {
+  return follows() && receives() &&
+         (store_.now() - advanced_at_) * 4 <= store_.now() - subscribed_at_;
 }
 
 void Subscription::SendCredits() {

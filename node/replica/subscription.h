@@ -62,6 +62,8 @@ class Subscription {
   bool receives() const { return credits_.received() > 0; }
   // Whether the present upstream was asked for the changes to the copy that is served.
   bool follows() const { return feed_ != 0 && !loads(); }
+  // Whether a page has come so recently that the position shows how fast the feed is.
+  bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
   // That of the copy which the feed is for. REQUIRES: receives() or follows().
@@ -81,6 +83,7 @@ class Subscription {
   void Take(int64_t request, protocol::FreshnessOk&& answer);
   void Take(const protocol::Error& error);
   void FinishLoad();
+  bool IsFirstPageOverdue() const;
   void SendCredits();
   void Publish();
   Time GiveUpAt() const;
@@ -111,6 +114,7 @@ class Subscription {
   Credits credits_;
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
+  Time subscribed_at_;
   Time progress_at_;
   Time advanced_at_;         // the position
   bool gains_keys_ = false;  // since the last sample

@@ -29,10 +29,10 @@ struct Probation {
   Time ends;
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
-  uint32_t bad_answers = 0;      // in a row
-  protocol::LogIndex index = 0;  // of its position in its last answer
-  bool is_ahead = false;         // that position had advanced, and was beyond the copy
-  bool outruns = false;          // that is the reason for the trial
+  uint32_t bad_answers = 0;            // in a row
+  protocol::LogIndex first_index = 0;  // of its position in its first answer
+  bool is_ahead = false;  // by its latest answer, it has advanced since, and is not behind the copy
+  bool outruns = false;   // that is the reason for the trial
 };
 
 struct Candidate : Upstream {

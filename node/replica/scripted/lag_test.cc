@@ -20,7 +20,7 @@ class LaggingFeed : public Fixture {
       upstream_index_ += 10;
       for (auto& [upstream, feed] : feeds_) {
         auto& [sent, index] = feed;
-        if (sent.kind != kCredit) continue;
+        if (sent.kind != kCredit || (upstream == "b" && halves_ % b_has_page_every_ != 0)) continue;
         const uint64_t rate = rates_.contains(upstream) ? rates_[upstream] : 1'000'000;
         protocol::FeedOk page{index, At(std::min(index + rate, upstream_index_))};
         index = page.position.index;
@@ -70,6 +70,7 @@ class LaggingFeed : public Fixture {
 
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
+  int b_has_page_every_ = 1;               // so many half seconds
   bool sends_keys_ = false;
   bool hub_is_behind_ = false;  // "a" has only what it feeds, and not all that is written
 
@@ -174,6 +175,17 @@ TEST_F(LaggingFeed, StaysAwayFromAHubWhoseLinkAloneIsSlow) {
   ASSERT_LE(SecondsUntil("b"), 15);
   EXPECT_EQ(SecondsUntil("a", 90), 90) << Log();
   EXPECT_EQ(WhyNotReady(), "");
+}
+
+TEST_F(LaggingFeed, StaysAwayFromASlowHubThatIsAheadOnlyBetweenTheFallbacksPages) {
+  scripts_["a"].status.role = protocol::Role::kReplica;
+  Start();
+  lagging_ = {"a"};
+  rates_ = {{"a", 2}, {"b", 70}};
+  hub_is_behind_ = true;
+  b_has_page_every_ = 5;
+  ASSERT_LE(SecondsUntil("b"), 18);
+  EXPECT_EQ(SecondsUntil("a", 60), 60) << Log();
 }
 
 TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {

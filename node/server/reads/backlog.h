@@ -37,6 +37,8 @@ class Backlog {
   // Returns how many of the `bytes` that have just arrived are beyond the rate of the writes.
   int64_t TakeSpare(Time now, int64_t bytes);
 
+  // In bytes a second; zero until it is measured.
+  int64_t write_rate() const { return write_rate_.value_or(0); }
   bool exists(Time now) const { return now < queued_until_ || now < overdue_until_; }
 
  private:

@@ -41,7 +41,9 @@ constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-int SizeClassOf(int64_t bytes) {
+// The pages of one watcher have all sizes, and must not get the allowances of several flows.
+int SizeClassOf(RequestClass kind, int64_t bytes) {
+  if (kind == RequestClass::kChanges) return 0;
   return static_cast<int>(std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin());
 }
 
@@ -63,7 +65,7 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   const auto* const scan = std::get_if<const protocol::Scan*>(&query);
   const bool counts = scan != nullptr && (*scan)->count_only;
   const int64_t bytes = counts ? kWindowPerCount : guess.bytes;
-  Cost cost{{cause, ClassOf(query), SizeClassOf(bytes)}, guess, bytes};
+  Cost cost{{cause, ClassOf(query), SizeClassOf(ClassOf(query), bytes)}, guess, bytes};
   if (WatchIn(query) == nullptr) return cost;
   // Only a limit makes a page of changes predictable. A page that takes longer than its poll may
   // wait would also be fetched again and again.
@@ -147,7 +149,7 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
     return;
   }
   // A large answer that was guessed to be small must not hold up the small ones.
-  charged.size_class = std::max(charged.size_class, SizeClassOf(bytes));
+  charged.size_class = std::max(charged.size_class, SizeClassOf(charged.kind, bytes));
   flows_[charged].debt += bytes;
 }
 

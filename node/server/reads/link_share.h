@@ -70,6 +70,7 @@ class LinkShare {
   // A piece of a snapshot has arrived, or keys of a load.
   void StateArrived(int64_t bytes) { Earn(bytes); }
 
+  int64_t write_rate() const { return backlog_.write_rate(); }
   int64_t bytes_in_flight() const;
   // When TakeNext may have a read, if nothing arrives before.
   Time deadline() const;
