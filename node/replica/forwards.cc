@@ -175,9 +175,10 @@ void Forwards::Send(Forward* forward) {
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
+// A replica often returns to the same upstream, whose connection has kept all its answers.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
-  if (route == nullptr || route->connection(route->Usable(Lane::kReads)) != reads_connection_)
+  if (route != nullptr && route->connection(route->Usable(Lane::kReads)) != reads_connection_)
     share_.LoseAll();
 }
 
@@ -268,6 +269,7 @@ void Forwards::Reply(OpenRequest* open, protocol::Reply&& reply) {
 }
 
 void Forwards::Handle(const ConnectionLost& lost) {
+  if (lost.connection == reads_connection_) share_.LoseAll();
   for (const Forward* const open : open_.All()) {
     if (open->connection == 0 || open->connection != lost.connection) continue;
     RepeatOrFail(Remove(open), Concat("the connection to the upstream was lost (", lost.why, ")"));
