@@ -112,6 +112,7 @@ void Subscription::Subscribe(const std::optional<protocol::Session>& at_least) {
                                                  .deltas = true}});
   feed_ = feeder->connection(Lane::kFeed);
   subscribed_at_ = progress_at_ = store_.now();
+  seconds_without_page_ = 0;
   freshness_.Use(feeder);
   SendCredits();
 }
@@ -272,19 +273,23 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     lag_ = Lag();
     return;
   }
-  if (!receives() && !IsFirstPageOverdue()) return;
+  if (!receives()) {
+    // Once the first page is overdue, all the seconds without it count as lost ground.
+    ++seconds_without_page_;
+    for (; seconds_without_page_ > 0 && IsFirstPageOverdue(); --seconds_without_page_)
+      lag_.AddBehind({.upstream_lags = too_old_});
+    return;
+  }
   Lag::Sample sample{.upstream_lags = too_old_};
   // A new feeder's first pages come before its first word on how many entries it has.
-  if (receives() && upstream_index >= position().index)
-    sample.entries = upstream_index - position().index;
+  if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
   Duration bound = std::max(kShortestLag, freshness_.UsualMaxAge() * server::kRenewalsPerBound);
   // The move itself has held up the feed.
   if (lag_.is_test()) bound.us += freshness_.shortest_round_trip().us * 2;
   if (sample.age && *sample.age <= bound) {
-    // A feed that has not begun has shown no speed.
-    if (receives()) lag_.AddFresh();
+    lag_.AddFresh();
   } else {
     lag_.AddBehind(sample);
   }

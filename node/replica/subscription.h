@@ -115,6 +115,7 @@ class Subscription {
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time subscribed_at_;
+  size_t seconds_without_page_ = 0;  // that lag_ has not been told of
   Time progress_at_;
   Time advanced_at_;         // the position
   bool gains_keys_ = false;  // since the last sample
