@@ -41,6 +41,18 @@ TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   for (const size_t expected : {52, 104, 208, 36}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
+TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
+  Push("huge", Quoted(std::string(600'000, 'v')));
+  ++upstream_index_;
+  for (const protocol::Selection& keys :
+       {protocol::Selection(protocol::BatchRead{{Quoted("huge")}}),
+        protocol::Selection(protocol::Scan{.prefix = Quoted("h")})}) {
+    Mark();
+    SendMany(3, protocol::ScanRequest{.scan = keys, .prefer_follower = false});
+    EXPECT_EQ(All(kForward).size(), 1);
+  }
+}
+
 TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   SendMany(52, Get("long"));
   Advance(200);

@@ -15,7 +15,6 @@ constexpr int64_t kBytesAroundFrame = 64;
 constexpr int64_t kBytesAroundLine = 150;
 constexpr int64_t kBytesAroundKnownValue = 200;
 constexpr int64_t kFirstGuessForKey = 8 << 10;
-constexpr int64_t kFirstGuessForKeyOfBatch = 2 << 10;
 constexpr int64_t kFirstGuessForPage = 128 << 10;
 // One answer moves the guess for similar queries by at most this factor, so that an outlier does
 // not make them all count as large.
@@ -23,6 +22,8 @@ constexpr int64_t kLargestCorrection = 4;
 constexpr size_t kKnownSizes = 2'048;
 constexpr Duration kSizeHoldsFor = Duration::Millis(30'000);
 constexpr size_t kHashedBytes = 256;
+// A guess looks at so many keys of the copy.
+constexpr size_t kSampledKeys = 64;
 
 // AnswerBytes counts the memory of an item, which is more than its JSON.
 int64_t OvercountOf(const protocol::Page& page) {
@@ -56,7 +57,7 @@ AnswerSizes::Guess FirstGuess(const Query& query) {
       Overloaded{[&](const KeyRead& get) { return of(kFirstGuessForKey, 0, *get.key); },
                  [&](const protocol::BatchRead* batch) {
                    AnswerSizes::Guess guess =
-                       of(kFirstGuessForKeyOfBatch, 0, batch->keys.front(), batch->keys.back());
+                       of(kFirstGuessForKey, 0, batch->keys.front(), batch->keys.back());
                    guess.keys = std::ssize(batch->keys);
                    guess.query = HashFinish(HashStep(guess.query, batch->keys.size()));
                    return guess;
@@ -73,6 +74,42 @@ AnswerSizes::Guess FirstGuess(const Query& query) {
                              watch->key.empty() ? watch->prefix : watch->key);
                  }},
       query);
+}
+
+int64_t BytesOf(const kv::Item& item) {
+  return static_cast<int64_t>(item.key().size() + item.text().size() +
+                              protocol::BytesAroundItem(false));
+}
+
+// What the answer would take if `store` served the query. nullopt if that says nothing.
+std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
+  const kv::Data& data = store.keyspace().data();
+  using Bytes = std::optional<int64_t>;
+  const auto of_key = [&](const KeyRead& get) {
+    const kv::Item* const item = data.ItemOf(*get.key);
+    return item != nullptr ? Bytes(std::ssize(item->text())) : Bytes();
+  };
+  const auto of_batch = [&](const protocol::BatchRead* batch) {
+    int64_t bytes = 0;
+    int64_t found = 0;
+    for (size_t i = 0; i < std::min(batch->keys.size(), kSampledKeys); ++i) {
+      const kv::Item* const item = data.ItemOf(batch->keys[i]);
+      bytes += item != nullptr ? BytesOf(*item) : 0;
+      found += item != nullptr ? 1 : 0;
+    }
+    return found > 0 ? Bytes(bytes * std::ssize(batch->keys) / found) : Bytes();
+  };
+  // Beyond the sample, the number of keys is not known.
+  const auto of_scan = [&](const protocol::Scan* scan) {
+    if (scan->keys_only || scan->count_only || !store.has_versions()) return Bytes();
+    const auto items = data.Select(*scan, std::min<size_t>(scan->limit, kSampledKeys));
+    int64_t bytes = 0;
+    for (const kv::Item* const item : items) bytes += BytesOf(*item);
+    const bool is_whole = !items.empty() && items.size() < kSampledKeys;
+    return is_whole || bytes > kFirstGuessForPage ? Bytes(bytes) : Bytes();
+  };
+  return std::visit(
+      Overloaded{of_key, of_batch, of_scan, [](const protocol::Watch*) { return Bytes(); }}, query);
 }
 
 }  // namespace
@@ -94,11 +131,10 @@ AnswerSize SizeOnLink(const protocol::ReplyBody& reply) {
 
 AnswerSizes::Guess AnswerSizes::GuessFor(const Query& query, const StoreView& store) const {
   Guess guess = FirstGuess(query);
-  const auto* const get = std::get_if<KeyRead>(&query);
   if (const std::optional<int64_t> same = Find(store.now(), guess.query)) {
     guess.bytes = *same;
-  } else if (const auto value = get ? store.keyspace().data().Get(*get->key) : std::nullopt) {
-    guess.bytes = kBytesAroundKnownValue + std::ssize(*value);
+  } else if (const std::optional<int64_t> here = SizeIn(store, query)) {
+    guess.bytes = kBytesAroundKnownValue + *here;
   } else {
     guess.bytes = Find(store.now(), guess.family).value_or(guess.bytes) * guess.keys;
   }
