@@ -374,6 +374,8 @@ class Caller {
   #conclude(request, headers, ended, tries, found) {
     const reply = this.#assess(request, headers, ended, found);
     const isReply = typeof reply === "object";
+    const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
+    if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
     const [{ at, began }, { router }] = [ended.attempt, this.#routing];

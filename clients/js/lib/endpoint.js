@@ -95,7 +95,7 @@ class Endpoint {
     const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
     // With new certificates, a refusal is like a kept connection that has broken: a new one may work.
-    return this.#connect(!request.isProbe, tls).exchange(text, request, timeoutMs, handle).then((result) =>
+    return this.#connect(!request.isProbe, timeoutMs, tls).exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }
 
@@ -111,10 +111,14 @@ class Endpoint {
     if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
   };
 
-  /** @param {boolean} isUrgent @param {object} [tls] */
-  #connect(isUrgent, tls) {
+  /** @param {boolean} isUrgent @param {number} patienceMs @param {object} [tls] */
+  #connect(isUrgent, patienceMs, tls) {
+    const find = async () => {
+      if (isUrgent) await this.resolver.confirm(this.address, patienceMs);
+      return this.resolver.candidates(this.address, isUrgent);
+    };
     /** @type {import("node:net").LookupFunction} */
-    const lookup = (_, { all }, done) => void this.resolver.candidates(this.address, isUrgent).then(
+    const lookup = (_, { all }, done) => void find().then(
       (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
     const options = { host: this.#host, port: this.#port, lookup, autoSelectFamily: true };
     if (this.#url.protocol !== "https:") return new Connection(net.connect(options), "connect", this.#keep);

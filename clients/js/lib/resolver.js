@@ -2,11 +2,13 @@
 // The addresses of a host name.
 
 const { isIP } = require("node:net");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { lookUp } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
 const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
+const MAX_HOLD_MS = 250;
 
 class Resolver {
   /** Those of one IP family. They survive a failed lookup. @type {Address[]} */
@@ -47,6 +49,23 @@ class Resolver {
   /** An address has failed, and may have been replaced. */
   hurry() {
     if (this.addresses.length && !this.isLiteral) this.dueAt = Math.min(this.dueAt, this.askedAt + AFTER_FAILURE_MS);
+  }
+
+  /**
+   * Precedes a call's new connection. The node may have gone, and its address be another cluster's by now.
+   * @param {Address | undefined} own @param {number} patienceMs
+   */
+  async confirm(own, patienceMs) {
+    if (!this.addresses.length) return;
+    if (performance.now() >= this.askedAt + AFTER_FAILURE_MS && !this.#pending) this.lookUp(true);
+    const holdMs = Math.min(this.askedAt + MAX_HOLD_MS - performance.now(), patienceMs / 4);
+    if (this.#pending && holdMs > 0) {
+      this.#pending.start();
+      await Promise.race([this.#pending.ended, sleep(holdMs, undefined, { ref: false })]);
+    }
+    if (own && !this.addresses.some(({ address }) => address === own.address)) {
+      throw new Error("the name no longer has this address");
+    }
   }
 
   /**

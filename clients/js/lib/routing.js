@@ -136,6 +136,15 @@ class Routing {
   }
 
   /**
+   * The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup.
+   * @param {Endpoint} endpoint
+   */
+  doubt(endpoint) {
+    this.#hurry(endpoint);
+    if (performance.now() >= endpoint.resolver.dueAt) endpoint.close();
+  }
+
+  /**
    * Waits until lookups and the first probes have shown where to go.
    * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
    */

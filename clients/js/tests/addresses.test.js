@@ -113,6 +113,30 @@ test("a silent address has the name looked up before the next try", async (t) =>
   assert.equal(old.calls, 2);
 });
 
+test("a moved name is looked up before a closed connection is replaced", async (t) => {
+  const all = await world(t, 2);
+  const [[old, added], db] = [all.nodes, all.client("ordered")];
+  [all.found, old.answer] = [[old], (request) => ({ ...served(request), headers: { connection: "close" } })];
+  await db.get("k");
+  [all.found, all.skippedMs] = [[added], 2000];
+  await db.put("k", 1);
+  assert.equal(old.calls, 1);
+});
+
+test("a moved name is looked up after an answer of a stranger", async (t) => {
+  const all = await world(t, 2);
+  const [old, added] = all.nodes;
+  for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
+    const db = all.client("ordered");
+    [all.found, old.answer] = [[old], served];
+    await db.get("k");
+    [all.found, old.answer] = [[added], () => answer];
+    all.skippedMs += 2000;
+    await db.get("k").catch(() => {});
+    await db.get("k");
+  }
+});
+
 test("the other IP family is only a fallback", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];

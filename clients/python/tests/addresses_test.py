@@ -1,5 +1,6 @@
 """One name for several addresses, endpoints of another cluster, and a new CA."""
 
+import contextlib
 import shutil
 import socket
 import ssl
@@ -11,7 +12,7 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import CUT, STACK, Case, Proxy, fake_clock, other_cluster, problem
+from support import CUT, STACK, Case, Proxy, bare, fake_clock, other_cluster, problem
 
 NAME = "localhost:1"  # which nodes accept as a host
 
@@ -90,6 +91,39 @@ class Names(Case):
         self.found, old.meddle = [new], lambda _: never.wait() and CUT
         db.get(self.key)
         self.assertEqual(len(old.seen), 2)
+
+    def test_a_moved_name_is_looked_up_before_a_closed_connection_is_replaced(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+        old, new = self.proxy(), self.proxy()
+        self.found, db = [old], self.client(NAME, timeout=200)
+        old.meddle = lambda one: setattr(one, "close_connection", True) or one.forward()
+        db.get(self.key)
+        self.found, self.skipped = [new], 2
+        db.get(self.key)
+        self.assertEqual((calls(old), calls(new)), (1, 1))
+
+    def test_a_moved_name_is_looked_up_after_an_answer_of_a_stranger(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+        for answer in problem(401, 10, "access_denied"), bare(400):
+            old, new = self.proxy(), self.proxy()
+            self.found, db = [old], self.client(NAME, timeout=200)
+            db.get(self.key)
+            self.found, old.meddle = [new], lambda _, answer=answer: answer
+            self.skipped += 2
+            with contextlib.suppress(tidemark.NoEffect):
+                db.get(self.key)
+            db.get(self.key)
+
+    def test_a_name_server_that_hangs_holds_a_new_connection_only_briefly(self):
+        self.found, db, never = [self.proxy()], self.client(NAME, timeout=100), self.gate()
+        db.get(self.key)
+        db.close()
+        self.skipped = 2
+        with mock.patch("socket.getaddrinfo", lambda *_, **__: never.wait() and []):
+            self.found[0].meddle = lambda _: (200, {}, b"1")
+            began = time.monotonic()
+            db.get(self.key)
+        self.assertLess(time.monotonic() - began, 15)
 
     def test_the_other_ip_family_is_only_a_fallback(self):
         self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]

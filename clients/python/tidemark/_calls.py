@@ -448,6 +448,9 @@ class Caller:
         """Tells the attempts and the router how the try has ended. Returns the reply if it has succeeded."""
         reply, may_have_effect = self._assess(request, headers, ended, found)
         if not isinstance(reply, Reply):
+            is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
+            if reply == "denied" or (reply == "refused" and is_strange):
+                routing.doubt(ended.endpoint)
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)

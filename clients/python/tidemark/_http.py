@@ -256,6 +256,8 @@ class Endpoint:
         connection = _take_kept(idle)
         was_kept, keeps = connection is not None, False
         try:
+            if not connection and not on_send:  # only probes have `on_send`
+                yield from self.resolver.confirm(self.address, time.monotonic(), deadline)
             connection = connection or (yield from self._connect(deadline))
             connection.deadline = deadline
             if on_send:

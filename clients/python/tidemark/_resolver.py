@@ -12,6 +12,7 @@ from ._steps import PerProcess, Steps, Wait, may_start_threads
 Address = tuple[int, tuple[Any, ...]]  # the IP family, and what `connect` takes
 _Lookup = concurrent.futures.Future[Exception | None]
 _LOOK_UP_EVERY, _AFTER_FAILURE = 50, 1
+_MAX_HOLD = 0.25
 
 
 class Resolver:
@@ -56,6 +57,18 @@ class Resolver:
             raise TimeoutError("the name server does not answer")
         if error := lookup.result():
             raise error
+
+    def confirm(self, address: Address | None, now: float, deadline: float) -> Steps[None]:
+        """Precedes a call's new connection. The node may have gone, and its address be another cluster's by now."""
+        if self.is_literal or not self.addresses:
+            return
+        if now >= self.asked_at + _AFTER_FAILURE and not self.pending:
+            self.look_up(now)
+        hold = min(self.asked_at + _MAX_HOLD - now, _MAX_HOLD, (deadline - now) / 20)
+        if hold > 0 and (lookup := self.pending):
+            yield Wait(lookup, hold)
+        if address and address not in self.addresses:
+            raise ConnectionError("the name no longer has this address")
 
     def look_up(self, now: float) -> _Lookup:
         own = _Lookup()

@@ -120,6 +120,13 @@ class Routing:
             endpoint.resolver.hurry()
             self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
+    def doubt(self, endpoint: Endpoint) -> None:
+        """The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup."""
+        endpoint.resolver.hurry()
+        self.look_at = min(self.look_at, endpoint.resolver.due_at)
+        if self.clock() >= endpoint.resolver.due_at:
+            endpoint.close()
+
     def sample(self, at: int, began: float, headers: Headers) -> None:
         node, served_by = self._nodes.get(at), urllib.parse.unquote(headers.get("tidemark-served-by"))
         is_forwarded = bool(node != served_by if node and served_by else headers.get("tidemark-forwarded"))

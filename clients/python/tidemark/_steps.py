@@ -60,7 +60,7 @@ def is_ready(sock: socket.socket, to_write: bool, seconds: float,
 class Task(Generic[T]):
     """Steps that run beside others. They wait only for sockets and futures, and their owner keeps the time."""
 
-    __slots__ = ("_steps", "result", "step")
+    __slots__ = ("_steps", "result", "step", "wait_ends_at")
     result: T
     step: Ready | Pause | Wait | Await | None  # None once there is a result
 
@@ -73,6 +73,8 @@ class Task(Generic[T]):
             self.step = self._steps.send(answer)
         except StopIteration as end:
             self.step, self.result = None, end.value
+        if isinstance(self.step, Wait):
+            self.wait_ends_at = time.monotonic() + self.step.seconds
 
     def poll(self) -> bool:
         """Goes on if it can, and returns whether it has."""
@@ -80,7 +82,7 @@ class Task(Generic[T]):
         if isinstance(step, Ready):
             can_go_on = is_ready(step.sock, step.to_write, 0)
         else:
-            can_go_on = isinstance(step, Wait) and step.future.done()
+            can_go_on = isinstance(step, Wait) and (step.future.done() or time.monotonic() >= self.wait_ends_at)
         if can_go_on:
             self.advance(True)
         return can_go_on
@@ -97,7 +99,7 @@ def any_of(tasks: Sequence[Task], seconds: float) -> Ready | Pause | Wait:
     """Returns a step that ends when one of the tasks can go on, or earlier."""
     seconds = max(seconds, 0)
     if len(tasks) == 1 and isinstance(step := tasks[0].step, Wait):
-        return Wait(step.future, seconds)
+        return Wait(step.future, min(seconds, max(tasks[0].wait_ends_at - time.monotonic(), 0)))
     sockets = [(task.step.sock, task.step.to_write) for task in tasks if isinstance(task.step, Ready)]
     if len(sockets) < len(tasks):
         seconds = min(seconds, 0.002)  # a thread cannot wait for a future and a socket at once

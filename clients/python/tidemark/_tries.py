@@ -112,6 +112,8 @@ class Tries:
         routing, attempts = self._routing, self.attempts
         if not one.endpoint.address:
             routing.follow_names()
+        elif one.endpoint.resolver.asked_at >= one.attempt.began:
+            routing.look_at = min(routing.look_at, now)  # the next call follows the lookup that this try has begun
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return
