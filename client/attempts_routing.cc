@@ -51,7 +51,11 @@ void Attempts::FollowRouter(Time now) {
 
 // In an overload, each further attempt makes the queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  if (!plan_.is_urgent && !asked_.empty() && asked_.back().sent &&
+  // A call is charged only once. Otherwise the call would fail at two endpoints that hang.
+  const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
+  const bool is_first_hedge =
+      asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
+  if (!plan_.is_urgent && is_first_hedge && asked_.back().sent &&
       !router_->AllowHedge(asked_.back().candidate.endpoint, now)) {
     next_turn_ = now + std::max(Duration{FifthOfTimeout().us / 4}, Duration::Millis(1));
     return false;

@@ -47,6 +47,8 @@ CASES = {
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
     "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
     "a refusal of access leaves the doubt": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
+    "at a long queue, a call that has asked a second endpoint may ask a third": (
+        ("nearest", 1, 30, 60), "read 0? 1? 0=served =served read 0? 1? 2:served =served"),
     "a voter is a better witness than a replica": (SIDECARS, "write 0:denied 2:served =served"),
 }
 

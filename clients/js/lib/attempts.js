@@ -100,7 +100,7 @@ class Attempts {
     const slow = this.open.at(-1);
     this.#isOver ||= slow !== undefined && now >= this.#fallBackAt;
     if (this.#isOver) return undefined;
-    if (slow && !this.#plan.isUrgent && !this.#router.allowHedge(slow.at, now)) {
+    if (slow && this.#isFirstHedge() && !this.#plan.isUrgent && !this.#router.allowHedge(slow.at, now)) {
       this.nextAt = now + this.#patienceMs / 4;
       return undefined;
     }
@@ -181,6 +181,12 @@ class Attempts {
     if (this.#plan.hasFallback) return []; // the other way will show whether an endpoint is to blame
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
+  }
+
+  /** Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang. */
+  #isFirstHedge() {
+    return this.open.length === 1 && !this.#hasFailure &&
+      [...(this.#suspects?.values() ?? [])].every((one) => one.began <= this.open[0].began);
   }
 
   /** @param {Attempt} one @param {Exclude<Outcome, "served">} outcome @param {number} now */

@@ -88,7 +88,7 @@ class Attempts:
             return self._router.home
         if self._again is not None and not self._router.foreign(self._again):
             return self._again
-        if self.open and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
+        if self._is_first_hedge() and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
             self.next_at = now + self._patience / 4
             return None
         candidates = self._candidates(now)
@@ -144,6 +144,11 @@ class Attempts:
         for one in overdue:
             self._blame(one, "slow", now)
         return [one.at for one in overdue]
+
+    def _is_first_hedge(self) -> bool:
+        """Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang."""
+        return (len(self.open) == 1 and not self._has_failure
+                and all(one.began <= self.open[0].began for one in self._suspects))
 
     def _note(self, one: Attempt, outcome: Outcome, now: float) -> None:
         if outcome in ("broken", "untrusted"):
