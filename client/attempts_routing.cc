@@ -1,5 +1,6 @@
 // Attempts: takes the endpoints of a routed call from the router, and tells it which have failed.
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -102,7 +103,14 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
-  if (router_->Denied(reply.endpoint, kind_, /*is_second=*/denial_.has_value(), now)) return false;
+  const bool is_second = denial_.has_value();
+  // A replica's own access token may cover only a prefix. That the replica has served other keys
+  // does not make this a revocation.
+  const bool is_outside =
+      ErrorIn(reply.typed)->text.find("outside the prefixes") != std::string::npos;
+  const bool needs_witness =
+      is_outside && !is_second && router_->HasAccepted(reply.endpoint, kind_);
+  if (router_->Denied(reply.endpoint, kind_, is_second, now) && !needs_witness) return false;
   if (!denial_) denied_at_ = now;
   denial_ = reply;
   return true;

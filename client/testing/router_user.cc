@@ -57,6 +57,9 @@ protocol::ReplyBody BodyFor(const std::string& outcome) {
       {"unknown", Error{.code = ErrorCode::kIndefinite}},
       {"lacks", Error{.code = ErrorCode::kUnavailable, .reason = Reason::kCompacted}},
       {"denied", Error{.code = ErrorCode::kNotSupported, .reason = Reason::kAccessDenied}},
+      {"outside", Error{.code = ErrorCode::kNotSupported,
+                        .text = "the key is outside the prefixes that the access token may read",
+                        .reason = Reason::kAccessDenied}},
       {"refused", Error{.code = ErrorCode::kMalformed}}};
   return bodies.at(outcome);
 }

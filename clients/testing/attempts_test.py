@@ -35,6 +35,10 @@ CASES = {
     "a lack of changes is no failure": (PLAIN, "read 0:lacks 1:served =served @0"),
     "a refusal of access needs a witness": (PLAIN, "write 0:denied 1:served =served @1"),
     "a refusal of access is final after a success": (PLAIN, "write 0:served write 0:denied =refused @0"),
+    "a refusal of a key needs a witness even after a success": (
+        PLAIN, "read 0:served read 0:outside 1:served =served"),
+    "a second refusal of a key is final": (
+        PLAIN, "read 0:served read 0:cut 1:served read 1:outside 0:outside =refused"),
     "the right to read says nothing about writes": (PLAIN, "read 0:served write 0:denied 1:served =served"),
     "a new token has no successes": (PLAIN, "write 0:served new_token write 0:denied 1:served =served"),
     "a second refusal is remembered for 30 s": (

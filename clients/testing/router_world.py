@@ -13,7 +13,7 @@ An ANSWER is `ready|stale|unready|silent MS CLUSTER|-`, followed by any of `lead
 The verbs for attempts follow. All calls use the same router, and a try is sent at once.
 
     call read|write TIMEOUT_MS   next -> AT, if one is to be asked now             new_token
-    ended AT served|unsent|cut|busy|unknown|lacks|denied|refused      (the oldest open try at that endpoint)
+    ended AT served|unsent|cut|busy|unknown|lacks|denied|outside|refused      (the oldest open try at that endpoint)
     verdict -> open|served|unknown|refused|lacks|unavailable          (it ends a call that is over)
 """
 

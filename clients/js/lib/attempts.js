@@ -9,7 +9,8 @@
  * - "busy": with an error that another endpoint, or a later try, may not have.
  * - "lacks": the endpoint no longer has the changes that were asked for.
  * - "denied": the endpoint refuses access. "refused": with any other error.
- * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "refused"} Outcome
+ * - "outside": it refuses access to these keys, perhaps because its own access token covers only a prefix.
+ * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
  * Only "unknown" says that a write which was not served may have taken effect.
  * @typedef {"served" | "unknown" | "refused" | "lacks" | "unavailable"} Verdict
@@ -196,15 +197,18 @@ class Attempts {
       const isAwaited = this.#router.hasAccepted(one.at, this.#plan.kind) && now < this.#deniedAt + AWAIT_WITNESS_MS;
       if (this.#denying && !isAwaited) (this.#unreachable ??= new Set()).add(one.at);
     }
-    if ((outcome === "busy" || outcome === "denied") && !this.#suspects?.has(one.at)) {
+    const isDenial = outcome === "denied" || outcome === "outside";
+    if ((outcome === "busy" || isDenial) && !this.#suspects?.has(one.at)) {
       (this.#suspects ??= new Map()).set(one.at, one);
     }
     if (outcome === "untrusted") (this.#untrusted ??= new Set()).add(one.at);
     if (outcome === "lacks") (this.#lacking ??= new Set()).add(one.at);
     if (outcome === "refused") this.#isRefused = true;
-    if (outcome === "denied") {
+    if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      if (this.#router.denied(one.at, this.#plan.kind, isSecond, now)) this.#isRefused = true;
+      // That the endpoint has served other keys does not make this a revocation.
+      const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
+      if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
       this.#deniedAt = Math.min(this.#deniedAt, now);
     }

@@ -473,7 +473,11 @@ class Caller {
     // Neither is a reason for other requests to leave this endpoint.
     const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
     if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
-    if (!OUTCOMES.includes(problem.code)) return found.refuse(refusal(problem), isDenial(request, status));
+    if (!OUTCOMES.includes(problem.code)) {
+      const outcome = found.refuse(refusal(problem), isDenial(request, status));
+      const isOutside = status === 403 && String(problem.detail).includes("outside the prefixes");
+      return outcome === "denied" && isOutside ? "outside" : outcome;
+    }
     found.outcome = refusal(problem);
     return "served";
   }

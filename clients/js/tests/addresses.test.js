@@ -178,6 +178,17 @@ test("no write goes to another cluster, even if that was down at first", async (
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
 });
 
+test("an endpoint that may read only some keys fails no call", async (t) => {
+  const all = await world(t, 2);
+  const [narrow, wide] = all.nodes;
+  all.found = [narrow];
+  const db = all.client("ordered", wide);
+  await db.get("k");
+  narrow.answer = () => problem(403, 10, "access_denied", "none", "the key is outside the prefixes");
+  await db.get("k");
+  assert.equal(wide.calls, 1);
+});
+
 test("an endpoint that refuses the host name fails no call", async (t) => {
   const { nodes: [refusing], client } = await world(t, 2);
   refusing.answer = () => problem(421, 10);

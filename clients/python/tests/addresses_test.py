@@ -164,6 +164,15 @@ class Names(Case):
         self.assertEqual(calls(foreign), 0)
         self.assertRegex(logs.output[0], "not using localhost:1 at 127.0.0.1, .* another cluster .bbbbbbbb")
 
+    def test_an_endpoint_that_may_read_only_some_keys_fails_no_call(self):
+        narrow, wide = self.proxy(), self.proxy()
+        db = self.client([narrow.endpoint, wide.endpoint])
+        db.get(self.key)
+        status, headers, body = problem(403, 10, "access_denied")
+        narrow.meddle = lambda _: (status, headers, body.replace(b"made up", b"the key is outside the prefixes"))
+        db.get(self.key)
+        self.assertEqual(calls(wide), 1)
+
     def test_an_endpoint_that_refuses_the_host_name_fails_no_call(self):
         self.found = refusing, _ = self.proxy(), self.proxy()
         refusing.meddle = lambda _: problem(421, 10)

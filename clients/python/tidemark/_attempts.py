@@ -16,6 +16,7 @@ Outcome = Literal[
     "busy",  # with an error that another endpoint, or a later try, may not have
     "lacks",  # the endpoint no longer has the changes that were asked for
     "denied",  # the endpoint refuses access
+    "outside",  # it refuses access to these keys, perhaps because its own access token covers only a prefix
     "refused",  # with any other error
 ]
 # Only "unknown" says that a write which was not served may have taken effect.
@@ -156,7 +157,7 @@ class Attempts:
             is_awaited = self._router.has_accepted(one.at, self._kind) and now < self._denied_at + _AWAIT_WITNESS
             if self._denying and not is_awaited:
                 self._unreachable |= {one.at}
-        if outcome in ("busy", "denied") and all(other.at != one.at for other in self._suspects):
+        if outcome in ("busy", "denied", "outside") and all(other.at != one.at for other in self._suspects):
             self._suspects += (one,)
         if outcome == "untrusted":
             self._untrusted |= {one.at}
@@ -164,9 +165,11 @@ class Attempts:
             self._lacking |= {one.at}
         elif outcome == "refused":
             self._is_refused = True
-        elif outcome == "denied":
+        elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now)
+            # That the endpoint has served other keys does not make this a revocation.
+            needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
+            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
 
     def _served_by(self, winner: Attempt, now: float) -> list[int]:

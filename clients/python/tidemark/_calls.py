@@ -520,4 +520,5 @@ class Caller:
         if problem.get("code") in _OUTCOMES:
             found.outcome = refusal(problem)
             return "served"
-        return found.refuse(refusal(problem), status in _DENYING)
+        outcome = found.refuse(refusal(problem), status in _DENYING)
+        return "outside" if status == 403 and "outside the prefixes" in str(problem.get("detail")) else outcome
