@@ -68,7 +68,7 @@ type Client struct {
 
 	mu      sync.Mutex // guards the fields below, and those of each clientID
 	id      *clientID
-	home    int // the endpoint that answered last
+	home    int // the endpoint that is asked first
 	movedAt time.Time
 }
 
@@ -337,6 +337,13 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 				c.mu.Unlock()
 			}
 			return r, err
+		}
+		if errors.Is(err, context.DeadlineExceeded) { // the caller may have no time left for the next endpoint
+			c.mu.Lock()
+			if c.home == at {
+				c.home, c.movedAt = (at+1)%count, time.Now()
+			}
+			c.mu.Unlock()
 		}
 		hadNoEffect := isProblem && (p.Effect == "none" || refusesID(p)) || errors.As(err, &netErr) && netErr.Op == "dial"
 		mayHaveHappened = mayHaveHappened || !hadNoEffect && header.Get("Tidemark-Once") != ""

@@ -173,6 +173,22 @@ func TestAWriteThatIsCancelledInFlightHasAnUnknownOutcome(t *testing.T) {
 	fails(t, err, context.Canceled)
 }
 
+func TestCallsWithAShortDeadlineLeaveAnEndpointThatHangs(t *testing.T) {
+	hung := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer hung.Close()
+	well := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "1") }))
+	defer well.Close()
+	db := must(New(Config{Endpoints: []string{hung.URL, well.URL}, Timeout: 100 * time.Second}))
+	get := func(timeout time.Duration) error {
+		ctx, cancel := context.WithTimeout(background, timeout)
+		defer cancel()
+		_, err := db.Get(ctx, "key", new(int))
+		return err
+	}
+	fails(t, get(500*time.Millisecond), context.DeadlineExceeded)
+	fails(t, get(10*time.Second), nil)
+}
+
 func TestTheVectorsOfTheManualAreSignedAndVerified(t *testing.T) {
 	page := string(must(os.ReadFile(variable(t, "PAGE"))))
 	vectors := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(.+)` \\| `([\\w-]{43})` \\|$").FindAllStringSubmatch(page, -1)
