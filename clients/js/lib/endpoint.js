@@ -115,7 +115,7 @@ class Endpoint {
   #connect(isUrgent, patienceMs, tls) {
     const find = async () => {
       if (isUrgent) await this.resolver.confirm(this.address, patienceMs);
-      return this.resolver.candidates(this.address, isUrgent);
+      return this.resolver.candidates(this.address, isUrgent, this.failures[0] + this.failures[1]);
     };
     /** @type {import("node:net").LookupFunction} */
     const lookup = (_, { all }, done) => void find().then(

@@ -71,12 +71,13 @@ class Resolver {
   /**
    * Returns where to connect: to this address, or by default the first, and failing that to the other family.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call waits
+   * @param {number} failures each puts another fallback first, because one may accept connections and then hang
    */
-  async candidates(own, isUrgent) {
+  async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
     if (!this.addresses.length) throw this.#error;
     const place = Math.max(this.addresses.findIndex(({ address }) => address === own?.address), 0);
-    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place) % all.length])];
+    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place + failures) % all.length])];
   }
 
   /** All callers share the lookup that is under way. It never rejects. @param {boolean} isUrgent */

@@ -280,6 +280,7 @@ class Routing {
     } else if (result.wasKept && !result.timedOut && !isRepeated) {
       this.#probe(at, true);
     } else {
+      ++endpoint.failures[0];
       if (at === this.router.home) this.#hurry(endpoint);
       this.#conclude(at, { health: "silent", ms: Infinity });
     }

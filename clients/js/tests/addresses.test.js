@@ -146,6 +146,14 @@ test("the other IP family is only a fallback", async (t) => {
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
 });
 
+test("a fallback that hangs is left", async (t) => {
+  const all = await world(t, 2);
+  const [hung, working] = all.nodes;
+  [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
+  await all.client("ordered").get("k");
+  assert.deepEqual([hung.calls, working.calls], [1, 1]);
+});
+
 test("a long list keeps few connections for probes", async (t) => {
   const { nodes, client, readsUntil } = await world(t, 20);
   const probing = () => nodes.reduce((sum, node) => sum + node.open - Math.sign(node.calls), 0);

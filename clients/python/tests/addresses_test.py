@@ -131,6 +131,14 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
 
+    def test_a_fallback_that_hangs_is_left(self):
+        hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
+        never = self.gate()
+        hung.meddle = lambda _: never.wait() and CUT
+        self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), hung, working]
+        self.client(NAME, timeout=10).get(self.key)
+        self.assertEqual((calls(hung), calls(working)), (1, 1))
+
     def test_a_long_list_keeps_few_connections_for_probes(self):
         self.found = [self.proxy() for _ in range(9)]
         db = self.client(NAME, route="nearest")

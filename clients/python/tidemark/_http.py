@@ -278,7 +278,7 @@ class Endpoint:
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
         yield from self.resolver.find(time.monotonic(), deadline)
-        candidates = self.resolver.candidates(self.address)
+        candidates = self.resolver.candidates(self.address, sum(self.failures))
         first = self._turn % len(candidates)
         *others, last = candidates[first:] + candidates[:first]
         try:

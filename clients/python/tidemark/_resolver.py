@@ -41,10 +41,11 @@ class Resolver:
         if self.addresses and not self.is_literal:
             self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
 
-    def candidates(self, address: Address | None) -> list[Address]:
+    def candidates(self, address: Address | None, failures: int) -> list[Address]:
         """Returns where to connect: to this address, or by default the first, and failing that to the other family."""
         addresses, fallbacks = self.addresses, self._fallbacks
-        first = addresses.index(address) % len(fallbacks) if fallbacks and address in addresses else 0
+        place = addresses.index(address) if address in addresses else 0
+        first = (place + failures) % max(len(fallbacks), 1)  # a fallback may accept connections and then hang
         return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
 
     def find(self, now: float, deadline: float) -> Steps[None]:

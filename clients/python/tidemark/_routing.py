@@ -254,6 +254,7 @@ class Routing:
         answer = probe.answer(self._is_nearest, is_exact)
         if answer.health == "ready":
             self._settle_at = min(self._settle_at, now + MARGIN)
+        probe.endpoint.failures[0] += answer.health == "silent"
         if answer.health == "silent" and at == self.router.home:
             probe.endpoint.resolver.hurry()
         with self.changing() as router:
