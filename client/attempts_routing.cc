@@ -10,6 +10,8 @@
 namespace tidemark::client {
 namespace {
 
+constexpr Duration kAwaitWitness = Duration::Millis(5'000);
+
 bool IsDenial(const protocol::Reply& reply) {
   return CertaintyOf(reply) == Certainty::kRefused &&
          ErrorIn(reply)->reason == protocol::Reason::kAccessDenied;
@@ -31,7 +33,22 @@ void Attempts::FollowRouter(Time now) {
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  if (is_revoked_) return candidates_.clear();
+  // Without an effect to wait for, a refusal of access stands once the last witnesses are overdue.
+  const auto limit_wait_for_witnesses = [&] {
+    if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
+    if (!held_refusal_ && !candidates_.empty()) return;
+    next_turn_ = denied_at_;
+    for (const Asked& open : asked_) {
+      const bool is_awaited = router_->HasAccepted(open.candidate.endpoint, kind_);
+      if (is_awaited) next_turn_ = std::max(next_turn_, denied_at_ + kAwaitWitness);
+      next_turn_ = std::max(next_turn_, OverdueAt(open));
+    }
+    if (now >= next_turn_) plan_.deadline = std::min(plan_.deadline, now);
+  };
+  if (is_revoked_) {
+    candidates_.clear();
+    return limit_wait_for_witnesses();
+  }
   const std::vector<size_t> order =
       AsksWitnesses() ? router_->Witnesses(kind_, now) : router_->Order(now);
   std::vector<Candidate> repeated;
@@ -48,6 +65,7 @@ void Attempts::FollowRouter(Time now) {
     candidates_.push_back({endpoint, now});
   }
   candidates_.insert(candidates_.end(), repeated.begin(), repeated.end());
+  limit_wait_for_witnesses();
 }
 
 // In an overload, each further attempt makes the queues longer.
@@ -121,7 +139,6 @@ bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && res
 
 // A witness that has served such calls may only be restarting.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
-  constexpr Duration kAwaitWitness = Duration::Millis(5'000);
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }

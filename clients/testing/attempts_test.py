@@ -49,6 +49,11 @@ CASES = {
         "write 0:served write 0:unsent 1:denied 0:unsent 0:served write 0:unsent 1:denied +5 0:unsent =refused"),
     "a write in doubt goes on after a refusal of access": (
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
+    "a witness that hangs is waited for until it is overdue": (
+        ("ordered", 1, 1), "read 0:denied 1? +1 =open +2 =refused"),
+    "a witness that hangs does not hold up a second refusal": (PLAIN, "read 0:denied 1? 2:denied +1 =refused"),
+    "a witness that hangs may have applied a write": (("ordered", 1, 1), "write 0:denied 1? +6 =open +4 =unknown"),
+    "a refusal of access does not fail a slow try": (("ordered", 1, 1), "read 0? 1:denied +3 =open 0=served =served"),
     "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
     "a refusal of access leaves the doubt": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
     "at a long queue, a call that has asked a second endpoint may ask a third": (

@@ -101,6 +101,11 @@ class Attempts {
     const slow = this.open.at(-1);
     this.#isOver ||= slow !== undefined && now >= this.#fallBackAt;
     if (this.#isOver) return undefined;
+    const until = this.#witnessesUntil();
+    if (until < Infinity && (this.#isRefused || !this.#candidates(now).length)) {
+      [this.#isOver, this.nextAt] = [now >= until, until];
+      return undefined;
+    }
     if (slow && this.#isFirstHedge() && !this.#plan.isUrgent && !this.#router.allowHedge(slow.at, now)) {
       this.nextAt = now + this.#patienceMs / 4;
       return undefined;
@@ -160,7 +165,7 @@ class Attempts {
     } else if (this.#isRefused) {
       // Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
       this.#isOver = !this.open.some((other) => this.#plan.kind === "write" || other.began < one.began);
-      this.nextAt = Infinity;
+      this.nextAt = this.#witnessesUntil();
     } else if (outcome === "again") {
       [this.#again, this.nextAt] = [one.at, now];
     } else if (untrusted && !this.open.length && this.#candidates(now).every((at) => untrusted.has(at))) {
@@ -182,6 +187,14 @@ class Attempts {
     if (this.#plan.hasFallback) return []; // the other way will show whether an endpoint is to blame
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
+  }
+
+  /** When the open tries are given up, if all follow a refusal of access and none can have an effect. */
+  #witnessesUntil() {
+    const { kind } = this.#plan;
+    if (kind === "write" || !this.open.length || this.open[0].began < this.#deniedAt) return Infinity;
+    const isAwaited = this.open.some(({ at }) => this.#router.hasAccepted(at, kind));
+    return Math.max(this.#deniedAt + (isAwaited ? AWAIT_WITNESS_MS : 0), ...this.open.map((one) => one.overdueAt));
   }
 
   /** Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang. */

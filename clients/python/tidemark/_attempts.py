@@ -89,6 +89,9 @@ class Attempts:
             return self._router.home
         if self._again is not None and not self._router.foreign(self._again):
             return self._again
+        if (until := self._witnesses_until()) < math.inf and (self._is_refused or not self._candidates(now)):
+            self._is_over, self.next_at = now >= until, until
+            return None
         if self._is_first_hedge() and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
             self.next_at = now + self._patience / 4
             return None
@@ -128,7 +131,7 @@ class Attempts:
         if self._is_refused:
             # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
             self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
-            self.next_at = math.inf
+            self.next_at = self._witnesses_until()
         elif outcome == "again":
             self._again, self.next_at = one.at, now
         elif self._untrusted and not self.open and self._untrusted.issuperset(self._candidates(now)):
@@ -145,6 +148,13 @@ class Attempts:
         for one in overdue:
             self._blame(one, "slow", now)
         return [one.at for one in overdue]
+
+    def _witnesses_until(self) -> float:
+        """When the open tries are given up, if all follow a refusal of access and none can have an effect."""
+        if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
+            return math.inf
+        is_awaited = any(self._router.has_accepted(one.at, self._kind) for one in self.open)
+        return max(self._denied_at + (_AWAIT_WITNESS if is_awaited else 0), *(one.overdue_at for one in self.open))
 
     def _is_first_hedge(self) -> bool:
         """Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang."""
