@@ -1,5 +1,6 @@
 // Attempts: takes the endpoints of a routed call from the router, and tells it which have failed.
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,8 @@
 
 namespace tidemark::client {
 namespace {
+
+constexpr Duration kAwaitWitness = Duration::Millis(5'000);
 
 bool IsDenial(const protocol::Reply& reply) {
   return CertaintyOf(reply) == Certainty::kRefused &&
@@ -30,7 +33,22 @@ void Attempts::FollowRouter(Time now) {
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  if (is_revoked_) return candidates_.clear();
+  // Without an effect to wait for, a refusal of access stands once the last witnesses are overdue.
+  const auto limit_wait_for_witnesses = [&] {
+    if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
+    if (!held_refusal_ && !candidates_.empty()) return;
+    next_turn_ = denied_at_;
+    for (const Asked& open : asked_) {
+      const bool is_awaited = router_->HasAccepted(open.candidate.endpoint, kind_);
+      if (is_awaited) next_turn_ = std::max(next_turn_, denied_at_ + kAwaitWitness);
+      next_turn_ = std::max(next_turn_, OverdueAt(open));
+    }
+    if (now >= next_turn_) plan_.deadline = std::min(plan_.deadline, now);
+  };
+  if (is_revoked_) {
+    candidates_.clear();
+    return limit_wait_for_witnesses();
+  }
   const std::vector<size_t> order =
       AsksWitnesses() ? router_->Witnesses(kind_, now) : router_->Order(now);
   std::vector<Candidate> repeated;
@@ -47,11 +65,16 @@ void Attempts::FollowRouter(Time now) {
     candidates_.push_back({endpoint, now});
   }
   candidates_.insert(candidates_.end(), repeated.begin(), repeated.end());
+  limit_wait_for_witnesses();
 }
 
 // In an overload, each further attempt makes the queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  if (!plan_.is_urgent && !asked_.empty() && asked_.back().sent &&
+  // A call is charged only once. Otherwise the call would fail at two endpoints that hang.
+  const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
+  const bool is_first_hedge =
+      asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
+  if (!plan_.is_urgent && is_first_hedge && asked_.back().sent &&
       !router_->AllowHedge(asked_.back().candidate.endpoint, now)) {
     next_turn_ = now + std::max(Duration{FifthOfTimeout().us / 4}, Duration::Millis(1));
     return false;
@@ -98,7 +121,14 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
-  if (router_->Denied(reply.endpoint, kind_, /*is_second=*/denial_.has_value(), now)) return false;
+  const bool is_second = denial_.has_value();
+  // A replica's own access token may cover only a prefix. That the replica has served other keys
+  // does not make this a revocation.
+  const bool is_outside =
+      ErrorIn(reply.typed)->text.find("outside the prefixes") != std::string::npos;
+  const bool needs_witness =
+      is_outside && !is_second && router_->HasAccepted(reply.endpoint, kind_);
+  if (router_->Denied(reply.endpoint, kind_, is_second, now) && !needs_witness) return false;
   if (!denial_) denied_at_ = now;
   denial_ = reply;
   return true;
@@ -109,7 +139,6 @@ bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && res
 
 // A witness that has served such calls may only be restarting.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
-  constexpr Duration kAwaitWitness = Duration::Millis(5'000);
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }

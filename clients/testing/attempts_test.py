@@ -35,6 +35,10 @@ CASES = {
     "a lack of changes is no failure": (PLAIN, "read 0:lacks 1:served =served @0"),
     "a refusal of access needs a witness": (PLAIN, "write 0:denied 1:served =served @1"),
     "a refusal of access is final after a success": (PLAIN, "write 0:served write 0:denied =refused @0"),
+    "a refusal of a key needs a witness even after a success": (
+        PLAIN, "read 0:served read 0:outside 1:served =served"),
+    "a second refusal of a key is final": (
+        PLAIN, "read 0:served read 0:cut 1:served read 1:outside 0:outside =refused"),
     "the right to read says nothing about writes": (PLAIN, "read 0:served write 0:denied 1:served =served"),
     "a new token has no successes": (PLAIN, "write 0:served new_token write 0:denied 1:served =served"),
     "a second refusal is remembered for 30 s": (
@@ -45,8 +49,15 @@ CASES = {
         "write 0:served write 0:unsent 1:denied 0:unsent 0:served write 0:unsent 1:denied +5 0:unsent =refused"),
     "a write in doubt goes on after a refusal of access": (
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
+    "a witness that hangs is waited for until it is overdue": (
+        ("ordered", 1, 1), "read 0:denied 1? +1 =open +2 =refused"),
+    "a witness that hangs does not hold up a second refusal": (PLAIN, "read 0:denied 1? 2:denied +1 =refused"),
+    "a witness that hangs may have applied a write": (("ordered", 1, 1), "write 0:denied 1? +6 =open +4 =unknown"),
+    "a refusal of access does not fail a slow try": (("ordered", 1, 1), "read 0? 1:denied +3 =open 0=served =served"),
     "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
     "a refusal of access leaves the doubt": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
+    "at a long queue, a call that has asked a second endpoint may ask a third": (
+        ("nearest", 1, 30, 60), "read 0? 1? 0=served =served read 0? 1? 2:served =served"),
     "a voter is a better witness than a replica": (SIDECARS, "write 0:denied 2:served =served"),
 }
 

@@ -9,7 +9,8 @@
  * - "busy": with an error that another endpoint, or a later try, may not have.
  * - "lacks": the endpoint no longer has the changes that were asked for.
  * - "denied": the endpoint refuses access. "refused": with any other error.
- * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "refused"} Outcome
+ * - "outside": it refuses access to these keys, perhaps because its own access token covers only a prefix.
+ * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
  * Only "unknown" says that a write which was not served may have taken effect.
  * @typedef {"served" | "unknown" | "refused" | "lacks" | "unavailable"} Verdict
@@ -100,7 +101,12 @@ class Attempts {
     const slow = this.open.at(-1);
     this.#isOver ||= slow !== undefined && now >= this.#fallBackAt;
     if (this.#isOver) return undefined;
-    if (slow && !this.#plan.isUrgent && !this.#router.allowHedge(slow.at, now)) {
+    const until = this.#witnessesUntil();
+    if (until < Infinity && (this.#isRefused || !this.#candidates(now).length)) {
+      [this.#isOver, this.nextAt] = [now >= until, until];
+      return undefined;
+    }
+    if (slow && this.#isFirstHedge() && !this.#plan.isUrgent && !this.#router.allowHedge(slow.at, now)) {
       this.nextAt = now + this.#patienceMs / 4;
       return undefined;
     }
@@ -159,7 +165,7 @@ class Attempts {
     } else if (this.#isRefused) {
       // Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
       this.#isOver = !this.open.some((other) => this.#plan.kind === "write" || other.began < one.began);
-      this.nextAt = Infinity;
+      this.nextAt = this.#witnessesUntil();
     } else if (outcome === "again") {
       [this.#again, this.nextAt] = [one.at, now];
     } else if (untrusted && !this.open.length && this.#candidates(now).every((at) => untrusted.has(at))) {
@@ -183,6 +189,20 @@ class Attempts {
     return overdue.map(({ at }) => at);
   }
 
+  /** When the open tries are given up, if all follow a refusal of access and none can have an effect. */
+  #witnessesUntil() {
+    const { kind } = this.#plan;
+    if (kind === "write" || !this.open.length || this.open[0].began < this.#deniedAt) return Infinity;
+    const isAwaited = this.open.some(({ at }) => this.#router.hasAccepted(at, kind));
+    return Math.max(this.#deniedAt + (isAwaited ? AWAIT_WITNESS_MS : 0), ...this.open.map((one) => one.overdueAt));
+  }
+
+  /** Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang. */
+  #isFirstHedge() {
+    return this.open.length === 1 && !this.#hasFailure &&
+      [...(this.#suspects?.values() ?? [])].every((one) => one.began <= this.open[0].began);
+  }
+
   /** @param {Attempt} one @param {Exclude<Outcome, "served">} outcome @param {number} now */
   #note(one, outcome, now) {
     if (outcome === "broken" || outcome === "untrusted") {
@@ -190,15 +210,18 @@ class Attempts {
       const isAwaited = this.#router.hasAccepted(one.at, this.#plan.kind) && now < this.#deniedAt + AWAIT_WITNESS_MS;
       if (this.#denying && !isAwaited) (this.#unreachable ??= new Set()).add(one.at);
     }
-    if ((outcome === "busy" || outcome === "denied") && !this.#suspects?.has(one.at)) {
+    const isDenial = outcome === "denied" || outcome === "outside";
+    if ((outcome === "busy" || isDenial) && !this.#suspects?.has(one.at)) {
       (this.#suspects ??= new Map()).set(one.at, one);
     }
     if (outcome === "untrusted") (this.#untrusted ??= new Set()).add(one.at);
     if (outcome === "lacks") (this.#lacking ??= new Set()).add(one.at);
     if (outcome === "refused") this.#isRefused = true;
-    if (outcome === "denied") {
+    if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      if (this.#router.denied(one.at, this.#plan.kind, isSecond, now)) this.#isRefused = true;
+      // That the endpoint has served other keys does not make this a revocation.
+      const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
+      if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
       this.#deniedAt = Math.min(this.#deniedAt, now);
     }

@@ -374,6 +374,8 @@ class Caller {
   #conclude(request, headers, ended, tries, found) {
     const reply = this.#assess(request, headers, ended, found);
     const isReply = typeof reply === "object";
+    const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
+    if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
     const [{ at, began }, { router }] = [ended.attempt, this.#routing];
@@ -471,7 +473,11 @@ class Caller {
     // Neither is a reason for other requests to leave this endpoint.
     const needsFallback = request.hasFallback && ["level_too_low", "behind"].includes(problem.reason);
     if (!needsFallback && (BUSY.includes(problem.code) || status === 408)) return "busy";
-    if (!OUTCOMES.includes(problem.code)) return found.refuse(refusal(problem), isDenial(request, status));
+    if (!OUTCOMES.includes(problem.code)) {
+      const outcome = found.refuse(refusal(problem), isDenial(request, status));
+      const isOutside = status === 403 && String(problem.detail).includes("outside the prefixes");
+      return outcome === "denied" && isOutside ? "outside" : outcome;
+    }
     found.outcome = refusal(problem);
     return "served";
   }

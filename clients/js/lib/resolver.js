@@ -2,11 +2,13 @@
 // The addresses of a host name.
 
 const { isIP } = require("node:net");
+const { setTimeout: sleep } = require("node:timers/promises");
 const { lookUp } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */
 
 const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
+const MAX_HOLD_MS = 250;
 
 class Resolver {
   /** Those of one IP family. They survive a failed lookup. @type {Address[]} */
@@ -50,14 +52,32 @@ class Resolver {
   }
 
   /**
+   * Precedes a call's new connection. The node may have gone, and its address be another cluster's by now.
+   * @param {Address | undefined} own @param {number} patienceMs
+   */
+  async confirm(own, patienceMs) {
+    if (!this.addresses.length) return;
+    if (performance.now() >= this.askedAt + AFTER_FAILURE_MS && !this.#pending) this.lookUp(true);
+    const holdMs = Math.min(this.askedAt + MAX_HOLD_MS - performance.now(), patienceMs / 4);
+    if (this.#pending && holdMs > 0) {
+      this.#pending.start();
+      await Promise.race([this.#pending.ended, sleep(holdMs, undefined, { ref: false })]);
+    }
+    if (own && !this.addresses.some(({ address }) => address === own.address)) {
+      throw new Error("the name no longer has this address");
+    }
+  }
+
+  /**
    * Returns where to connect: to this address, or by default the first, and failing that to the other family.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call waits
+   * @param {number} failures each puts another fallback first, because one may accept connections and then hang
    */
-  async candidates(own, isUrgent) {
+  async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
     if (!this.addresses.length) throw this.#error;
     const place = Math.max(this.addresses.findIndex(({ address }) => address === own?.address), 0);
-    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place) % all.length])];
+    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place + failures) % all.length])];
   }
 
   /** All callers share the lookup that is under way. It never rejects. @param {boolean} isUrgent */

@@ -136,6 +136,15 @@ class Routing {
   }
 
   /**
+   * The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup.
+   * @param {Endpoint} endpoint
+   */
+  doubt(endpoint) {
+    this.#hurry(endpoint);
+    if (performance.now() >= endpoint.resolver.dueAt) endpoint.close();
+  }
+
+  /**
    * Waits until lookups and the first probes have shown where to go.
    * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
    */
@@ -271,6 +280,7 @@ class Routing {
     } else if (result.wasKept && !result.timedOut && !isRepeated) {
       this.#probe(at, true);
     } else {
+      ++endpoint.failures[0];
       if (at === this.router.home) this.#hurry(endpoint);
       this.#conclude(at, { health: "silent", ms: Infinity });
     }

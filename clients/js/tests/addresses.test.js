@@ -113,6 +113,30 @@ test("a silent address has the name looked up before the next try", async (t) =>
   assert.equal(old.calls, 2);
 });
 
+test("a moved name is looked up before a closed connection is replaced", async (t) => {
+  const all = await world(t, 2);
+  const [[old, added], db] = [all.nodes, all.client("ordered")];
+  [all.found, old.answer] = [[old], (request) => ({ ...served(request), headers: { connection: "close" } })];
+  await db.get("k");
+  [all.found, all.skippedMs] = [[added], 2000];
+  await db.put("k", 1);
+  assert.equal(old.calls, 1);
+});
+
+test("a moved name is looked up after an answer of a stranger", async (t) => {
+  const all = await world(t, 2);
+  const [old, added] = all.nodes;
+  for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
+    const db = all.client("ordered");
+    [all.found, old.answer] = [[old], served];
+    await db.get("k");
+    [all.found, old.answer] = [[added], () => answer];
+    all.skippedMs += 2000;
+    await db.get("k").catch(() => {});
+    await db.get("k");
+  }
+});
+
 test("the other IP family is only a fallback", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];
@@ -120,6 +144,14 @@ test("the other IP family is only a fallback", async (t) => {
   all.found = [{ address: "::ffff:127.87.0.2", family: 6 }, working];
   await db.get("k");
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
+});
+
+test("a fallback that hangs is left", async (t) => {
+  const all = await world(t, 2);
+  const [hung, working] = all.nodes;
+  [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
+  await all.client("ordered").get("k");
+  assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
 
 test("a long list keeps few connections for probes", async (t) => {
@@ -152,6 +184,17 @@ test("no write goes to another cluster, even if that was down at first", async (
   await readsUntil(db, () => mock.calls.length);
   assert.equal(foreign.calls, 0);
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
+});
+
+test("an endpoint that may read only some keys fails no call", async (t) => {
+  const all = await world(t, 2);
+  const [narrow, wide] = all.nodes;
+  all.found = [narrow];
+  const db = all.client("ordered", wide);
+  await db.get("k");
+  narrow.answer = () => problem(403, 10, "access_denied", "none", "the key is outside the prefixes");
+  await db.get("k");
+  assert.equal(wide.calls, 1);
 });
 
 test("an endpoint that refuses the host name fails no call", async (t) => {

@@ -1,5 +1,6 @@
 """One name for several addresses, endpoints of another cluster, and a new CA."""
 
+import contextlib
 import shutil
 import socket
 import ssl
@@ -11,7 +12,7 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import CUT, STACK, Case, Proxy, fake_clock, other_cluster, problem
+from support import CUT, STACK, Case, Proxy, bare, fake_clock, other_cluster, problem
 
 NAME = "localhost:1"  # which nodes accept as a host
 
@@ -91,11 +92,52 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual(len(old.seen), 2)
 
+    def test_a_moved_name_is_looked_up_before_a_closed_connection_is_replaced(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+        old, new = self.proxy(), self.proxy()
+        self.found, db = [old], self.client(NAME, timeout=200)
+        old.meddle = lambda one: setattr(one, "close_connection", True) or one.forward()
+        db.get(self.key)
+        self.found, self.skipped = [new], 2
+        db.get(self.key)
+        self.assertEqual((calls(old), calls(new)), (1, 1))
+
+    def test_a_moved_name_is_looked_up_after_an_answer_of_a_stranger(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+        for answer in problem(401, 10, "access_denied"), bare(400):
+            old, new = self.proxy(), self.proxy()
+            self.found, db = [old], self.client(NAME, timeout=200)
+            db.get(self.key)
+            self.found, old.meddle = [new], lambda _, answer=answer: answer
+            self.skipped += 2
+            with contextlib.suppress(tidemark.NoEffect):
+                db.get(self.key)
+            db.get(self.key)
+
+    def test_a_name_server_that_hangs_holds_a_new_connection_only_briefly(self):
+        self.found, db, never = [self.proxy()], self.client(NAME, timeout=100), self.gate()
+        db.get(self.key)
+        db.close()
+        self.skipped = 2
+        with mock.patch("socket.getaddrinfo", lambda *_, **__: never.wait() and []):
+            self.found[0].meddle = lambda _: (200, {}, b"1")
+            began = time.monotonic()
+            db.get(self.key)
+        self.assertLess(time.monotonic() - began, 15)
+
     def test_the_other_ip_family_is_only_a_fallback(self):
         self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]
         db = self.client(NAME, route="nearest")
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
+
+    def test_a_fallback_that_hangs_is_left(self):
+        hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
+        never = self.gate()
+        hung.meddle = lambda _: never.wait() and CUT
+        self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), hung, working]
+        self.client(NAME, timeout=10).get(self.key)
+        self.assertEqual((calls(hung), calls(working)), (1, 1))
 
     def test_a_long_list_keeps_few_connections_for_probes(self):
         self.found = [self.proxy() for _ in range(9)]
@@ -129,6 +171,15 @@ class Names(Case):
             self.reads_until(db, lambda: logs.output)
         self.assertEqual(calls(foreign), 0)
         self.assertRegex(logs.output[0], "not using localhost:1 at 127.0.0.1, .* another cluster .bbbbbbbb")
+
+    def test_an_endpoint_that_may_read_only_some_keys_fails_no_call(self):
+        narrow, wide = self.proxy(), self.proxy()
+        db = self.client([narrow.endpoint, wide.endpoint])
+        db.get(self.key)
+        status, headers, body = problem(403, 10, "access_denied")
+        narrow.meddle = lambda _: (status, headers, body.replace(b"made up", b"the key is outside the prefixes"))
+        db.get(self.key)
+        self.assertEqual(calls(wide), 1)
 
     def test_an_endpoint_that_refuses_the_host_name_fails_no_call(self):
         self.found = refusing, _ = self.proxy(), self.proxy()

@@ -16,6 +16,7 @@ Outcome = Literal[
     "busy",  # with an error that another endpoint, or a later try, may not have
     "lacks",  # the endpoint no longer has the changes that were asked for
     "denied",  # the endpoint refuses access
+    "outside",  # it refuses access to these keys, perhaps because its own access token covers only a prefix
     "refused",  # with any other error
 ]
 # Only "unknown" says that a write which was not served may have taken effect.
@@ -88,7 +89,10 @@ class Attempts:
             return self._router.home
         if self._again is not None and not self._router.foreign(self._again):
             return self._again
-        if self.open and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
+        if (until := self._witnesses_until()) < math.inf and (self._is_refused or not self._candidates(now)):
+            self._is_over, self.next_at = now >= until, until
+            return None
+        if self._is_first_hedge() and not self._is_urgent and not self._router.allow_hedge(self.open[-1].at, now):
             self.next_at = now + self._patience / 4
             return None
         candidates = self._candidates(now)
@@ -127,7 +131,7 @@ class Attempts:
         if self._is_refused:
             # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
             self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
-            self.next_at = math.inf
+            self.next_at = self._witnesses_until()
         elif outcome == "again":
             self._again, self.next_at = one.at, now
         elif self._untrusted and not self.open and self._untrusted.issuperset(self._candidates(now)):
@@ -145,13 +149,25 @@ class Attempts:
             self._blame(one, "slow", now)
         return [one.at for one in overdue]
 
+    def _witnesses_until(self) -> float:
+        """When the open tries are given up, if all follow a refusal of access and none can have an effect."""
+        if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
+            return math.inf
+        is_awaited = any(self._router.has_accepted(one.at, self._kind) for one in self.open)
+        return max(self._denied_at + (_AWAIT_WITNESS if is_awaited else 0), *(one.overdue_at for one in self.open))
+
+    def _is_first_hedge(self) -> bool:
+        """Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang."""
+        return (len(self.open) == 1 and not self._has_failure
+                and all(one.began <= self.open[0].began for one in self._suspects))
+
     def _note(self, one: Attempt, outcome: Outcome, now: float) -> None:
         if outcome in ("broken", "untrusted"):
             self._blame(one, "broken", now)
             is_awaited = self._router.has_accepted(one.at, self._kind) and now < self._denied_at + _AWAIT_WITNESS
             if self._denying and not is_awaited:
                 self._unreachable |= {one.at}
-        if outcome in ("busy", "denied") and all(other.at != one.at for other in self._suspects):
+        if outcome in ("busy", "denied", "outside") and all(other.at != one.at for other in self._suspects):
             self._suspects += (one,)
         if outcome == "untrusted":
             self._untrusted |= {one.at}
@@ -159,9 +175,11 @@ class Attempts:
             self._lacking |= {one.at}
         elif outcome == "refused":
             self._is_refused = True
-        elif outcome == "denied":
+        elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now)
+            # That the endpoint has served other keys does not make this a revocation.
+            needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
+            self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
 
     def _served_by(self, winner: Attempt, now: float) -> list[int]:

@@ -256,6 +256,8 @@ class Endpoint:
         connection = _take_kept(idle)
         was_kept, keeps = connection is not None, False
         try:
+            if not connection and not on_send:  # only probes have `on_send`
+                yield from self.resolver.confirm(self.address, time.monotonic(), deadline)
             connection = connection or (yield from self._connect(deadline))
             connection.deadline = deadline
             if on_send:
@@ -276,7 +278,7 @@ class Endpoint:
 
     def _connect(self, deadline: float) -> Steps[_Connection]:
         yield from self.resolver.find(time.monotonic(), deadline)
-        candidates = self.resolver.candidates(self.address)
+        candidates = self.resolver.candidates(self.address, sum(self.failures))
         first = self._turn % len(candidates)
         *others, last = candidates[first:] + candidates[:first]
         try:

@@ -120,6 +120,13 @@ class Routing:
             endpoint.resolver.hurry()
             self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
+    def doubt(self, endpoint: Endpoint) -> None:
+        """The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup."""
+        endpoint.resolver.hurry()
+        self.look_at = min(self.look_at, endpoint.resolver.due_at)
+        if self.clock() >= endpoint.resolver.due_at:
+            endpoint.close()
+
     def sample(self, at: int, began: float, headers: Headers) -> None:
         node, served_by = self._nodes.get(at), urllib.parse.unquote(headers.get("tidemark-served-by"))
         is_forwarded = bool(node != served_by if node and served_by else headers.get("tidemark-forwarded"))
@@ -247,6 +254,7 @@ class Routing:
         answer = probe.answer(self._is_nearest, is_exact)
         if answer.health == "ready":
             self._settle_at = min(self._settle_at, now + MARGIN)
+        probe.endpoint.failures[0] += answer.health == "silent"
         if answer.health == "silent" and at == self.router.home:
             probe.endpoint.resolver.hurry()
         with self.changing() as router:
