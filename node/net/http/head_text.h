@@ -18,7 +18,7 @@ namespace tidemark::http {
 template <typename... Pieces>
 void AppendAtOnce(std::string* out, const Pieces&... pieces) {
   constexpr size_t kMaxDigits = 20;
-  const auto max_bytes = []<typename Piece>(const Piece& piece) {
+  const auto max_bytes = [&]<typename Piece>(const Piece& piece) {
     if constexpr (std::integral<Piece>) {
       return kMaxDigits;
     } else {

@@ -83,13 +83,15 @@ TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy
   EXPECT_EQ(Result(100), long_);
 }
 
-TEST_F(ThrottledReads, AreForwardedWhenTheBacklogHasEnded) {
+TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
   FillLink();
   SendMany(40, Get("long", {Ms(1'000)}), {});
   Advance(200);
   EXPECT_EQ(All(kForward).size(), 13);
   scripts_["a"].round_trip = Ms(0);
   Advance(300);
+  EXPECT_EQ(All(kForward).size(), 13) << "the copy gets a second to serve them";
+  Advance(1'100);
   EXPECT_EQ(All(kForward).size(), 40);
 }
 

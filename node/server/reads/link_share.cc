@@ -36,7 +36,8 @@ constexpr int64_t kEarnedPerMs = 4;
 // Beside a second's earnings, for bursts.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
-// The evidence for a backlog has short gaps, which must not forgive the debts.
+// When a backlog ends, the copy is about to serve the reads that wait. If they were all forwarded
+// at once, their answers would make the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr Duration kBetweenTicks = Duration::Millis(100);
@@ -57,7 +58,9 @@ Duration PatienceOf(LinkShare::Cause cause) {
 
 LinkShare::Flow::Flow() : window(kFirstWindow) {}
 LinkShare::LinkShare(const StoreView* store)
-    : store_(*store), bytes_per_change_(kFirstGuessForChange) {}
+    : store_(*store),
+      bytes_per_change_(kFirstGuessForChange),
+      backlog_at_(Time() - kDebtsOutlastBacklog) {}
 LinkShare::~LinkShare() = default;
 
 LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
@@ -109,8 +112,8 @@ void LinkShare::Cancel(uint64_t read) {
 
 // The next read may be of any size, so that no answer is too large for its turn.
 bool LinkShare::HasRoom(const FlowId& id, const Flow& flow) const {
-  const bool owes =
-      id.cause == Cause::kLag && backlog_.exists(now()) && flow.debt + flow.in_flight >= MaxDebt();
+  const bool owes = id.cause == Cause::kLag && now() < backlog_at_ + kDebtsOutlastBacklog &&
+                    flow.debt + flow.in_flight >= MaxDebt();
   return flow.in_flight < flow.window && !owes;
 }
 

@@ -88,8 +88,10 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
 // The leader answers, so there is no outage. The answer only has to share the link with a backlog.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
-  return node_.Follows(raft::Behavior::kRelease08) && lag_.lags() && !read.demand.max_wait &&
-         (!if_behind || if_behind == IfBehind::kRedirect);
+  const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&
+                             read.reason == Reason::kFollowerBehind;
+  return node_.Follows(raft::Behavior::kRelease08) && (lag_.lags() || was_forwarded) &&
+         !read.demand.max_wait && (!if_behind || if_behind == IfBehind::kRedirect);
 }
 
 [[gnu::always_inline]] inline Waits<bool> PendingRywReads::EndedWaits(const OpenRead& read) const {
