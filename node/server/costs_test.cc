@@ -64,8 +64,10 @@ TEST_F(Costs, TheLeaderBuildsSlowForwardedPagesAboutOnce) {
   int pages = 0;
   cluster_.on_send = [&](const PeerMessage& message) { pages += Tells<ReadServed>(message); };
   std::vector<int64_t> scans(60);
-  for (int64_t& scan : scans)
-    scan = cluster_.Send("n2", protocol::ScanRequest{.prefer_follower = false});
+  // n2 has not applied the write yet, so it cannot know the size of the pages.
+  const protocol::ScanRequest request{.scan = protocol::Scan{.prefix = R"("a")"},
+                                      .prefer_follower = false};
+  for (int64_t& scan : scans) scan = cluster_.Send("n2", request);
   cluster_.Advance(50);
   EXPECT_EQ(pages, 4);
   for (const int64_t scan : scans)

@@ -253,7 +253,9 @@ class ReadPathOnANetwork : public ReadPath {
 };
 
 TEST_F(ReadPathOnANetwork, ForwardedScansTakeTurnsAndOneThatIsNearlyOverIsRefused) {
-  const protocol::ScanRequest scan{.prefer_follower = false};
+  // Without values, the copy does not tell the size of the pages.
+  const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
+                                   .prefer_follower = false};
   Lose<ForwardRead>();
   for (int i = 0; i < 4; ++i) cluster_.Send("n2", scan);
   cluster_.Advance(50);
@@ -266,7 +268,7 @@ TEST_F(ReadPathOnANetwork, ForwardedScansTakeTurnsAndOneThatIsNearlyOverIsRefuse
   cluster_.Advance(640);
   cluster_.lose = nullptr;
   ExpectUnavailable(Await(late), Reason::kOverloaded);
-  EXPECT_EQ(Listed(Await(in_time, 5)), "x=0 ");
+  EXPECT_EQ(Listed(Await(in_time, 5)), "x= ");
 }
 
 TEST(ReadPathOfANewCluster, OnlyReadsWhoseAnswerNeedsAClusterBootstrapOne) {
