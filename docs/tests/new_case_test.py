@@ -27,7 +27,7 @@ ADDED = [
     ("protocol/command.h", "using Result =\n    std::variant<", "ProbeResult"),
     ("protocol/query.h", "using Selection = std::variant<", "ProbeSelection"),
     ("node/server/records.h", "using Record = std::variant<", "ProbeRecord"),
-    ("harness/transcript/script/script.h", "using Step =\n    std::variant<", "ProbeStep"),
+    ("harness/transcript/script/script.h", "using Step = std::variant<", "ProbeStep"),
     ("client/requests.h", "using ReadRequest = std::variant<", "ProbeCall"),
 ]
 
