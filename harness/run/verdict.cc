@@ -105,21 +105,23 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-// Returns whether writes were tried while a follower was away, and none of them succeeded.
+// Returns whether hardly any write succeeded while a follower was away. A few may seem to, because
+// a fault does not begin and end exactly at its recorded times.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
-  bool tried = false;
+  size_t served = 0;
+  size_t unserved = 0;
   for (const Outcome& outcome : outcomes) {
     const std::string leader = outcome.FirstLeader();
-    for (const Call& call : outcome.result.calls) {
-      if (call.IsRead() || call.node != leader) continue;
-      for (const std::string& node : outcome.result.names) {
-        if (node == leader || !outcome.WasAway(node, call)) continue;
-        if (call.ok) return false;
-        tried = true;
+    for (const auto& period : outcome.result.faults.periods()) {
+      if (period.node == leader || !Outcome::KeepsAway(period)) continue;
+      for (const Call& call : outcome.result.calls) {
+        if (call.IsRead() || call.node != leader) continue;
+        if (call.invoked < period.from || call.invoked > period.to) continue;
+        ++(call.ok && call.ended <= period.to ? served : unserved);
       }
     }
   }
-  return tried;
+  return served * 4 < unserved;
 }
 
 // Says what the nodes lack for the scenarios that were not carried out; empty if that is not known.
