@@ -15,8 +15,19 @@ struct Duration {
   static constexpr Duration Millis(int64_t ms) { return Duration{ms * 1000}; }
   constexpr int64_t ToMillis() const { return us / 1000; }
   constexpr auto operator<=>(const Duration&) const = default;
+  constexpr Duration operator+(Duration other) const { return Duration{us + other.us}; }
+  constexpr Duration operator-(Duration other) const { return Duration{us - other.us}; }
   constexpr Duration operator*(int64_t n) const { return Duration{us * n}; }
+  constexpr Duration operator/(int64_t n) const { return Duration{us / n}; }
 };
+
+// Returns the wait after so many `failures`: `first`, multiplied by `factor` for each failure, and
+// at most `longest`.
+constexpr Duration ExponentialBackoff(Duration first, Duration longest, uint64_t failures,
+                                      int64_t factor = 2) {
+  for (; failures > 0 && first < longest; --failures) first = first * factor;
+  return first < longest ? first : longest;
+}
 
 // A moment on one node's own clock, in microseconds since an arbitrary epoch. It never goes
 // backwards.
