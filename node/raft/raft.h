@@ -25,169 +25,20 @@
 #include "node/raft/invariants.h"
 #include "node/raft/log.h"
 #include "node/raft/messages.h"
+#include "node/raft/options.h"
 #include "node/raft/progress.h"
+#include "node/raft/ready.h"
 #include "node/raft/roles.h"
 #include "node/raft/room.h"
 #include "node/raft/snapshot.h"
+#include "node/raft/start.h"
 #include "node/raft/term_hashes.h"
 #include "node/raft/timeouts.h"
 #include "node/raft/types.h"
 #include "node/raft/voter_set.h"
-#include "protocol/limits.h"
 #include "protocol/membership.h"
 
 namespace tidemark::raft {
-
-// The release whose rules a node follows. A recording is rerun by the rules of the release that
-// made it, so a change to what a step puts out needs a new value. Each includes those before it.
-enum class Behavior : uint8_t {
-  kRelease02 = 2,
-  // A leader pings peers that are late, and the election timeouts adapt (timeouts.h).
-  kRelease03,
-  // Commands leave kReservedRoom free, and a leader whose disk is full hands over only to a
-  // majority that can do without it. A leader ticks more often at both ends of its term.
-  kRelease04,
-  // A snapshot comes sooner if short entries are costly to replay. Forwarded reads have a window. A
-  // peer's state is compared after it has connected.
-  kRelease05,
-  // A poll begins before the writes that arrive after it, and reports its progress before it fails.
-  // After a full disk, the freed space stays reserved for snapshots. A founder that is
-  // silent_until_contacted measures the round trip.
-  kRelease06,
-  // A forwarded read keeps its place in the window until the leader has answered. A preferred
-  // leader that fails is tried less and less often, and an operator's transfer holds for long.
-  kRelease07,
-  // Forwarded reads share their link by LinkShare. A read with a bound does not fail as stale while
-  // the leader answers and its entries are late.
-  kRelease08,
-  kNewest = kRelease08,
-};
-
-struct Options {
-  Duration heartbeat = Duration::Millis(50);
-  // Each election timeout is drawn from [min, max] (§5.2). A follower refuses to vote for min
-  // after it has heard from its leader.
-  Duration election_timeout_min = Duration::Millis(250);
-  Duration election_timeout_max = Duration::Millis(500);
-  size_t max_entries_per_message = 512;
-  size_t max_bytes_per_message = size_t{256} << 10;
-  size_t max_inflight_messages = 32;
-  // How much a leader may have appended and not committed, apart from its term's first entry: as
-  // many bytes as may be on their way to a peer, and as many entries as clients may have open
-  // requests at a node.
-  uint64_t max_uncommitted_bytes = uint64_t{8} << 20;
-  uint64_t max_uncommitted_entries = 32'768;
-  // After a snapshot the log is truncated, but its last keep_log_bytes stay. Entries that a
-  // responding peer still lacks stay too, as long as the log is smaller than max_log_bytes.
-  uint64_t keep_log_bytes = uint64_t{4} << 20;
-  uint64_t max_log_bytes = uint64_t{32} << 20;
-  // The size of the pieces in which a snapshot is sent, and how many may be on their way.
-  uint64_t snapshot_piece_bytes = uint64_t{256} << 10;
-  uint64_t snapshot_window = 4;
-  // The limits of a cluster that this node bootstraps. An existing cluster has its own.
-  Limits limits;
-  // As long as its log is empty, the node sends nothing to a node that it has not heard from,
-  // except for a founder's requests. For environments that take offence at messages to nodes that
-  // are not running yet (docs/internals/consensus.md, bootstrap).
-  bool silent_until_contacted = false;
-  // Whether this node may take part in the bootstrap of a cluster. Otherwise, without a log, it can
-  // only join an existing one.
-  bool may_bootstrap = true;
-  // Where the other nodes and the clients reach this one. Empty if nodes have no addresses.
-  std::string peer_address;
-  std::string client_address;
-  // The learners of a cluster that this node bootstraps, sorted. All nodes need the same ones.
-  std::vector<NodeId> learners;
-  // A node that joins may vote once it has kept up with the leader for so many heartbeats.
-  uint32_t heartbeats_to_catch_up = 10;
-  // Whether a member that comes back without its data takes the place of its former incarnation,
-  // and how long the same name must wait until that can happen again.
-  bool readmit = true;
-  Duration readmit_interval = Duration::Millis(10'000);
-  // The highest level that this node knows. Only tests choose another one than their program has.
-  Level newest_level = kNewestLevel;
-  Behavior behavior = Behavior::kNewest;
-  // Whether the entries that have left memory (Retention) are on a disk, which answers a LogRead.
-  bool log_on_disk = false;
-  // Whether questions carry a FollowerState, and rounds for reads overlap. Both change the timing,
-  // which shows in users' transcripts.
-  bool fast_reads = false;
-  // The voters that should lead, the best one first. Empty if any voter will do.
-  std::vector<NodeId> preferred_leaders;
-};
-
-// For an owner whose snapshots are so far apart that the log between two does not stay in memory
-// (docs/internals/consensus.md, a log that has left memory). With zeros, only what a snapshot
-// replaces goes.
-struct Retention {
-  // Entries up to here may leave memory although no snapshot has them, except the log's last
-  // `resident_bytes`. The disk still needs them.
-  Index applied;
-  uint64_t resident_bytes = 0;
-  // So many bytes stay for a peer that lacks them, even if it does not answer.
-  uint64_t absent_bytes = 0;
-  // Entries up to here stay only for peers that answer.
-  Index outdated;
-};
-
-// What the disk contained when the node started.
-struct Restored {
-  HardState hard_state;
-  std::optional<Snapshot> snapshot;  // the state machine has this state, or that at a later base
-  LogPosition base;                  // committed
-  std::vector<EntryRef> log;         // after the base, and at least up to snapshot->last_included
-  Index committed;                   // at least this much is committed; not beyond the log
-  Index removed_at;                  // as removed_at(); zero: this node was not removed
-  TermHashes hashes;                 // of the state machine
-  std::optional<Configuration> configuration;  // at the base, if that is beyond the snapshot
-};
-
-struct Identity {
-  Member self;
-  std::vector<NodeId>
-      node_ids;    // sorted, with self.id: the nodes that this start was told of (init)
-  BootId boot_id;  // drawn for this start; no other start of any node has the same
-};
-
-struct ConfirmedRead {
-  uint64_t id = 0;
-  Index read_index;  // committed. The read can be served once this index is applied.
-};
-
-// What is to be done after a step.
-struct Ready {
-  // Defined in one source: where they are inline, the compiler needs half a second for them.
-  Ready();
-  Ready(const Ready&);
-  Ready(Ready&&) noexcept;
-  Ready& operator=(const Ready&);
-  Ready& operator=(Ready&&) noexcept;
-  ~Ready();
-
-  // Must be on disk before `send_durable` is sent. In order: a new incarnation, the hard state,
-  // then entries and log bases.
-  std::vector<std::variant<HardState, EntryRef, LogBase, NewIncarnation>> records;
-  std::vector<Message> send_now;
-  std::vector<Message> send_durable;
-  std::vector<ConfirmedRead> confirmed_reads;
-  std::vector<uint64_t> lost_reads;  // the leadership ended before they were confirmed
-  // Must be written, in order, to the file of the snapshot that this node is being sent. Each is
-  // answered by PieceWritten, and the last one by SnapshotInstalled or SnapshotRefused as well.
-  std::vector<SnapshotPiece> snapshot_pieces;
-  // Each is answered by SnapshotBytes.
-  std::vector<SnapshotRead> snapshot_reads;
-  // Each is answered by EntriesRead.
-  std::vector<LogRead> log_reads;
-  // Set when it changes: the snapshots that are being sent. Their files must be kept, even if there
-  // are newer ones.
-  std::optional<std::vector<Snapshot>> kept_snapshots;
-  // Set once: a leader of this cluster has another entry at this index, where this node has a
-  // committed one.
-  std::optional<Index> contradicted;
-  std::vector<Event> events;  // for the operator
-
-  bool empty() const;
-};
 
 enum class Admission { kAdmitted, kRefused };
 
