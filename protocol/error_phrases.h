@@ -26,6 +26,8 @@ inline constexpr std::string_view kBeforeAdvice[] = {
 inline constexpr char kLimitCommand[] = " limit BYTES`";
 // Ends the refusal of an access token by a node that asks for none. A replica then goes on.
 inline constexpr char kWithoutTokens[] = "without --tokens";
+// In `access_denied`: the token is valid, but not for this key. A client then blames no endpoint.
+inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
 
 }  // namespace tidemark::protocol::phrases
 

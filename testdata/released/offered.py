@@ -93,7 +93,8 @@ COMMANDS_OF_0_7 = [
 
 # The client and the read replica of the releases search the texts of errors for these.
 PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may have happened:", "may have been before:",
-           "was not executed:", "never will;", "(--change-history-bytes):", " limit BYTES`", "without --tokens"]
+           "was not executed:", "never will;", "(--change-history-bytes):", " limit BYTES`", "without --tokens",
+           "outside the prefixes"]
 
 
 def save(facts: Facts, path: Path) -> None:
