@@ -61,6 +61,8 @@ absl::Status DiskReports::Take(const server::Input& input) {
           [](const server::DeadlinePassed&) { return absl::OkStatus(); },
           [](const server::TransferLeadership&) { return absl::OkStatus(); },
           [](const server::ClientLeft&) { return absl::OkStatus(); },
+          [](const server::SnapshotStored&) { return absl::OkStatus(); },
+          [](const server::Backpressure&) { return absl::OkStatus(); },
           [](const server::HistorySize&) { return absl::OkStatus(); },
           [](const server::Draining&) { return absl::OkStatus(); },
           [](const server::Stopping&) { return absl::OkStatus(); }},

@@ -72,6 +72,12 @@ std::string InputText(const NodeId& node, const server::Input& input) {
           [](const server::ClientLeft&) {
             return std::string("a client has closed its connection");
           },
+          [](const server::SnapshotStored& stored) {
+            return Concat(NameOf(stored.snapshot), " is stored, and does not fit into memory");
+          },
+          [](const server::Backpressure& pressure) {
+            return std::string(pressure.on ? "writes must wait for its snapshot" : "writes go on");
+          },
           [](const server::HistorySize& size) {
             return Concat("it may keep ", size.bytes, " bytes of changes");
           },

@@ -7,6 +7,7 @@
 #include <deque>
 #include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "common/base/mutex.h"
@@ -42,6 +43,8 @@ class SnapshotWorker {
   void Read(const raft::LogRead& read) { Submit(read); }
   void Keep(std::vector<raft::Snapshot> snapshots);
   void AbandonReceived() { Submit(storage::AbandonedTransfer{}); }
+  void SetSpareMemory(uint64_t bytes) { Submit(storage::SpareMemory{bytes}); }
+  void Decide(server::LoadDecision decision) { Submit(std::move(decision)); }
   // Frees a state, which takes as long as it is large.
   void Free(std::shared_ptr<kv::StateMachine> state);
   // Tells the thread to end after the task that is running. The destructor waits for that.

@@ -34,10 +34,12 @@ void Workers::Submit(server::Output* out) {
   log_.DropBelow(out->log_first);
   if (out->kept_snapshots) snapshots_.Keep(*std::move(out->kept_snapshots));
   if (out->slice) snapshots_.Take(storage::Encode(*out->slice));
+  if (out->replaced_state != nullptr) snapshots_.Free(std::move(out->replaced_state));
+  for (server::LoadDecision& decision : out->load_decisions) snapshots_.Decide(std::move(decision));
+  if (!out->snapshot_pieces.empty()) snapshots_.SetSpareMemory(spare_memory_);
   for (raft::SnapshotPiece& piece : out->snapshot_pieces) snapshots_.Receive(std::move(piece));
   for (const raft::SnapshotRead& read : out->snapshot_reads) snapshots_.Read(read);
   for (const raft::LogRead& read : out->log_reads) snapshots_.Read(read);
-  if (out->replaced_state != nullptr) snapshots_.Free(std::move(out->replaced_state));
 }
 
 std::vector<server::Input> Workers::Collect() {

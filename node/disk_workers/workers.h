@@ -47,6 +47,8 @@ class Workers {
   // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
   // and reads, the snapshots to keep, log_first and committed.
   void Submit(server::Output* out);
+  // For the pieces that are submitted from now on; see storage::SnapshotStore.
+  void set_spare_memory(uint64_t bytes) { spare_memory_ = bytes; }
 
   // Returns what has been done since the last call. Call this when wake_fd() is readable or ready()
   // is true.
@@ -70,6 +72,7 @@ class Workers {
   const WorkersOptions options_;
   uint64_t submitted_ = 0;
   uint64_t persisted_ = 0;
+  uint64_t spare_memory_ = UINT64_MAX;
   LogReadPace pace_{options_.log_bytes_per_s};
   TransferWatch transfer_;
   Inbox inbox_;

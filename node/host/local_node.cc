@@ -141,6 +141,7 @@ void LocalNode::Step(Time now, absl::Span<server::Input> inputs) {
   if (open()) AdoptLimits();
   if (open() && host_->over()) BeginAfterRollback(now);
   if (open() && JoinsWithoutItsData()) BeginAfterRemoval(now);
+  if (open() && server().must_restart() && !host_->rolled_back()) BeginAfterFailedLoad(now);
 }
 
 void LocalNode::BeforeStep(absl::Span<const server::Input> inputs) {
@@ -234,6 +235,14 @@ bool LocalNode::JoinsWithoutItsData() const {
 void LocalNode::BeginAfterRemoval(Time now) {
   CloseStorage();
   ResetIncarnation(start_->Open(), now);
+}
+
+// The disk still has the node's snapshot and log, so this is an ordinary start.
+void LocalNode::BeginAfterFailedLoad(Time now) {
+  server::Input stopping = server::Stopping{};
+  host_->Step(now, absl::MakeSpan(&stopping, 1));
+  CloseStorage();
+  ResetIncarnation(start_->Reopen(), now);
 }
 
 // No log has had any of the open requests, so the next server can take them as new ones.

@@ -59,12 +59,14 @@ class LocalNode final : private Ports {
   // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
   // the cluster which it is to join has removed it while it was down, it begins with an empty
   // directory. If it wins a bootstrap with a restored backup, it begins again with the first
-  // snapshot of that cluster. server() then refers to another object.
+  // snapshot of that cluster. If it fails to load a snapshot in place, it begins again with its
+  // own data. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
   // Whether the next step may begin again like that, which ends the threads of the disk. The step
-  // that finds a rollback or removal never does, because it first writes a record of it.
+  // that finds a rollback or removal, or drops the keys, never does: it first waits for the disk.
   bool may_begin_again() const {
-    return restored() || server().raft().lost_entry() || server().raft().removed_at();
+    return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
+           !server().has_keys();
   }
 
   // The front end must call this before it lets out what the node has sent, and before it waits.
@@ -84,13 +86,14 @@ class LocalNode final : private Ports {
   Time deadline() const { return host_->deadline(); }
 
   // Whether the disk has done something that TakeFromDisk should pass to the node. Check this
-  // before waiting for wake_fd() to become readable. REQUIRES, also for the next four: status() is
+  // before waiting for wake_fd() to become readable. REQUIRES, also for the next five: status() is
   // OK.
   bool disk_ready() const { return workers_->ready(); }
   int wake_fd() const { return workers_->wake_fd(); }
   void TakeFromDisk(Time now);
   // Whether records are on their way to the disk.
   bool disk_busy() const { return workers_->busy(); }
+  void set_spare_memory(uint64_t bytes) { workers_->set_spare_memory(bytes); }
   disk_workers::LogReadPace& log_read_pace() { return workers_->pace(); }
 
  private:
@@ -102,6 +105,7 @@ class LocalNode final : private Ports {
   void BeginAfterRollback(Time now);
   bool JoinsWithoutItsData() const;
   void BeginAfterRemoval(Time now);
+  void BeginAfterFailedLoad(Time now);
   void BeginAsFounder(Time now);
   void RemoveRestored();
   void CloseStorage();

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -121,6 +122,10 @@ class StateMachine : public Keyspace {
   // Ends the copy early. REQUIRES: copying().
   void AbandonCopy();
   bool copying() const { return copying_; }
+
+  // Moves the keys into the result, which is only good for freeing them. This state goes on
+  // answering about its history, members and writers, but must not apply or be copied any more.
+  std::shared_ptr<StateMachine> TakeKeys();
 
  private:
   friend class StateBuilder;

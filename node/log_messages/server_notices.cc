@@ -46,6 +46,20 @@ struct ServerNotices {
     return {Level::kError, absl::StrCat(me, " cannot read its log from entry ", e.first.value(),
                                         " on, and sends a new snapshot instead: ", e.problem)};
   }
+  Notice operator()(const server::LoadsInPlace& e) const {
+    return {Level::kInfo,
+            absl::StrCat(me,
+                         " has no memory for two copies of the data, so it drops its own and "
+                         "loads the snapshot at index ",
+                         e.last_included.value(),
+                         " in place. The leader answers its reads until then")};
+  }
+  Notice operator()(const server::LoadInPlaceFailed& e) const {
+    return {Level::kError, absl::StrCat(me, " could not load the snapshot at index ",
+                                        e.last_included.value(), " (", e.problem,
+                                        "). It loads its own data again, and its leader sends the "
+                                        "snapshot once more. Look for disk errors (dmesg)")};
+  }
   Notice operator()(const server::OwnSnapshotDamaged& e) const {
     return {Level::kError,
             absl::StrCat("the snapshot at index ", e.last_included.value(), " on the disk of ", me,

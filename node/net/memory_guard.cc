@@ -17,7 +17,19 @@ constexpr uint64_t kDataBytesPerHistoryByte = 8;
 // freeing changes takes time.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
+// A snapshot may always keep one byte of old values for so many bytes of data.
+constexpr uint64_t kBytesPerAside = 16;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
+
+// The most memory that a state takes while its node runs, if its items and indexes take `bytes`.
+uint64_t WithGapsAndAside(uint64_t bytes) {
+  return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
+}
+
+// Returns how much memory is added to the data's, so that the first few keys do not decide.
+uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
+  return best / 8 - std::min(best / 8, data_bytes);
+}
 
 }  // namespace
 
@@ -35,12 +47,21 @@ uint64_t DataCapacityOfReplica() {
 // `best` assumes two states that take just what the data counts. But the first has spare room and
 // gaps too. Gaps count with their bound, because they can appear while the data does not grow.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
-  // The least data to judge by, so that the first few keys do not decide.
-  const uint64_t assumed = best / 8 - std::min(best / 8, data_bytes);
+  const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t present = memory.present + assumed;
   const uint64_t both = present + present / kv::kBytesPerGap + memory.when_loaded + assumed;
   const uint64_t counted = 2 * (data_bytes + assumed);
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
+}
+
+// One state has the memory of both. A state that is being loaded has neither gaps nor old values,
+// but its keys are sorted.
+uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
+  const uint64_t assumed = AssumedBytes(best, data_bytes);
+  const uint64_t counted = data_bytes + assumed;
+  const uint64_t needed = std::max({WithGapsAndAside(std::max(memory.present + assumed, counted)),
+                                    memory.when_loaded + memory.sorting + assumed, uint64_t{1}});
+  return static_cast<uint64_t>(__uint128_t{2} * best * counted / needed);
 }
 
 uint64_t KeptReadFloor(const Limits& limits) {
@@ -72,8 +93,12 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
+  // A member that has not said hello may be of a release that needs two copies. But if the data is
+  // well beyond that, an earlier leader has known better.
+  in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
+  if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
-  room_ = capacity_ - std::min(capacity_, usage.data_bytes + margin);
+  room_ = (capacity_ - std::min(capacity_, usage.data_bytes + margin)) / (in_place_ ? 2 : 1);
   return grows && usage.data_bytes >= capacity_ - margin &&
          (limit_ == 0 || limit_ > capacity_ + margin);
 }
@@ -82,10 +107,23 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
 // become more wasteful, and could go on with that at the same size.
 std::optional<uint64_t> MemoryGuard::Limit(const Usage& usage, uint64_t unapplied_bytes) const {
   const uint64_t present = usage.max_data_bytes;
-  if (present != 0 && present <= best_ + best_ / 8) return capacity_;
+  const uint64_t best = in_place_ ? CapacityInPlace(best_, 0, {}) : best_;
+  if (present != 0 && present <= best + best / 8) return capacity_;
   const uint64_t limit = std::max(capacity_, usage.data_bytes + unapplied_bytes);
   if (present != 0 && present <= limit + limit / 32) return std::nullopt;
   return limit;
+}
+
+uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
+  const uint64_t taken = WithGapsAndAside(usage.memory.present) +
+                         2 * (usage.outcome_bytes + usage.extra_history_bytes);
+  return 2 * best_ - std::min(2 * best_, taken);
+}
+
+// Deleted keys move from the data to the old values, and leave as much memory spare. So only writes
+// cause backpressure, and only at a node that is nearly full.
+bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
+  return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
 
 // Small values take up to twice the memory that is counted for them, so kept reads may fill only

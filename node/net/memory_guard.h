@@ -15,14 +15,16 @@
 
 namespace tidemark::net {
 
-// Returns how much data a node can hold at best in `memory` bytes, if it still has to take
-// snapshots, to receive them, and to restart.
+// Returns how much data a node can hold at best in `memory` bytes, if it has to build a second copy
+// when it receives a snapshot.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
 // The same for this process if it is a read replica. It keeps its old copy while it loads a new
 // one, so it needs as much memory as a node.
 uint64_t DataCapacityOfReplica();
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
+// The same for a node that loads a snapshot in place of its data.
+uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
 // Returns how many bytes of kept reads a cluster has however little memory is left, so that a
 // retried `take` does not lose its value.
@@ -42,6 +44,8 @@ class MemoryGuard {
     std::optional<uint64_t> kept_read_floor = {};
     // The part of outcome_bytes, without kept reads, that the guard may drop.
     uint64_t surplus_outcome_bytes = 0;
+    std::optional<bool> all_load_in_place = false;  // nullopt: a member has not said
+    uint64_t extra_history_bytes = 0;               // beyond the least size of the history
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -62,6 +66,11 @@ class MemoryGuard {
   // The size that the history of changes is to get now, if that is not its `present` one. It is
   // never below `least`. Call NeedsLimit first.
   std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
+  // The memory that a second state may take beside the present one. Call NeedsLimit first.
+  uint64_t SpareMemory(const Usage& usage) const;
+  // Whether writes have to wait for the snapshot that is being taken, because the old values that
+  // it keeps have used up the memory. Call NeedsLimit first.
+  bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
   // The bytes of the outcomes that do not give way to the data, as of the same call.
@@ -71,8 +80,9 @@ class MemoryGuard {
   const std::function<uint64_t()> find_capacity_;
   uint64_t best_;
   uint64_t capacity_;
+  bool in_place_ = false;  // capacity_ leaves no room for a second copy
   uint64_t lasting_outcome_bytes_ = 0;
-  uint64_t room_ = 0;  // by how much the data could still grow
+  uint64_t room_ = 0;  // half of the memory that the data leaves free
   Time find_again_at_;
   uint64_t limit_ = 0;
   std::optional<uint64_t> lowest_;  // memory held since the node is current and has `limit_`

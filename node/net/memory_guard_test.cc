@@ -17,7 +17,8 @@ class GuardedMemory : public ::testing::Test {
               reads_,
               max_reads_,
               floor_,
-              surplus_};
+              surplus_,
+              all_load_in_place_};
     return guard_.NeedsLimit(now_, usage_);
   }
 
@@ -32,6 +33,7 @@ class GuardedMemory : public ::testing::Test {
   std::optional<uint64_t> floor_ = 200;
   uint64_t outcomes_ = 0;
   uint64_t surplus_ = 0;
+  std::optional<bool> all_load_in_place_ = false;
   MemoryGuard::Usage usage_;
   Time now_;
   uint64_t capacity_ = 6'400;
@@ -210,6 +212,49 @@ TEST_F(GuardedHistory, GivesWayToOutcomes) {
 TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
   EXPECT_EQ(KeptReadFloor({.answer = 1'000}), 4u << 20);
   EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);
+}
+
+TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadInPlace) {
+  all_load_in_place_ = true;
+  EXPECT_FALSE(NeedsLimit(0));
+  EXPECT_FALSE(NeedsLimit(10'000));
+  EXPECT_TRUE(NeedsLimit(10'500));
+  EXPECT_NEAR(guard_.capacity(), 12'800 * 16 / 19, 2) << "gaps and old values need the rest";
+  all_load_in_place_ = false;
+  NeedsLimit(10'500);
+  EXPECT_EQ(guard_.capacity(), 6'400u);
+}
+
+TEST_F(GuardedMemory, DistrustsASilentMemberUnlessTheDataIsBeyondTwoCopiesAlready) {
+  all_load_in_place_.reset();
+  EXPECT_FALSE(NeedsLimit(0));
+  EXPECT_TRUE(NeedsLimit(6'300));
+  EXPECT_FALSE(NeedsLimit(8'000));
+}
+
+TEST_F(GuardedMemory, LeavesRoomToSortManySmallKeys) {
+  EXPECT_EQ(CapacityInPlace(1'000, 1'000, {.present = 1'000, .when_loaded = 1'000, .sorting = 600}),
+            1'250u);
+}
+
+TEST_F(GuardedMemory, HoldsWritesOnlyWhenOldValuesHaveUsedUpTheSpareMemory) {
+  all_load_in_place_ = true;
+  percent_held_ = 100;
+  NeedsLimit(6'400);
+  EXPECT_EQ(guard_.SpareMemory(usage_), 5'200u);
+  usage_.memory.aside = 5'600;
+  EXPECT_FALSE(guard_.NeedsBackpressure(usage_));
+  ++usage_.memory.aside;
+  EXPECT_TRUE(guard_.NeedsBackpressure(usage_));
+}
+
+TEST_F(GuardedMemory, HoldsNoWritesBecauseKeysOfAFullNodeExpireDuringASnapshot) {
+  percent_held_ = 100;
+  for (uint64_t expired = 0; expired <= 10'000; expired += 500) {
+    NeedsLimit(10'700 - expired);
+    usage_.memory.aside = expired;
+    EXPECT_FALSE(guard_.NeedsBackpressure(usage_)) << expired;
+  }
 }
 
 }  // namespace

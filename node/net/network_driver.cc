@@ -57,6 +57,11 @@ std::vector<NodeId> NamesIn(const std::map<NodeId, Address>& nodes) {
   return names;
 }
 
+// Without a disk, a node could not get its data back after a load that fails.
+bool LoadsInPlace(const NetworkOptions& options) {
+  return options.data_capacity && !options.start.directory.empty();
+}
+
 LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& node) {
   Hello hello;
   if (node.restored()) hello.backup = node.restored()->checksum;
@@ -64,6 +69,7 @@ LinkOptions LinkOptionsOf(const NetworkOptions& options, const host::LocalNode& 
   hello.node_ids = NamesIn(options.cluster);
   hello.peer_address = options.server.raft.peer_address;
   hello.client_address = options.server.raft.client_address;
+  hello.loads_in_place = LoadsInPlace(options);
   hello.bootstraps = options.server.raft.may_bootstrap;
   if (hello.bootstraps) hello.learners = options.server.raft.learners;
   return {std::move(hello), options.cluster, options.start.join};
@@ -257,20 +263,29 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
     if (state.max_kept_read_bytes() != 0) ask(kKeptReadsClient, protocol::LimitKeptReads{0});
     return;
   }
+  if (!server.has_keys()) return;
   const kv::WriterSet& clients = state.writers().clients();
-  MemoryGuard::Usage usage{.data_bytes = state.data_bytes(),
-                           .memory = state.data().memory(),
-                           .max_data_bytes = state.max_data_bytes(),
-                           .is_current = !raft.leader().empty() && server.applied() &&
-                                         raft.log().TermAt(server.applied()) == raft.term(),
-                           .outcome_bytes = clients.bytes() + clients.size() * kBytesOfClient,
-                           .kept_read_bytes = clients.read_bytes(),
-                           .max_kept_read_bytes = state.max_kept_read_bytes(),
-                           .surplus_outcome_bytes = clients.surplus() * kv::kOutcomeBytes};
+  MemoryGuard::Usage usage{
+      .data_bytes = state.data_bytes(),
+      .memory = state.data().memory(),
+      .max_data_bytes = state.max_data_bytes(),
+      .is_current = !raft.leader().empty() && server.applied() &&
+                    raft.log().TermAt(server.applied()) == raft.term(),
+      .outcome_bytes = clients.bytes() + clients.size() * kBytesOfClient,
+      .kept_read_bytes = clients.read_bytes(),
+      .max_kept_read_bytes = state.max_kept_read_bytes(),
+      .surplus_outcome_bytes = clients.surplus() * kv::kOutcomeBytes,
+      .all_load_in_place = peers_->links().AllLoadInPlace(),
+      .extra_history_bytes = server.max_history_bytes() - options_.server.change_history_bytes};
   if (allows(protocol::LimitKeptReads{})) usage.kept_read_floor = KeptReadFloor(state.limits());
   const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
   observer_.set_data_capacity(capacity);
+  if (LoadsInPlace(options_)) node_->set_spare_memory(memory_guard_->SpareMemory(usage));
+  const bool backpressure = state.copying() && memory_guard_->NeedsBackpressure(usage);
+  if (backpressure != raft.has_backpressure()) {
+    inputs->insert(inputs->begin(), server::Backpressure{backpressure});
+  }
   if (const std::optional<uint64_t> bytes = memory_guard_->LimitForKeptReads(usage)) {
     ask(kKeptReadsClient, protocol::LimitKeptReads{*bytes});
   }

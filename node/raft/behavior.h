@@ -26,7 +26,8 @@ enum class Behavior : uint8_t {
   // leader that fails is tried less and less often, and an operator's transfer holds for long.
   kRelease07,
   // Forwarded reads share their link by LinkShare. A read with a bound does not fail as stale while
-  // the leader answers and its entries are late.
+  // the leader answers and its entries are late. A leader keeps its log for a peer that loads a
+  // snapshot.
   kRelease08,
   kNewest = kRelease08,
 };

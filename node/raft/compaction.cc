@@ -18,6 +18,8 @@ constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
 // To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
 constexpr int64_t kTimeoutsPerSnapshot = 4;
+// A peer that loads a snapshot shows no progress. The log on disk waits so long for it.
+constexpr Duration kLongestLoad = Duration::Millis(600'000);
 // Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
 constexpr uint64_t kPortions = 64;
 
@@ -82,8 +84,7 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
 }
 
 // The log must continue a snapshot that is being taken for a peer, and one that a peer loads. Both
-// take as long as the state is large, and show no progress meanwhile. The last piece is answered
-// only when the snapshot is loaded.
+// take as long as the state is large, and show no progress meanwhile.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;
@@ -91,13 +92,18 @@ Index Raft::HeldForSnapshots() const {
   for (const Progress& peer : peers()) {
     if (!Answers(peer, kTimeoutsPerSnapshot)) continue;
     if (peer.awaits_snapshot()) return base;
-    const SnapshotTransfer* transfer = peer.transfer();
-    if (transfer == nullptr) continue;
-    const Snapshot& sent = transfer->snapshot();
-    const bool loads = transfer->written() + options_.snapshot_piece_bytes >= sent.bytes;
-    if (loads && sent.last_included.index >= base) held = std::min(held, sent.last_included.index);
+    if (!IsLoading(peer)) continue;
+    const Index last = peer.transfer()->snapshot().last_included.index;
+    if (last >= base) held = std::min(held, last);
   }
   return held;
+}
+
+// The peer may answer the last piece only when it has loaded the snapshot.
+bool Raft::IsLoading(const Progress& peer) const {
+  const SnapshotTransfer* transfer = peer.transfer();
+  return transfer != nullptr &&
+         transfer->written() + options_.snapshot_piece_bytes >= transfer->snapshot().bytes;
 }
 
 Time Raft::LastHeartbeat() const {
@@ -136,7 +142,10 @@ bool Raft::IsCatchingUp(const Progress& peer) const {
   // up to a limit.
   const Duration round_trip =
       std::max(peer.last_answered() - peer.last_followed(), timeouts_.round_trip(LastHeartbeat()));
-  const Duration timeout = Duration{timeouts.us + std::min(round_trip * kRoundTrips, timeouts).us};
+  const bool loads = options_.behavior >= Behavior::kRelease08 && ReadsDisk() && IsLoading(peer) &&
+                     Answers(peer, kTimeoutsPerSnapshot);
+  const Duration timeout =
+      loads ? kLongestLoad : timeouts + std::min(round_trip * kRoundTrips, timeouts);
   return peer.receiver_watch()->advanced_at() + timeout >= LastHeartbeat();
 }
 

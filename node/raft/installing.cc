@@ -168,6 +168,20 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
   if (incoming_ && incoming_->snapshot == snapshot) incoming_->StartOver();
 }
 
+// Only the newest transfer is still on the disk. A node without a state must not lead, because it
+// could apply nothing. It takes no entries either, since they would pile up in memory.
+bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
+  const bool is_on_disk =
+      incoming_ && incoming_->snapshot == snapshot && incoming_->received == snapshot.bytes;
+  if (!is_on_disk || leads() || snapshot.last_included.index <= commit_index_) {
+    SnapshotRefused(snapshot);
+    return false;
+  }
+  if (role() == Role::kCandidate) BecomeFollower({.election_deadline = DrawElectionDeadline(now)});
+  loading_ = true;
+  return true;
+}
+
 // `installing_` may already name a later snapshot, of which the disk has every piece too. It stays
 // then, because the disk answers in order.
 void Raft::EndInstallation(const Snapshot& snapshot) {

@@ -304,6 +304,7 @@ bool Raft::HasRoomToTakeOver() const {
 // Commands of earlier terms may use the reserved room, because they precede the leader's first
 // entry.
 bool Raft::HasRoomToAccept(const Entry& entry) const {
+  if (backpressure_ && std::holds_alternative<Payload>(entry.body)) return false;
   const bool is_new_command =
       std::holds_alternative<Payload>(entry.body) && entry.at.term == hard_state_.term;
   if (is_new_command && !PassesFilter(std::get<Payload>(entry.body))) return false;

@@ -126,6 +126,14 @@ class Raft {
   bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
+  // The owner wants to drop its state in order to load `snapshot`, which is complete on disk.
+  // Returns false, and refuses the snapshot, if this node does not need it any more. Otherwise the
+  // node is one without room until EndLoad.
+  bool BeginLoad(Time now, const Snapshot& snapshot);
+  void EndLoad() { loading_ = false; }
+  // While there is backpressure, this node appends no commands, whether it leads or follows.
+  void SetBackpressure(bool on) { backpressure_ = on; }
+  bool has_backpressure() const { return backpressure_; }
   // After the records of step `sequence` the disk has room for `bytes` bytes of entries (RoomFor
   // each). Until this is called there is always room. A node without room votes and answers, but
   // does not start an election and appends no entries. If the disk is `full`, no more room is
@@ -174,10 +182,11 @@ class Raft {
   // The disk must keep the entries after this one, for the next start or for a peer.
   Index disk_base() const { return std::min(SendableBase(), snapshot_index()); }
   // Returns whether the disk has room for `bytes` bytes of entries (RoomFor each).
-  bool HasRoomFor(uint64_t bytes) const { return room_.Has(bytes); }
+  bool HasRoomFor(uint64_t bytes) const { return !loading_ && room_.Has(bytes); }
   // The same for new commands, which must leave kReservedRoom free.
   bool HasRoomForCommands(uint64_t bytes) const {
-    return HasRoomFor(bytes + (options_.behavior >= Behavior::kRelease04 ? kReservedRoom : 0));
+    return !backpressure_ &&
+           HasRoomFor(bytes + (options_.behavior >= Behavior::kRelease04 ? kReservedRoom : 0));
   }
   // Returns whether a command of `bytes` bytes may be appended to the uncommitted entries. Options
   // limits these, but one command is always allowed, and there is no limit for a node that is
@@ -484,6 +493,7 @@ class Raft {
   Index HeldForSnapshots() const;
   Index HeldByThoseCatchingUp() const;
   Time LastHeartbeat() const;
+  bool IsLoading(const Progress& peer) const;
   bool IsCatchingUp(const Progress& peer) const;
   void UpdateKeptSnapshots();
 
@@ -522,6 +532,8 @@ class Raft {
   // The last snapshot of which the disk has every piece, until the disk says what became of it.
   std::optional<Snapshot> installing_;
   Room room_;
+  bool loading_ = false;  // between BeginLoad and EndLoad
+  bool backpressure_ = false;
   CommandFilter command_filter_ = nullptr;
   bool quarantined_ = false;
   bool contradicted_ = false;

@@ -62,6 +62,8 @@ constexpr CaseLabel LabelOf(const Draining*) { return {15, "draining"}; }
 constexpr CaseLabel LabelOf(const ClientLeft*) { return {16, "client_left"}; }
 constexpr CaseLabel LabelOf(const LogEntries*) { return {17, "log_entries"}; }
 constexpr CaseLabel LabelOf(const HistorySize*) { return {18, "history_size"}; }
+constexpr CaseLabel LabelOf(const SnapshotStored*) { return {19, "snapshot_stored"}; }
+constexpr CaseLabel LabelOf(const Backpressure*) { return {20, "backpressure"}; }
 inline constexpr Alternatives<Input> kInputs([](const auto* input) { return LabelOf(input); });
 
 template <typename Visitor>
@@ -166,6 +168,18 @@ template <typename Visitor>
 void Describe(Visitor& visit, FieldRef<Visitor, HistorySize> size) {
   auto& [bytes] = size;
   visit.Count("bytes", bytes);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, SnapshotStored> stored) {
+  auto& [snapshot] = stored;
+  visit.Object("snapshot", snapshot);
+}
+
+template <typename Visitor>
+void Describe(Visitor& visit, FieldRef<Visitor, Backpressure> pressure) {
+  auto& [on] = pressure;
+  visit.Bool("on", on);
 }
 
 }  // namespace tidemark::server

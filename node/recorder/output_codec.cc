@@ -58,6 +58,10 @@ std::vector<std::string> NotesOf(const NodeId& node, const server::Output& outpu
   for (const server::Event& event : output.events) {
     notes.push_back(Concat("tells: ", log_messages::NoticeFor(node, event).text));
   }
+  for (const server::LoadDecision& decision : output.load_decisions) {
+    notes.push_back(Concat(decision.load ? "loads" : "deletes", " the snapshot up to entry ",
+                           decision.snapshot.last_included.index.value()));
+  }
   for (const raft::SnapshotPiece& piece : output.snapshot_pieces) {
     notes.push_back(PieceText(piece));
   }

@@ -73,6 +73,7 @@ bundled_library(
         "server.cc",
         "server_apply.cc",
         "server_inputs.cc",
+        "server_install.cc",
         "server_requests.cc",
         "session_gate.cc",
         "sizes.cc",

@@ -34,6 +34,19 @@ struct SnapshotDamaged {
   bool operator==(const SnapshotDamaged&) const = default;
 };
 
+// This node drops its keys, because the state of a snapshot does not fit into memory beside them.
+struct LoadsInPlace {
+  Index last_included;
+  bool operator==(const LoadsInPlace&) const = default;
+};
+
+// That snapshot could not be loaded, so the node has to start again from its disk.
+struct LoadInPlaceFailed {
+  Index last_included;
+  std::string problem;
+  bool operator==(const LoadInPlaceFailed&) const = default;
+};
+
 // This node's own snapshot was found to be damaged while it was sent.
 struct OwnSnapshotDamaged {
   Index last_included;
@@ -94,10 +107,11 @@ struct PreferredLeaderIsNoVoter {
   bool operator==(const PreferredLeaderIsNoVoter&) const = default;
 };
 
-using Event = std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten,
-                           SnapshotDamaged, OpeningForgotten, PeerStateDiffers, StateDiffers,
-                           NoMajorityOfStates, MajorityOfStates, ImpossibleOutcome,
-                           OwnSnapshotDamaged, OwnLogUnreadable, PreferredLeaderIsNoVoter>;
+using Event =
+    std::variant<raft::Event, DiskIsFull, DiskHasRoom, SnapshotNotWritten, SnapshotDamaged,
+                 OpeningForgotten, PeerStateDiffers, StateDiffers, NoMajorityOfStates,
+                 MajorityOfStates, ImpossibleOutcome, OwnSnapshotDamaged, OwnLogUnreadable,
+                 PreferredLeaderIsNoVoter, LoadsInPlace, LoadInPlaceFailed>;
 
 }  // namespace tidemark::server
 

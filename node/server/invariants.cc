@@ -18,6 +18,7 @@ void CheckState(const Server& server, const OpenRequests& open) {
   TM_ASSERT(server.machine().last_applied() <= server.applied().value());
   TM_ASSERT(server.raft().log().base().index <= server.applied());
   TM_ASSERT((open.limited() == 0) == (server.held_bytes() == 0));
+  TM_ASSERT(server.has_keys() || !server.raft().leads());
   // A node that does not trust its state has refused all requests.
   TM_ASSERT(server.sound() || open.all() == 0);
 }

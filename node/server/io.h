@@ -31,7 +31,10 @@ namespace tidemark::server {
 // What the disk reports answers a field of an earlier Output:
 //   records                      Persisted, then Room
 //   slice                        SliceAccepted; after the last slice also SnapshotTaken
-//   snapshot_pieces              PieceWritten for each; SnapshotReceived after the last one
+//   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
+//   the
+//                                last one
+//   load_decisions               SnapshotReceived for each decision to load
 //   snapshot_reads               SnapshotBytes for each
 //   log_reads                    LogEntries for each
 
@@ -86,6 +89,11 @@ struct SnapshotReceived {
   std::shared_ptr<kv::StateMachine> machine;
   std::string problem;
 };
+// A snapshot was received completely, but its state does not fit into memory beside the node's. The
+// disk waits for a LoadDecision.
+struct SnapshotStored {
+  raft::Snapshot snapshot;
+};
 
 // This node is to hand its leadership over, if it leads (dissertation §3.10).
 struct TransferLeadership {
@@ -119,10 +127,16 @@ struct HistorySize {
   uint64_t bytes = 0;
 };
 
-using Input = std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
-                           DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken,
-                           SnapshotBytes, PieceWritten, SnapshotReceived, TransferLeadership,
-                           Stopping, Draining, ClientLeft, LogEntries, HistorySize>;
+// While this is on, new commands wait. The node's snapshot keeps too many old values in memory.
+struct Backpressure {
+  bool on = false;
+};
+
+using Input =
+    std::variant<protocol::ClientRequest, PeerMessage, PeerConnected, PeerDisconnected,
+                 DeadlinePassed, Persisted, Room, SliceAccepted, SnapshotTaken, SnapshotBytes,
+                 PieceWritten, SnapshotReceived, TransferLeadership, Stopping, Draining, ClientLeft,
+                 LogEntries, HistorySize, SnapshotStored, Backpressure>;
 
 // --- Output -------------------------------------------------------------------------------------
 
@@ -133,6 +147,12 @@ struct StateSlice {
   bool last = false;                 // install the snapshot once this slice is written
   bool abandoned = false;            // delete what was written of it; `parts` is empty
   std::vector<kv::StatePart> parts;  // what they refer to is valid until the next Step
+};
+
+// The answer to SnapshotStored: the disk is to load that snapshot, or to delete it.
+struct LoadDecision {
+  raft::Snapshot snapshot;
+  bool load = false;
 };
 
 // The caller reports the events, gives the disk what concerns it, and then sends `send_now` and the
@@ -169,6 +189,8 @@ struct Output {
   std::optional<std::vector<raft::Snapshot>> kept_snapshots;
   // A state that a snapshot has replaced. To free a large one takes too long for the node's thread.
   std::shared_ptr<kv::StateMachine> replaced_state;
+  // To be handled after `replaced_state` is freed, and before `snapshot_pieces`.
+  std::vector<LoadDecision> load_decisions;
   // The log may drop all entries before this one.
   Index log_first;
   // The log up to here is committed and was on disk before this step's records. Storage keeps this

@@ -30,8 +30,8 @@ void Clear(std::vector<T>* used) {
 // The output of the next step needs most of the memory that this one has.
 void Clear(Output* used) {
   auto& [records, sequence, send_now, send_durable, replies, slice, snapshot_pieces, snapshot_reads,
-         log_reads, kept_snapshots, replaced_state, log_first, committed, events, rolled_back,
-         unfinished, deadline] = *used;
+         log_reads, kept_snapshots, replaced_state, load_decisions, log_first, committed, events,
+         rolled_back, unfinished, deadline] = *used;
   Clear(&records);
   sequence = 0;
   Clear(&send_now);
@@ -43,6 +43,7 @@ void Clear(Output* used) {
   Clear(&log_reads);
   kept_snapshots.reset();
   replaced_state.reset();
+  load_decisions.clear();
   log_first = committed = Index();
   Clear(&events);
   rolled_back = unfinished = false;

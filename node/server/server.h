@@ -109,7 +109,11 @@ class Server {
   }
   // Whether requests can be served without delay: the cluster is bootstrapped, and this node's
   // writer is open.
-  bool ready() const { return applied() > Index() && writes_.has_writer(); }
+  bool ready() const { return applied() > Index() && has_keys() && writes_.has_writer(); }
+  // False while this node loads a snapshot in place of its keys. machine() has no keys then.
+  bool has_keys() const { return node_.has_keys(); }
+  // Whether that load has failed. The caller must then start the node again from its disk.
+  bool must_restart() const { return !has_keys() && !loading_; }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {
     return state_check_.finding() == StateCheck::Finding::kSound && !raft_.lost_entry() &&
@@ -160,6 +164,8 @@ class Server {
     consensus_.Change()->PieceWritten(written.snapshot, written.end, written.had_room);
   }
   void Handle(SnapshotReceived& received);
+  void Handle(SnapshotStored& stored);
+  void Handle(Backpressure& pressure);
   void Handle(TransferLeadership& transfer);
   void Handle(Stopping&);
   void Handle(Draining&);
@@ -187,6 +193,7 @@ class Server {
   void Apply(Index index);
   void RecordChanges(protocol::Operation&& operation);
   void TrimHistory();
+  void ReplaceState(std::shared_ptr<kv::StateMachine> state, Index applied);
   // Answers what waited for entries that are applied now.
   void ServeApplied();
   bool FinishReads();
@@ -260,7 +267,8 @@ class Server {
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
   std::optional<TimedSync> timed_sync_;
-  Room room_;  // as the disk has last reported it
+  std::optional<raft::Snapshot> loading_;  // in place, until the disk has answered
+  Room room_;                              // as the disk has last reported it
   CheckedValues last_checked_;
 };
 

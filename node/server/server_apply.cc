@@ -1,4 +1,4 @@
-// How Server applies committed entries and snapshots, and tells its parts of them.
+// How Server applies committed entries, and tells its parts of them.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -12,7 +12,7 @@
 namespace tidemark::server {
 
 bool Server::HasUnapplied() const {
-  return node_.applied() < raft_.commit_index() && !raft_.lost_entry();
+  return node_.applied() < raft_.commit_index() && !raft_.lost_entry() && has_keys();
 }
 
 bool Server::ApplyCommitted() {
@@ -100,33 +100,6 @@ void Server::TrimHistory() {
   // A step may apply more than the history holds.
   ryw_reads_.DecideWoken();
   history_.Trim();
-}
-
-void Server::Handle(SnapshotReceived& received) {
-  if (received.machine == nullptr) {
-    events_.Report(
-        SnapshotDamaged{received.snapshot.last_included.index, std::move(received.problem)});
-    return consensus_.Change()->SnapshotRefused(received.snapshot);
-  }
-  // The log may already contain all of it, and be committed further than it is applied.
-  const raft::TermHashes hashes = HashesOf(received.machine.get());
-  const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
-  const Index last = received.snapshot.last_included.index;
-  const bool applies =
-      last > node_.applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));
-  TM_ASSERT(applies || !ahead);
-  if (!applies) return;
-  snapshots_.Abandon(state_.get());
-  ryw_reads_.watchers().WakeAll();
-  out_.replaced_state = history_.RetireWith(std::exchange(state_, std::move(received.machine)));
-  history_.BeginAfter(last.value());
-  node_.set_state(state_.get());
-  node_.set_applied(received.snapshot.last_included.index);
-  state_check_.Replaced(node_.applied(), state_->Hash());
-  snapshots_.Replaced();
-  writes_.Replaced();
-  later_writes_.LoseTrack();
-  ServeApplied();
 }
 
 }  // namespace tidemark::server

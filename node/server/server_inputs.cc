@@ -115,6 +115,12 @@ void Server::ShareRoom() {
   forwarded_.RetryAppending();
 }
 
+void Server::Handle(Backpressure& pressure) {
+  consensus_.Change()->SetBackpressure(pressure.on);
+  writes_.RetryAppending();
+  forwarded_.RetryAppending();
+}
+
 bool Server::UpdateRoom() {
   const bool was_refusing = log_.disk_full() && !room_.full && !snapshots_.needs_space();
   if (SavesRoom(node_, snapshots_, room_) == raft_.filters_commands() && !was_refusing)

@@ -69,7 +69,8 @@ bool SnapshotTaker::Due(Index wanted) const {
   const bool asked = wanted || raft.wanted_snapshot() || pace_.outdated() > raft.snapshot_index();
   const bool needed = damaged_ || asked || (limit > 0 && applied_bytes_ >= limit) ||
                       replay_.DueAt(node_) <= node_.now();
-  return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined();
+  return needed && !taking_ && node_.now() >= not_before_ && !node_.raft().quarantined() &&
+         node_.has_keys();
 }
 
 void SnapshotTaker::Advanced(kv::StateMachine* state, Index wanted) {

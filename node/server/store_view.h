@@ -20,6 +20,10 @@ class StoreView {
   Time now() const { return now_; }
   // Whether keys have versions, without which there are no scans, changes and bounds.
   bool has_versions() const { return keyspace_->has_versions(); }
+  // False while a node loads a snapshot in place of its keys. The rest of keyspace() stays valid.
+  bool has_keys() const { return !least_need_; }
+  // The index that each read needs then: the snapshot's last one. Otherwise zero.
+  Index least_need() const { return least_need_; }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied
   // yet.
@@ -30,12 +34,14 @@ class StoreView {
 
   void set_now(Time now) { now_ = now; }
   void set_applied(Index applied) { applied_ = applied; }
+  void set_least_need(Index index) { least_need_ = index; }
   // `keyspace` must stay valid until it is replaced.
   void set_keyspace(const kv::Keyspace* keyspace) { keyspace_ = keyspace; }
 
  private:
   const kv::Keyspace* keyspace_;
   Index applied_;
+  Index least_need_;
   Time now_;
 };
 

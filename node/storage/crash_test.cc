@@ -63,6 +63,21 @@ struct Model {
   }
 };
 
+// Receives a snapshot as a node does that has no memory for a second state.
+absl::Status LoadInPlace(SnapshotStore* store, raft::LogPosition included,
+                         const std::vector<kv::TermRun>& terms) {
+  const NodeStorage sender = NewMemoryStorage(Incarnation(1));
+  raft::Snapshot snapshot;
+  EXPECT_TRUE(TakeSnapshot(sender.snapshots.get(), included, terms, {}, &snapshot).ok());
+  store->SetSpareMemory(0);
+  absl::Status received = store->Receive(*sender.snapshots->Read({snapshot, 0, snapshot.bytes}));
+  if (!received.ok()) return received;
+  const absl::StatusOr<bool> fits = store->Fits(snapshot);
+  if (!fits.ok()) return fits.status();
+  EXPECT_FALSE(*fits);
+  return store->Install(snapshot).status();
+}
+
 // Runs a node on a disk: it appends entries, votes, has conflicts, takes snapshots and receives
 // others.
 class NodeRun {
@@ -140,7 +155,9 @@ class NodeRun {
   absl::Status Replace() {
     const raft::LogPosition included = {Term(std::max<uint64_t>(1, model_.last_term())),
                                         Index(model_.last() + 7)};
-    absl::Status taken = TakeSnapshot(storage_.snapshots.get(), included, model_.terms);
+    SnapshotStore* const store = storage_.snapshots.get();
+    absl::Status taken = model_.last() % 2 == 0 ? TakeSnapshot(store, included, model_.terms)
+                                                : LoadInPlace(store, included, model_.terms);
     if (!taken.ok()) return taken;
     const absl::Status synced = Sync({raft::LogBase{included}});
     return synced.ok() ? storage_.log->DropBelow(Index(included.index.value() + 1)) : synced;

@@ -94,5 +94,13 @@ TEST_F(LargeSnapshot, IsLoadedWhileItsFileGrows) {
   ExpectSame(loader.Finish(Sorting::kNow));
 }
 
+TEST_F(LargeSnapshot, StopsLoadingAtTheSpareMemoryAndGoesOnLater) {
+  const uint64_t bytes = Write();
+  EXPECT_TRUE(SnapshotLoader(&files_, "file").Advance(bytes, uint64_t{64} << 20));
+  SnapshotLoader loader(&files_, "file");
+  EXPECT_FALSE(loader.Advance(bytes, 0));
+  ExpectSame(loader.Finish(Sorting::kNow));
+}
+
 }  // namespace
 }  // namespace tidemark::storage

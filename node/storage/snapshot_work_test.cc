@@ -29,7 +29,7 @@ class LittleStore final : public SnapshotStore {
   absl::Status Add(std::string_view /*state*/) override { return absl::OkStatus(); }
   absl::StatusOr<raft::Snapshot> Finish() override { return SnapshotOf(1); }
   void Abandon() override {}
-  void AbandonReceived() override {}
+  void AbandonReceived() override { ++abandoned; }
   absl::StatusOr<raft::SentEntries> ReadEntries(Index /*first*/) override {
     return absl::UnavailableError("too many open files");
   }
@@ -42,6 +42,8 @@ class LittleStore final : public SnapshotStore {
     --room_for_pieces;
     return absl::OkStatus();
   }
+  void SetSpareMemory(uint64_t /*bytes*/) override {}
+  absl::StatusOr<bool> Fits(const raft::Snapshot& /*snapshot*/) override { return fits; }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(const raft::Snapshot&) override {
     if (!room_to_install) return absl::ResourceExhaustedError("full");
     return std::make_shared<kv::StateMachine>();
@@ -49,6 +51,8 @@ class LittleStore final : public SnapshotStore {
 
   int room_for_pieces = 0;
   bool room_to_install = true;
+  bool fits = true;
+  int abandoned = 0;
 };
 
 class SnapshotPieces : public testing::Test {
@@ -105,6 +109,43 @@ TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindT
   ASSERT_EQ(last.size(), 2u);
   EXPECT_FALSE(Refuses(last[0]));
   EXPECT_TRUE(Refuses(last[1]));
+}
+
+class SnapshotThatDoesNotFit : public SnapshotPieces {
+ protected:
+  SnapshotThatDoesNotFit() {
+    store_.room_for_pieces = 4;
+    store_.fits = false;
+    Receive(0);
+    Receive(10);
+    EXPECT_TRUE(std::holds_alternative<server::SnapshotStored>(Receive(20).at(1)));
+  }
+
+  std::vector<server::Input> Decide(bool load) {
+    std::vector<server::Input> news;
+    EXPECT_TRUE(work_.Do(server::LoadDecision{SnapshotOf(30), load}, &news).ok());
+    return news;
+  }
+  bool Loads() { return std::get<server::SnapshotReceived>(Decide(true).at(0)).machine != nullptr; }
+};
+
+TEST_F(SnapshotThatDoesNotFit, IsLoadedWhenTheNodeSaysSo) { EXPECT_TRUE(Loads()); }
+
+TEST_F(SnapshotThatDoesNotFit, IsDeletedIfTheNodeDoesNotNeedIt) {
+  EXPECT_TRUE(Decide(false).empty());
+  EXPECT_EQ(store_.abandoned, 1);
+}
+
+TEST_F(SnapshotThatDoesNotFit, FailsToLoadOnAFullDisk) {
+  store_.room_to_install = false;
+  EXPECT_FALSE(Loads());
+}
+
+TEST_F(SnapshotThatDoesNotFit, IsNotConfusedWithTheNextTransfer) {
+  Receive(0);
+  Decide(false);
+  EXPECT_EQ(store_.abandoned, 0);
+  EXPECT_FALSE(Loads());
 }
 
 }  // namespace

@@ -57,11 +57,11 @@ void raft::StateView::Add(const Raft& raft) {
   const auto& [identity, options, random, hard_state, hard_state_changed, incarnation_changed, log,
                commit_index, adopted_cluster, role, incarnations, peer_infos, durable_index,
                unpersisted, persisted_sequence, written_sequence, log_changed, snapshot, retention,
-               readable_base, log_unreadable, kept_snapshots, incoming, installing, room,
-               command_filter, quarantined, contradicted, lost, removed_at, was_up_to_date,
-               reported_unlisted, reported_leader, bootstrap_answers, refused_terms, refused_entry,
-               refuted_term, timeouts, own_election, yielded_in, blocks_election, leader_boot_id,
-               next_read_id, catch_up_requests, ready, last_checked] = raft;
+               readable_base, log_unreadable, kept_snapshots, incoming, installing, room, loading,
+               backpressure, command_filter, quarantined, contradicted, lost, removed_at,
+               was_up_to_date, reported_unlisted, reported_leader, bootstrap_answers, refused_terms,
+               refused_entry, refuted_term, timeouts, own_election, yielded_in, blocks_election,
+               leader_boot_id, next_read_id, catch_up_requests, ready, last_checked] = raft;
   TM_ASSERT(ready.empty() && catch_up_requests.empty() && peer_infos.empty());
   TM_ASSERT(members_change || !removed_at);
   TM_ASSERT(retention.resident_bytes == 0 && !options.log_on_disk);
@@ -91,7 +91,7 @@ void raft::StateView::Add(const Raft& raft) {
   digest->Add(uint64_t{installing.has_value()});
   if (installing) digest->Add(*installing);
   Add(room);
-  TM_ASSERT(command_filter == nullptr);  // only a server sets one
+  TM_ASSERT(command_filter == nullptr && !loading && !backpressure);  // only a server sets these
   digest->Add(uint64_t{quarantined}).Add(uint64_t{contradicted}).Add(uint64_t{blocks_election});
   digest->Add(lost.value_or(LogPosition())).Add(uint64_t{role.index()});
   std::visit([this](const auto& one) { Add(one); }, role);

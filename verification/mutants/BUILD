@@ -156,6 +156,7 @@ switched_sources(
         "//node/server:server.cc",
         "//node/server:server_apply.cc",
         "//node/server:server_inputs.cc",
+        "//node/server:server_install.cc",
         "//node/server:server_requests.cc",
         "//node/server:sizes.cc",
         "//node/server:snapshot_pace.cc",

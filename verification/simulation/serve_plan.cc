@@ -55,6 +55,7 @@ void DrawServe(const Settings& settings, Plan* plan) {
   }
   plan->options = std::move(options);
   plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.faults & kLimits) != 0;
+  plan->short_of_memory = ChancePercent(&random, 50);
   plan->writers = {};
   plan->launch_us.clear();  // only nodes on stdin wait until they are contacted
 }

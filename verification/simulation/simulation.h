@@ -162,6 +162,7 @@ class Simulation {
   void Feed(Machine* machine, server::Input&& input);
   void PlanInbox(Machine* machine, int64_t at_us);
   void TakeInbox(Machine* machine);
+  void UpdateBackpressure(Machine* machine);
   void NotifyOfConnections(Machine* machine);
   class MachinePorts;
 

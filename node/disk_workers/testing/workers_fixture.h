@@ -174,6 +174,8 @@ class FakeSnapshots final : public storage::SnapshotStore {
     calls.push_back("receive");
     return next_status();
   }
+  void SetSpareMemory(uint64_t /*bytes*/) override {}
+  absl::StatusOr<bool> Fits(const raft::Snapshot& /*snapshot*/) override { return true; }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(const raft::Snapshot&) override {
     calls.push_back("install");
     if (absl::Status status = next_status(); !status.ok()) return status;
@@ -247,6 +249,8 @@ inline std::string Word(const server::Input& input) {
                  [](const server::DeadlinePassed&) -> std::string { return "?"; },
                  [](const server::TransferLeadership&) -> std::string { return "?"; },
                  [](const server::Stopping&) -> std::string { return "?"; },
+                 [](const server::SnapshotStored&) -> std::string { return "stored"; },
+                 [](const server::Backpressure&) -> std::string { return "?"; },
                  [](const server::HistorySize&) -> std::string { return "?"; },
                  [](const server::ClientLeft&) -> std::string { return "?"; },
                  [](const server::LogEntries& found) { return found.problem; },

@@ -145,6 +145,17 @@ TEST_F(MovingItems, GrowingValuesCloseTheirOwnGapsDuringALoad) {
   ExpectAsTheModel();
 }
 
+TEST_F(MovingItems, MemoryUseCountsOldValuesUntilTheyAreFreed) {
+  data_.Put("\"a\"", std::string(1'000, '1'));
+  data_.BeginCopy();
+  data_.Put("\"a\"", "2");
+  data_.Put("\"a\"", std::string(5'000, '3'));
+  EXPECT_NEAR(data_.memory().aside, 1'100, 100);
+  data_.EndCopy();
+  while (data_.untidy()) data_.Defragment();
+  EXPECT_EQ(data_.memory().aside, 0u);
+}
+
 TEST_F(MovingItems, MemoryUseCountsSpareRoomButNotWhatACopyRetains) {
   Put(1, 1'200);
   const MemoryUse small = data_.memory();

@@ -8,6 +8,7 @@
 #include "absl/strings/string_view.h"
 #include "common/base/assert.h"
 #include "node/kv/data/arena.h"
+#include "node/kv/data/sort_key.h"
 #include "node/kv/hash.h"
 #include "node/kv/snapshot/slice.h"
 
@@ -418,7 +419,8 @@ size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
 
 MemoryUse Data::memory() const {
   const uint64_t indexes = size_ * kIndexBytesPerKey + expiring_ * kQueueBytesPerKey;
-  return {items_.present + indexes, items_.when_loaded + indexes};
+  const uint64_t sorting = std::max(size_ * sizeof(SortKey), expiring_ * sizeof(Deadlines::Place));
+  return {items_.present + indexes, items_.when_loaded + indexes, sorting, aside_bytes_};
 }
 
 size_t Data::pooled_bytes() const { return arena_->pools().held(); }
@@ -523,6 +525,7 @@ bool Data::Frozen(size_t table, const Item& item) const {
 
 void Data::Drop(size_t table, Item* item) {
   if (!Frozen(table, *item)) return item->Delete(BlocksOf(item->key()));
+  aside_bytes_ += item->Footprint();
   copy_->aside[table].Push(item);
 }
 
@@ -559,6 +562,7 @@ void Data::Sweep(size_t max) {
       garbage_.pop_back();
     } else {
       Item* const item = garbage_.back().Pop();
+      aside_bytes_ -= item->Footprint();
       item->Delete(BlocksOf(item->key()));
     }
   }

@@ -33,6 +33,8 @@ inline constexpr size_t kBytesPerGap = 8;
 struct MemoryUse {
   uint64_t present = 0;
   uint64_t when_loaded = 0;  // from a snapshot, which gives no value spare room
+  uint64_t sorting = 0;      // what a load needs beside that, for a moment
+  uint64_t aside = 0;        // of the replaced and deleted items that were kept for a copy
 };
 
 class Data {
@@ -198,6 +200,7 @@ class Data {
   uint32_t epoch_ = 0;
   std::optional<Copy> copy_;
   std::vector<ItemList> garbage_;
+  uint64_t aside_bytes_ = 0;                 // of the items that are aside or in garbage_
   mutable std::shared_ptr<ValueRefs> refs_;  // may be null
 };
 

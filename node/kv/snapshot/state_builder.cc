@@ -93,6 +93,11 @@ absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted(RunBo
   return std::move(machine_);
 }
 
+uint64_t StateBuilder::PeakMemory() const {
+  const MemoryUse keys = machine_->data_.memory();
+  return keys.when_loaded + keys.sorting + machine_->writers_.clients().bytes();
+}
+
 absl::Status StateBuilder::Take(const StateHead& head) {
   if (head_.has_value()) return Wrong("the state has a second head");
   head_ = head;

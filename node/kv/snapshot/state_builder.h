@@ -36,6 +36,9 @@ class StateBuilder {
   // The same, but the caller must still call the machine's EndLoad. It may apply commands first.
   absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted(RunBoth run_both);
 
+  // The most memory that the parts so far will take, until the machine is complete.
+  uint64_t PeakMemory() const;
+
  private:
   absl::Status Take(const StateHead& head);
   absl::Status Take(const WriterPart& writer);

@@ -1,4 +1,5 @@
 // Copying a state machine while it continues to execute commands.
+#include <memory>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -44,6 +45,13 @@ void StateMachine::AbandonCopy() {
   head_to_copy_.reset();
   writers_.EndCopy();
   data_.EndCopy();
+}
+
+std::shared_ptr<StateMachine> StateMachine::TakeKeys() {
+  TM_ASSERT(base_ == nullptr && !copying_);
+  auto keys = std::make_shared<StateMachine>();
+  std::swap(keys->data_, data_);
+  return keys;
 }
 
 StateHead StateMachine::Head() const {

@@ -164,7 +164,9 @@ Hello ReadFields(ByteReader* in) {
   hello.refusal = in->String("refusal");
   hello.learners = ReadNames(in);
   hello.members = ReadMembers(in);
-  if (in->left() > 0) hello.backup = in->U64("backup");  // earlier releases have none
+  // Earlier releases lack these.
+  if (in->left() > 0) hello.backup = in->U64("backup");
+  if (in->left() > 0) hello.loads_in_place = in->Bool("loads in place");
   return hello;
 }
 
@@ -199,6 +201,7 @@ void AppendHello(const Hello& hello, std::string* out) {
   AppendNames(hello.learners, &writer);
   AppendMembers(hello.members, &writer);
   writer.U64(hello.backup);
+  writer.Bool(hello.loads_in_place);
   TM_ASSERT(fields.size() <= kMaxFieldBytes);
   out->append(kHelloMagic);
   ByteWriter(out).String(fields);

@@ -56,6 +56,8 @@ struct Hello {
   std::map<NodeId, std::string> members;
   // The checksum of the backup that the sender was restored from and has not used yet, or zero.
   uint64_t backup = 0;
+  // Whether the sender can load a snapshot without memory for a second copy of its data.
+  bool loads_in_place = false;
   bool operator==(const Hello&) const = default;
 };
 

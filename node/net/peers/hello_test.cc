@@ -194,14 +194,20 @@ TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
-TEST(HelloTest, OfAnEarlierReleaseNamesNoBackup) {
+TEST(HelloTest, OfAnEarlierReleaseLacksTheLastFields) {
   Hello hello = HelloOf("n1", 17);
   hello.backup = 7;
+  hello.loads_in_place = true;
   std::string bytes = BytesOf(hello);
-  EXPECT_EQ((**ParseHello(bytes)).hello, hello);
-  bytes.resize(bytes.size() - 8);
-  bytes[8] = static_cast<char>(bytes[8] - 8);  // the lowest byte of the length
-  EXPECT_EQ((**ParseHello(bytes)).hello, HelloOf("n1", 17));
+  const auto cut = [&](int count) {
+    bytes.resize(bytes.size() - count);
+    bytes[8] = static_cast<char>(bytes[8] - count);  // the lowest byte of the length
+    return (**ParseHello(bytes)).hello;
+  };
+  EXPECT_EQ(cut(0), hello);
+  hello.loads_in_place = false;
+  EXPECT_EQ(cut(1), hello);
+  EXPECT_EQ(cut(8), HelloOf("n1", 17));
 }
 
 TEST(CommonVersionTest, IsTheHighestThatBothSupport) {

@@ -67,7 +67,7 @@ Feeds::Feeds(NodeId name, const StoreView* store, ChangeHistory* history, const 
 Feeds::~Feeds() = default;
 
 void Feeds::Add(ClientRef&& from, FeedRequest&& request) {
-  if (!store_.has_versions()) {
+  if (!store_.has_versions() || !store_.has_keys()) {
     return clients_.Reply(std::move(from),
                           Unavailable(Reason::kBehind, "has no data for a replica yet"));
   }

@@ -68,14 +68,14 @@ void PendingRywReads::Explain(RywDecision decision, OpenRead* read) const {
 }
 
 void PendingRywReads::CountIfPrevented(const OpenRead& read, const ReadServed& found) {
-  if (read.get() == nullptr) return;
+  if (read.get() == nullptr || !node_.has_keys()) return;
   const bool changed_here = read.mod_index_before && read.mod_index_before != ModIndexOf(read);
   if (changed_here || found.value != node_.state().Get(*read.get()->key))
     ++counters_.stale_reads_prevented;
 }
 
 std::optional<protocol::LogIndex> PendingRywReads::ModIndexOf(const OpenRead& read) const {
-  if (read.get() == nullptr) return std::nullopt;
+  if (read.get() == nullptr || !node_.has_keys()) return std::nullopt;
   return node_.state().MetaOf(*read.get()->key).value_or(protocol::KeyMeta()).mod_index;
 }
 

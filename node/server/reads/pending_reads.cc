@@ -101,7 +101,8 @@ void PendingReads::ReadIndexKnown(uint64_t number, Index read_index, raft::Histo
 
 void PendingReads::ServeWhenApplied(Pending* read) {
   const Index read_index = *read->read_index;
-  if (node_.applied() >= read_index && !clients_.output_full()) return ServeOrRefuse(read);
+  if (node_.has_keys() && node_.applied() >= read_index && !clients_.output_full())
+    return ServeOrRefuse(read);
   by_read_index_.emplace(read_index, read->number);
 }
 
@@ -129,7 +130,8 @@ void PendingReads::ServeAfterWrites() {
 }
 
 bool PendingReads::HasPostponed() const {
-  return !by_read_index_.empty() && by_read_index_.begin()->first <= node_.applied();
+  return node_.has_keys() && !by_read_index_.empty() &&
+         by_read_index_.begin()->first <= node_.applied();
 }
 
 // Everything that was acknowledged before the read arrived has been applied here. So if the session

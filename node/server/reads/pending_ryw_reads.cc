@@ -38,6 +38,7 @@ void PendingRywReads::Add(protocol::ClientRequest* request, const Read& what,
     read.need =
         NeedOf(read.need, read.poll ? read.changes().watch.since : Token(), read.NeedsCluster());
   }
+  read.need = std::max(read.need, node_.least_need());
   const Time wait_ends = node_.now() + demand.max_wait.value_or(node_.options().follower_wait);
   read.ends = {wait_ends, demand.max_wait ? wait_ends : Time::Never(), Time::Never()};
   if (read.bound()) NoteBound(&read);
@@ -304,6 +305,14 @@ void PendingRywReads::LeaderChanged() {
   for (OpenRead* const read : waiting_.All()) {
     limit_->Forget(read->number, PortFor(*read).kind());
     read->asked = Asked::kNothing;
+    DecideAgain(read);
+  }
+}
+
+void PendingRywReads::KeysDropped() {
+  for (OpenRead* const read : waiting_.All()) {
+    read->need = std::max(read->need, node_.least_need());
+    by_need_.Set(read, read->need);
     DecideAgain(read);
   }
 }

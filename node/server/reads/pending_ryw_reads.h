@@ -51,6 +51,8 @@ class PendingRywReads {
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
   void LogChanged();
+  // The node has dropped its keys, so every read needs NodeView::least_need().
+  void KeysDropped();
   // Answers the reads whose index is applied now.
   void Advanced();
   // Answers the reads for which the node is fresh enough now.

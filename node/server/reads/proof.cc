@@ -52,7 +52,7 @@ uint64_t BytesToCopy(const raft::Entry& entry, const kv::StateMachine& state) {
 bool Proves(const NodeView& node, const protocol::Session& session) {
   const raft::Log& log = node.log();
   const Index index(session.index);
-  if (index < node.applied() || index > log.last_index()) return false;
+  if (!node.has_keys() || index < node.applied() || index > log.last_index()) return false;
   if (index.value() - node.applied().value() > kMaxEntriesAhead) return false;
   if (!log.Matches({Term(session.term), index})) return false;
   if (StampAt(node, index).value() != session.stamp) return false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/base/in_place.h"
 #include "node/kv/commands/quote.h"
@@ -90,6 +91,7 @@ ChangesAfter ChangesFor(const Query& query, const ChangeHistory& history, Index 
 // Flattened, like the other functions through which every read passes.
 [[gnu::flatten]] ReadServed Evaluate(const Query& query, const StoreView& state,
                                      ChangesAfter changes, size_t* work) {
+  TM_ASSERT(state.has_keys());
   const kv::Keyspace& keys = state.keyspace();
   ReadServed found;
   found.session = state.session();

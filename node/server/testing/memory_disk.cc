@@ -151,6 +151,9 @@ std::vector<Input> MemoryDisk::Perform(const Output& out) {
   if (records_.size() > compact_at_) Compact();
   if (out.kept_snapshots) KeepSent(*out.kept_snapshots);
   if (out.slice) Take(*out.slice, &news);
+  for (const LoadDecision& decision : out.load_decisions) {
+    if (decision.load && !loads_hang) news.push_back(std::move(Load().front()));
+  }
   for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Take(piece, &news);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Read(read, &news);
   for (const raft::LogRead& read : out.log_reads) news.emplace_back(Read(read));
@@ -194,12 +197,14 @@ void MemoryDisk::Take(const raft::SnapshotPiece& piece, std::vector<Input>* news
   arriving_.bytes += piece.bytes;
   news->push_back(PieceWritten{piece.snapshot, piece.end()});
   if (piece.end() < piece.snapshot.bytes) return;
+  news->push_back(two_states_fit ? std::move(Load().front()) : SnapshotStored{piece.snapshot});
+}
+
+std::vector<Input> MemoryDisk::Load() {
   std::shared_ptr<kv::StateMachine> machine = StateFrom(arriving_.bytes, writers);
-  if (machine == nullptr) {
-    return news->push_back(SnapshotReceived{piece.snapshot, nullptr, "it is damaged"});
-  }
-  Install(piece.snapshot, std::move(arriving_.bytes));
-  news->push_back(SnapshotReceived{piece.snapshot, std::move(machine), {}});
+  if (machine == nullptr) return {SnapshotReceived{arriving_.snapshot, nullptr, "it is damaged"}};
+  Install(arriving_.snapshot, std::move(arriving_.bytes));
+  return {SnapshotReceived{arriving_.snapshot, std::move(machine), {}}};
 }
 
 void MemoryDisk::Read(const raft::SnapshotRead& read, std::vector<Input>* news) const {

@@ -215,7 +215,7 @@ absl::Status SnapshotDirectory::Receive(const raft::SnapshotPiece& piece) {
   TM_ASSERT(receiving_ && receiving_->snapshot == piece.snapshot);
   TM_ASSERT(receiving_->draft.bytes() == piece.offset);
   const absl::Status put = receiving_->draft.Append(piece.bytes);
-  if (put.ok()) receiving_->loader->Advance(piece.end());
+  if (put.ok()) receiving_->loader->Advance(piece.end(), spare_memory_);
   return put.ok() ? put : DropReceiving(put);
 }
 
@@ -247,6 +247,17 @@ void SnapshotDirectory::AbandonReceived() {
   receiving_.reset();
   // As in Abandon, it does no harm if this fails.
   file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
+}
+
+// The node gives up its state for a file that does not fit. So whatever can fail without loading
+// the file must fail here.
+absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
+  TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
+  if (receiving_->loader->Advance(receiving_->draft.bytes(), spare_memory_)) return true;
+  absl::Status usable = CheckIsWhat(snapshot, receiving_->draft);
+  if (usable.ok()) usable = receiving_->draft.Sync();
+  if (!usable.ok()) return DropReceiving(usable);
+  return false;
 }
 
 absl::StatusOr<std::shared_ptr<kv::StateMachine>> SnapshotDirectory::Install(

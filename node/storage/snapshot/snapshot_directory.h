@@ -48,6 +48,8 @@ class SnapshotDirectory final : public SnapshotStore {
   }
 
   absl::Status Receive(const raft::SnapshotPiece& piece) override;
+  void SetSpareMemory(uint64_t bytes) override { spare_memory_ = bytes; }
+  absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) override;
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> Install(
       const raft::Snapshot& snapshot) override;
   void AbandonReceived() override;
@@ -112,6 +114,7 @@ class SnapshotDirectory final : public SnapshotStore {
   absl::Status taking_dropped_;
   std::optional<Receiving> receiving_;
   std::optional<Dropped> receiving_dropped_;
+  uint64_t spare_memory_ = UINT64_MAX;
 };
 
 }  // namespace tidemark::storage

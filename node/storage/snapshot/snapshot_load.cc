@@ -26,9 +26,12 @@ SnapshotLoader::SnapshotLoader(FileSystem* file_system, std::string path)
       path_(std::move(path)),
       parts_([this](const kv::StatePart& part) { return Take(part); }) {}
 
-void SnapshotLoader::Advance(uint64_t size) {
+bool SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   if (reader_) reader_->Grow(size);
-  while (!end_ && (reader_ ? reader_->unread() : size) > kAheadBytes) ReadBlock();
+  while (!end_ && memory_ < max_memory && (reader_ ? reader_->unread() : size) > kAheadBytes) {
+    ReadBlock();
+  }
+  return end_ || memory_ < max_memory;
 }
 
 void SnapshotLoader::ReadBlock() {
@@ -52,6 +55,7 @@ void SnapshotLoader::ReadBlock() {
   if (read_.size < read_.blocks.size()) return;
   AwaitBuilding();
   if (end_) return;
+  memory_ = builder_.PeakMemory();
   std::swap(read_, built_);
   read_.size = 0;
   building_ = RunInBackground([this] { status_ = Build(built_); });

@@ -28,9 +28,9 @@ class SnapshotLoader {
   SnapshotLoader(const SnapshotLoader&) = delete;
   SnapshotLoader& operator=(const SnapshotLoader&) = delete;
 
-  // For a file that is still being written: loads most of its first `size` bytes. An error is kept
-  // for Finish.
-  void Advance(uint64_t size);
+  // For a file that is still being written: loads most of its first `size` bytes, but stops once
+  // the state takes about `max_memory`. Returns false then. An error is kept for Finish.
+  bool Advance(uint64_t size, uint64_t max_memory = UINT64_MAX);
   // Loads the rest. If Advance was called, then last with the whole size.
   absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);
 
@@ -55,6 +55,7 @@ class SnapshotLoader {
   std::optional<SnapshotReader> reader_;
   std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
   Batch read_;
+  uint64_t memory_ = 0;  // of the batches that are known to be built
 
   // These belong to `building_` while it runs.
   Batch built_;

@@ -55,7 +55,7 @@ absl::Status SnapshotWork::Write(const EncodedSlice& slice) {
 
 absl::Status SnapshotWork::DoOne(const raft::SnapshotPiece& piece,
                                  std::vector<server::Input>* news) {
-  if (piece.offset == 0) refused_.reset();
+  if (piece.offset == 0) refused_ = stored_ = std::nullopt;
   if (refused_ == piece.snapshot) {
     RefusePieces(piece.snapshot, news);
     return absl::OkStatus();
@@ -73,7 +73,14 @@ absl::Status SnapshotWork::DoOne(const raft::SnapshotPiece& piece,
 
 absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
                                    std::vector<server::Input>* news) {
-  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine = store_->Install(snapshot);
+  const absl::StatusOr<bool> fits = store_->Fits(snapshot);
+  if (fits.ok() && !*fits) {
+    stored_ = snapshot;
+    news->emplace_back(server::SnapshotStored{snapshot});
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
+      fits.ok() ? store_->Install(snapshot) : fits.status();
   if (machine.ok()) {
     news->emplace_back(server::SnapshotReceived{snapshot, *std::move(machine), ""});
     return absl::OkStatus();
@@ -85,6 +92,30 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
   if (!absl::IsDataLoss(machine.status())) return machine.status();
   news->emplace_back(
       server::SnapshotReceived{snapshot, nullptr, std::string(machine.status().message())});
+  return absl::OkStatus();
+}
+
+// The node has dropped its state, so it must learn of each failure, also of a full disk.
+absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
+                                 std::vector<server::Input>* news) {
+  const bool is_stored = stored_ == decision.snapshot;
+  if (is_stored) stored_.reset();
+  if (!decision.load) {
+    if (is_stored) store_->AbandonReceived();
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
+      is_stored ? store_->Install(decision.snapshot) : absl::DataLossError("its file is gone");
+  const absl::Status status = machine.status();
+  if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsResourceExhausted(status))
+    return status;
+  news->emplace_back(server::SnapshotReceived{
+      decision.snapshot, std::move(machine).value_or(nullptr), std::string(status.message())});
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotWork::DoOne(const SpareMemory& spare, std::vector<server::Input>* /*news*/) {
+  store_->SetSpareMemory(spare.bytes);
   return absl::OkStatus();
 }
 
@@ -100,6 +131,7 @@ absl::Status SnapshotWork::DoOne(const KeptSnapshots& kept, std::vector<server::
 
 absl::Status SnapshotWork::DoOne(const AbandonedTransfer& /*abandoned*/,
                                  std::vector<server::Input>* /*news*/) {
+  stored_.reset();
   store_->AbandonReceived();
   return absl::OkStatus();
 }

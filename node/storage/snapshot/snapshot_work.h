@@ -40,8 +40,14 @@ struct ReplacedState {
 // The rest of the snapshot that is being received is not expected any more.
 struct AbandonedTransfer {};
 
+// See SnapshotStore::SetSpareMemory.
+struct SpareMemory {
+  uint64_t bytes = 0;
+};
+
 using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::SnapshotRead,
-                                  raft::LogRead, KeptSnapshots, ReplacedState, AbandonedTransfer>;
+                                  raft::LogRead, KeptSnapshots, ReplacedState, AbandonedTransfer,
+                                  SpareMemory, server::LoadDecision>;
 
 // Carries out tasks in the given order. Appends the following inputs for the node to `news`:
 // - For the last slice: SnapshotTaken, which has no snapshot if there was no room for one of the
@@ -49,7 +55,9 @@ using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::Snaps
 // - For each piece: PieceWritten, and after the last piece also SnapshotReceived. If there was no
 //   room for a piece, that piece and all later ones are refused, each by its own PieceWritten,
 //   until the snapshot starts again. If there was no room to install the snapshot, a second
-//   PieceWritten says so.
+//   PieceWritten says so. If its state does not fit into the spare memory, SnapshotStored takes
+//   the place of SnapshotReceived.
+// - For a decision to load: SnapshotReceived.
 // - For each read: SnapshotBytes or LogEntries.
 // - For the other tasks: nothing.
 class SnapshotWork {
@@ -68,6 +76,8 @@ class SnapshotWork {
   absl::Status DoOne(const raft::LogRead& read, std::vector<server::Input>* news);
   absl::Status DoOne(const KeptSnapshots& kept, std::vector<server::Input>* news);
   absl::Status DoOne(const AbandonedTransfer& abandoned, std::vector<server::Input>* news);
+  absl::Status DoOne(const SpareMemory& spare, std::vector<server::Input>* news);
+  absl::Status DoOne(const server::LoadDecision& decision, std::vector<server::Input>* news);
   static absl::Status DoOne(const ReplacedState& /*replaced*/,
                             std::vector<server::Input>* /*news*/) {
     return absl::OkStatus();
@@ -80,6 +90,7 @@ class SnapshotWork {
   bool no_room_ = false;                   // for the snapshot that is being taken
   std::optional<raft::Snapshot> taken_;    // set by its last slice
   std::optional<raft::Snapshot> refused_;  // there was no room for its pieces
+  std::optional<raft::Snapshot> stored_;   // it waits for a LoadDecision
 };
 
 }  // namespace tidemark::storage

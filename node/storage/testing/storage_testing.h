@@ -118,7 +118,8 @@ inline void WriteFile(const std::string& path, const std::string& bytes) {
 // beside n1, whose names come after that.
 inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& at,
                                  std::vector<kv::TermRun> terms = {},
-                                 const std::vector<raft::ConfiguredMember>& others = {}) {
+                                 const std::vector<raft::ConfiguredMember>& others = {},
+                                 raft::Snapshot* taken = nullptr) {
   if (terms.empty()) terms = {{1, at.term.value(), kStamp}};
   kv::StateMachine machine;
   for (const kv::TermRun& run : terms) {
@@ -143,7 +144,9 @@ inline absl::Status TakeSnapshot(SnapshotStore* store, const raft::LogPosition& 
     for (const kv::StatePart& part : parts) wire::AppendStatePart(part, &bytes);
     status = store->Add(bytes);
   }
-  return status.ok() ? store->Finish().status() : status;
+  const absl::StatusOr<raft::Snapshot> finished = status.ok() ? store->Finish() : status;
+  if (finished.ok() && taken != nullptr) *taken = *finished;
+  return finished.status();
 }
 
 // A node's directory on a simulated disk.

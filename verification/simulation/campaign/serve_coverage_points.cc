@@ -1,4 +1,4 @@
-// The coverage points of what only `serve` has: a preferred leader, and the limit for kept reads.
+// The coverage points of what only `serve` has: a preferred leader, and a memory guard.
 #include <algorithm>
 #include <variant>
 
@@ -47,6 +47,10 @@ constexpr CoveragePoint kOfServe[] = {
     {"a snapshot with a limit for kept reads was installed", When::kInstalled,
      HasLimitForKeptReads},
     {"a node started with a limit for kept reads", When::kStarts, HasLimitForKeptReads},
+    {"a node dropped its keys to load a snapshot in place", When::kSteps,
+     [](const Observation& s) { return !s.machine.server->has_keys(); }},
+    {"a load in place failed", When::kSteps,
+     [](const Observation& s) { return s.machine.server->must_restart(); }},
 };
 
 }  // namespace

@@ -72,6 +72,7 @@ void Simulation::Start(Machine* machine) {
   if (plan_.options.snapshot_state_percent) {
     machine->disk.set_resident_log_bytes(plan_.options.snapshot_log_bytes);
   }
+  if (plan_.short_of_memory) machine->disk.set_loads_in_place();
   auto [parameters, recovered] = machine->disk.Open(OwnerOf(*machine), chance_.Next(), &problem);
   if (!problem.empty())
     safety_checker_.Fail("Durability", absl::StrCat(machine->id, ": ", problem));
@@ -162,11 +163,22 @@ void Simulation::TakeInbox(Machine* machine) {
 void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   machine->host->Step(machine->clock.Read(now_us_), inputs);
   if (machine->host->rolled_back()) return rewound_ ? Rejoin(machine) : GaveUp(machine);
+  if (machine->server->must_restart()) return Restart(machine);
+  if (plan_.short_of_memory) UpdateBackpressure(machine);
   machine->deadline = machine->host->deadline();
   PlanWake(machine);
   if (connections_ == nullptr) return;
   connections_->Stepped(*machine);
   NotifyOfConnections(machine);
+}
+
+// Plays the memory guard of a node that has no room for any old value.
+void Simulation::UpdateBackpressure(Machine* machine) {
+  const kv::StateMachine& state = machine->server->machine();
+  const bool on = state.copying() && state.data().memory().aside > 0;
+  if (on == machine->server->raft().has_backpressure()) return;
+  machine->inbox.emplace_back(server::Backpressure{on});
+  PlanInbox(machine, now_us_);
 }
 
 void Simulation::NotifyOfConnections(Machine* machine) {
@@ -199,7 +211,19 @@ void Simulation::Submit(Machine* machine, server::Output* out) {
   machine->disk.Write(out->sequence, std::move(out->records), out->log_first);
   if (machine->disk.NoteCommitted(out->committed)) PlanHint(machine);
   if (!machine->disk.idle() && !machine->disk.syncing()) BeginSync(machine);
-  if (machine->disk.BeginWork(*out)) PlanWork(machine);
+  // A failed load restarts the node, so it counts as a crash.
+  const bool may_fail = phase_ == Phase::kFaults && (settings_.faults & kCrash) != 0;
+  if (std::ranges::any_of(out->load_decisions, &server::LoadDecision::load) && may_fail &&
+      ChancePercent(&chance_, 20)) {
+    machine->disk.LoseStoredSnapshot();
+  }
+  if (!machine->disk.BeginWork(*out)) return;
+  // A load takes long enough for elections and faults to come in between.
+  if (!out->load_decisions.empty() && phase_ == Phase::kFaults) {
+    machine->work_done_us =
+        std::max(machine->work_done_us, now_us_) + chance_.Between(0, 1'500'000);
+  }
+  PlanWork(machine);
 }
 
 // What is written during a sync goes into the next one.

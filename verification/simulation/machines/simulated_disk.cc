@@ -123,6 +123,7 @@ Started SimulatedDisk::Open(const storage::Owner& owner, uint64_t seed, std::str
     return {};
   }
   snapshot_work_.emplace(storage_.snapshots.get());
+  if (loads_in_place_) storage_.snapshots->SetSpareMemory(0);
   Started started{start.DrawParameters(storage_.incarnation), std::move(storage_.recovered)};
   *problem = Judge(started.recovered);
   Remember(started.recovered);
@@ -265,6 +266,7 @@ bool SimulatedDisk::BeginWork(const server::Output& out) {
     Do(storage::Encode(*out.slice), &work);
     if (!out.slice->abandoned) work.news.emplace_back(server::SliceAccepted{});
   }
+  for (const server::LoadDecision& decision : out.load_decisions) Do(decision, &work);
   for (const raft::SnapshotPiece& piece : out.snapshot_pieces) Do(piece, &work);
   for (const raft::SnapshotRead& read : out.snapshot_reads) Do(read, &work);
   for (const raft::LogRead& read : out.log_reads) Do(read, &work);
@@ -291,8 +293,9 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                    if (taken.snapshot) note(*taken.snapshot);
                  },
                  [&](const server::SnapshotReceived& installed) {
-                   TM_ASSERT(installed.machine != nullptr);  // nothing damages this disk
-                   note(installed.snapshot);
+                   // Nothing damages this disk, but a load in place may fail in other ways.
+                   TM_ASSERT(installed.machine != nullptr || loads_in_place_);
+                   if (installed.machine != nullptr) note(installed.snapshot);
                  },
                  // These install nothing.
                  [](const server::SliceAccepted&) {}, [](const server::SnapshotBytes&) {},
@@ -302,12 +305,18 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                  [](const server::PeerMessage&) {}, [](const server::PeerConnected&) {},
                  [](const server::PeerDisconnected&) {}, [](const server::TransferLeadership&) {},
                  [](const server::Stopping&) {}, [](const server::ClientLeft&) {},
-                 [](const server::Draining&) {}, [](const server::HistorySize&) {}},
+                 [](const server::Draining&) {}, [](const server::HistorySize&) {},
+                 [](const server::SnapshotStored&) {}, [](const server::Backpressure&) {}},
       news);
 }
 
 void SimulatedDisk::Do(const storage::SnapshotTask& task, Work* work) {
   TM_ASSERT(snapshot_work_->Do(task, &work->news).ok());
+}
+
+void SimulatedDisk::LoseStoredSnapshot() {
+  Work ignored;
+  Do(storage::AbandonedTransfer{}, &ignored);
 }
 
 void SimulatedDisk::Fill(uint64_t left) {

@@ -53,6 +53,10 @@ class SimulatedDisk {
   explicit SimulatedDisk(uint64_t segment_bytes);
   // As in storage::Options.
   void set_resident_log_bytes(uint64_t bytes) { resident_log_bytes_ = bytes; }
+  // No received snapshot fits into memory beside the node's state from now on.
+  void set_loads_in_place() { loads_in_place_ = true; }
+  // The file of the snapshot that waits to be loaded in place disappears.
+  void LoseStoredSnapshot();
 
   // The incarnation to which the data belongs, including what is written but not synced yet. Zero
   // until a node has been started on the disk.
@@ -133,6 +137,7 @@ class SimulatedDisk {
   Incarnation incarnation_;
   uint64_t segment_bytes_;
   uint64_t resident_log_bytes_ = 0;
+  bool loads_in_place_ = false;
   bool filled_ = false;
   uint64_t synced_ = 0;  // the last sequence of this boot that is on disk
   std::unique_ptr<storage::SimulatedFileSystem> files_;

@@ -68,6 +68,21 @@ bool Links::IsUnlisted() const {
   return found_cluster;
 }
 
+std::optional<bool> Links::AllLoadInPlace() const {
+  if (!context_->hello.loads_in_place) return false;
+  if (!context_->configuration) return true;
+  std::optional<bool> all = true;
+  for (const raft::ConfiguredMember& member : context_->configuration->members) {
+    if (member.node.id == context_->hello.node.id) continue;
+    const auto peer = peers_.find(member.node.id);
+    const std::optional<bool> loads =
+        peer != peers_.end() ? peer->second->loads_in_place() : std::nullopt;
+    if (!loads) all.reset();
+    if (loads == false) return false;
+  }
+  return all;
+}
+
 void Links::Update(Time now, const View& view) {
   if (view_ && IsSameView(*view_, view)) return;
   if (!view_) context_->missing = MissingPeers(now, OthersIn(context_->options, view.node.id));

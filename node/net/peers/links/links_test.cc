@@ -557,5 +557,20 @@ TEST_F(LinksTest, SnapshotsHaveAConnectionOfTheirOwnToTheSameProcess) {
   EXPECT_THAT(core_, ElementsAre(Pair("n3", kNew3)));
 }
 
+TEST_F(LinksTest, RemembersWhetherEachMemberLoadsSnapshotsInPlace) {
+  options_.hello.loads_in_place = true;
+  Configure({MemberAt(kOld3, "old")}, {});
+  Start();
+  EXPECT_EQ(links_->AllLoadInPlace(), std::nullopt);
+  Launch(kOld3, "old");
+  CallFrom("old");
+  EXPECT_EQ(links_->AllLoadInPlace(), false);
+  Kill("old");
+  Launch(kOld3, "old").loads_in_place = true;
+  CallFrom("old");
+  Kill("old");
+  EXPECT_EQ(links_->AllLoadInPlace(), true);
+}
+
 }  // namespace
 }  // namespace tidemark::net

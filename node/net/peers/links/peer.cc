@@ -87,6 +87,7 @@ void Peer::EndIncoming(bool only_of_newcomers) {
 // A process that has just started is called at once, whatever has failed before.
 ConnectionId Peer::Accept(Time now, const Hello& theirs) {
   const ConnectionId id = context_->NewConnection(name_);
+  loads_in_place_ = theirs.loads_in_place;
   if (!heard_.Add(theirs, id)) return id;
   context_->Log(
       logging::Level::kDebug,
@@ -134,6 +135,7 @@ void Peer::Closed(Time now, ConnectionId id, const std::string& reason) {
 
 void Peer::AddLink(Time now, const Attempt& attempt, const Hello& theirs) {
   heard_.Add(theirs, {});
+  loads_in_place_ = theirs.loads_in_place;
   if (likely_ && likely_->address == attempt.target.address) likely_.reset();
   if (!theirs.members.empty() && theirs.members.size() <= kMaxMembers) named_ = theirs.members;
   has_cluster_ = static_cast<bool>(theirs.level);

@@ -30,6 +30,8 @@ class Peer {
   const std::map<NodeId, std::string>& named() const { return named_; }
   // Whether that answer came from a member of a cluster.
   bool has_cluster() const { return has_cluster_; }
+  // As the peer's last hello says; nullopt if there has been none.
+  std::optional<bool> loads_in_place() const { return loads_in_place_; }
   // All that are known, the most trusted first.
   std::vector<Address> Addresses() const;
 
@@ -83,6 +85,7 @@ class Peer {
   Heard heard_;
   std::map<NodeId, std::string> named_;
   bool has_cluster_ = false;
+  std::optional<bool> loads_in_place_;
   std::vector<Link> links_;  // the best one first
   ConnectionId reported_;    // the link of which the core knows; zero if there is none
 

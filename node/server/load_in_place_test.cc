@@ -1,0 +1,208 @@
+// Tests a follower that has no memory for a second state, and drops its keys to load a snapshot.
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <variant>
+
+#include "common/base/concat.h"
+#include "gtest/gtest.h"
+#include "node/server/testing/cluster.h"
+#include "node/server/testing/queries.h"
+#include "protocol/requests.h"
+
+namespace tidemark::server::testing {
+namespace {
+
+// n3 has x = "0". The others have x = "1", and a snapshot that n3 needs.
+class LoadInPlace : public Queries {
+ protected:
+  static Cluster::Setup WithSmallLogs() {
+    Cluster::Setup setup;
+    setup.options.snapshot_log_bytes = 4'000;
+    setup.options.snapshot_state_percent = 100;
+    setup.options.raft.keep_log_bytes = 1'000;
+    setup.options.raft.max_log_bytes = 8'000;
+    setup.options.raft.log_on_disk = true;
+    return setup;
+  }
+
+  LoadInPlace() : Queries(WithSmallLogs()), old_position_(Position()) {
+    cluster_.disk("n3").two_states_fit = false;
+    cluster_.disk("n3").loads_hang = true;
+    cluster_.Partition({{"n1", "n2"}, {"n3"}});
+    cluster_.Advance(3'000);
+    cluster_.Write("n1", "x", "1");
+    WriteUntilSnapshot();
+    WriteUntilSnapshot();
+  }
+
+  const Server& Loader() const { return cluster_.node("n3"); }
+  void WriteUntilSnapshot() {
+    const raft::Raft& leader = cluster_.node("n1").raft();
+    for (const Index old = leader.snapshot_index(); leader.snapshot_index() == old;) {
+      Set("filler", Text(std::string(1'000, 'v')));
+    }
+  }
+  void BeginLoad() {
+    cluster_.Heal();
+    ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !Loader().has_keys(); }));
+  }
+  void EndLoad() { cluster_.DeliverTogether("n3", cluster_.disk("n3").Load()); }
+  bool CatchesUp() {
+    return cluster_.AdvanceUntil([&] {
+      return Loader().machine().Hash() == cluster_.node(cluster_.leader()).machine().Hash();
+    });
+  }
+
+  const protocol::Session old_position_;
+};
+
+TEST_F(LoadInPlace, FreesTheKeysBeforeTheDiskLoadsAndAcknowledgesAfterwards) {
+  bool frees = false;
+  cluster_.on_output = [&](const Output& out) {
+    if (!out.load_decisions.empty()) frees = out.replaced_state != nullptr;
+  };
+  BeginLoad();
+  cluster_.Advance(1'000);
+  EXPECT_TRUE(frees);
+  EXPECT_EQ(Loader().machine().size(), 0u);
+  EXPECT_FALSE(Loader().ready());
+  const raft::Raft& leader = cluster_.node("n1").raft();
+  EXPECT_LT(leader.peers().back().match_index(), leader.snapshot_index());
+  EndLoad();
+  EXPECT_TRUE(CatchesUp());
+  EXPECT_TRUE(Loader().ready());
+}
+
+TEST_F(LoadInPlace, ForwardsEvenTheReadsThatTheOldKeysWouldHaveServed) {
+  BeginLoad();
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "1");
+  EXPECT_EQ(ValueOf(cluster_.AskInSession("n3", GetOwn(), old_position_).body), "1");
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetWith(Within(60'000)))), "1");
+  ExpectUnavailable(cluster_.Ask("n3", GetWith({.if_behind = protocol::IfBehind::kFail})),
+                    protocol::Reason::kBehind);
+}
+
+TEST_F(LoadInPlace, ServesAReadThatWaitedForFreshnessOnlyFromTheNewKeys) {
+  cluster_.lose = [](const PeerMessage& message) { return Tells<ReadIndexReply>(message); };
+  protocol::RywReadRequest read = GetWith(Within(1'000, protocol::IfBehind::kWait));
+  read.max_wait = Duration::Millis(8'000);
+  const int64_t asked = cluster_.Send("n3", read);
+  BeginLoad();
+  cluster_.lose = nullptr;
+  cluster_.Advance(1'000);
+  EXPECT_EQ(cluster_.Answer(asked), nullptr);
+  EndLoad();
+  EXPECT_EQ(ValueOf(Await(asked)), "1");
+}
+
+TEST_F(LoadInPlace, HoldsALinearizableReadUntilTheKeysAreBack) {
+  BeginLoad();
+  Question question;
+  cluster_.lose = [&](const PeerMessage& message) {
+    if (!Asks<ReadIndexRequest>(message)) return false;
+    question = std::get<Question>(message.body);
+    return true;
+  };
+  const int64_t asked = cluster_.Send("n3", Get());
+  cluster_.Deliver(
+      "n3", {cluster_.node("n1").raft().HeaderFor("n3"),
+             Answer{question.boot_id, question.number, ReadIndexReply{Loader().applied(), {}}}});
+  EXPECT_EQ(cluster_.Answer(asked), nullptr);
+  EndLoad();
+  EXPECT_EQ(ValueOf(Await(asked)), "1");
+}
+
+TEST_F(LoadInPlace, ForwardsWrites) {
+  BeginLoad();
+  EXPECT_GT(IndexOf(cluster_.Write("n3", "x", "2")), 0u);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
+}
+
+TEST_F(LoadInPlace, VotesButNeitherStandsNorTakesEntries) {
+  BeginLoad();
+  const Index last = Loader().raft().log().last_index();
+  cluster_.on_send = [](const PeerMessage& message) {
+    EXPECT_FALSE(message.header.from.id == "n3" && In<raft::RequestVote>(message) != nullptr);
+  };
+  cluster_.Partition({{"n1"}, {"n2"}, {"n3"}});
+  cluster_.Advance(3'000);
+  cluster_.Kill("n1");
+  cluster_.Heal();
+  EXPECT_EQ(AwaitSuccessor(), "n2");
+  const int64_t write = cluster_.Send("n2", Put("2"));
+  cluster_.Advance(1'000);
+  EXPECT_EQ(cluster_.Answer(write), nullptr) << "the quorum needs the node that loads";
+  EXPECT_EQ(Loader().raft().log().last_index(), last);
+}
+
+TEST_F(LoadInPlace, IsNotRepeatedBecauseTheLeaderTakesSnapshotsMeanwhile) {
+  int loads = 0;
+  cluster_.on_output = [&](const Output& out) { loads += out.load_decisions.empty() ? 0 : 1; };
+  BeginLoad();
+  for (int i = 0; i < 3; ++i) {
+    cluster_.Advance(20'000);
+    WriteUntilSnapshot();
+  }
+  EndLoad();
+  EXPECT_TRUE(CatchesUp());
+  EXPECT_EQ(loads, 1);
+}
+
+TEST_F(LoadInPlace, HoldsTheLeadersLogForTenMinutesAtMost) {
+  BeginLoad();
+  WriteUntilSnapshot();
+  const raft::Raft& leader = cluster_.node("n1").raft();
+  cluster_.Advance(590'000);
+  EXPECT_LT(leader.disk_base(), leader.snapshot_index());
+  cluster_.Advance(20'000);
+  EXPECT_EQ(leader.disk_base(), std::min(leader.snapshot_index(), leader.log().base().index));
+}
+
+TEST_F(LoadInPlace, AsksForARestartWithTheOldDataIfTheFileIsDamaged) {
+  BeginLoad();
+  cluster_.disk("n3").DamageReceived();
+  EXPECT_FALSE(Loader().must_restart());
+  EndLoad();
+  EXPECT_TRUE(Loader().must_restart());
+  cluster_.Kill("n3");
+  cluster_.disk("n3").loads_hang = false;
+  cluster_.Restart("n3");
+  EXPECT_TRUE(CatchesUp());
+}
+
+TEST_F(LoadInPlace, KeepsTheKeysIfTheStoredSnapshotIsNotTheOneBeingReceived) {
+  bool load = true;
+  cluster_.on_output = [&](const Output& out) {
+    if (!out.load_decisions.empty()) load = out.load_decisions.front().load;
+  };
+  cluster_.DeliverTogether("n3", {SnapshotStored{*cluster_.node("n1").raft().snapshot()}});
+  EXPECT_FALSE(load);
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "0");
+}
+
+using WithBackpressure = Queries;
+
+TEST_F(WithBackpressure, ALeaderHoldsItsOwnAndForwardedWritesAndServesReads) {
+  cluster_.Write("n2", "x", "1");
+  cluster_.DeliverTogether("n1", {Backpressure{true}});
+  const int64_t own = cluster_.Send("n1", Put("2"));
+  const int64_t forwarded = cluster_.Send("n2", Put("2"));
+  cluster_.Advance(2'000);
+  EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "1");
+  cluster_.DeliverTogether("n1", {Backpressure{false}});
+  EXPECT_GT(IndexOf(Await(own, 10)), 0u);
+  EXPECT_GT(IndexOf(Await(forwarded, 10)), 0u);
+}
+
+TEST_F(WithBackpressure, AFollowerTakesNoCommandsAndDoesNotHoldUpTheOthers) {
+  cluster_.DeliverTogether("n3", {Backpressure{true}});
+  const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
+  cluster_.Advance(1'000);
+  EXPECT_LT(Log("n3").last_index(), written);
+  cluster_.DeliverTogether("n3", {Backpressure{false}});
+  EXPECT_TRUE(cluster_.AdvanceUntil([&] { return cluster_.node("n3").applied() >= written; }, 500));
+}
+
+}  // namespace
+}  // namespace tidemark::server::testing
