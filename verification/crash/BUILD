@@ -160,6 +160,36 @@ cc_binary(
     ("failing_calls_full_test", "enormous", "full", []),
 ]]
 
+cc_binary(
+    name = "held_load.so",
+    srcs = ["held_load.cc"],
+    linkshared = True,
+)
+
+[python_test(
+    name = name,
+    size = "large",
+    src = "load_in_place_test.py",
+    args = args,
+    data = [
+        ":held_load.so",
+        "//client_cli",
+        "//cluster:loopback.py",
+        "//node",
+    ],
+    tags = [
+        tag,
+        "no-sanitizers",
+    ],
+) for name, tag, args in [
+    (
+        "load_in_place_test",
+        "long",
+        ["LoadInPlace.test_survives_a_damaged_file"],
+    ),
+    ("load_in_place_full_test", "full", []),
+]]
+
 bundled_tests(
     name = "tests",
     size = "medium",

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Fills nodes that have 512 MiB each until they refuse more data. They must survive a backup, catch-ups and a restart.
+"""Fills nodes that have 512 MiB each until they refuse more data. They must survive backups, catch-ups, overwrites
+during a snapshot, and a restart.
 
 The cap is RLIMIT_DATA, which needs no privileges. It also counts memory that is mapped and not in use.
 """
+import concurrent.futures
 import itertools
 import os
 import pathlib
@@ -111,11 +113,21 @@ class Memory(unittest.TestCase):
         self.assertGreaterEqual(status["applied_index"], snapshot)
         self.assertEqual(status["snapshot_index"], snapshot)
 
-    def survives(self, transactions, outcome_bytes=0):
+    def overwrite_during_a_snapshot(self):
+        """Writes each value again while a backup makes the leader keep the old ones."""
+        command = [CLIENT, "--connect", self.leader.client, "backup", self.stack.dir / "busy"]
+        again = list(writes(1_000, self.keys - 1_000))
+        with subprocess.Popen(command) as backup, concurrent.futures.ThreadPoolExecutor(8) as pool:
+            replies = pool.map(lambda txn: self.ask(self.leader, type="txn", txn=txn), again)
+            self.assertEqual({reply["type"] for reply in replies}, {"txn_ok"})
+        self.assertEqual(backup.returncode, 0)
+        self.settle()
+
+    def survives(self, transactions, outcome_bytes=0, memory_per_byte=1.5):
         self.fill(transactions)
         data = self.ask(self.leader, type="status")["data_bytes"]
         # The manual's rule for sizing. The stacks of eight threads count towards this cap too.
-        self.assertGreater(3 * (data + outcome_bytes) + 160 * MIB, (512 - 64) * MIB)
+        self.assertGreater(memory_per_byte * data + 3 * outcome_bytes + 160 * MIB, (512 - 64) * MIB)
         self.catch_up_by_snapshot(lambda: self.follower.process.send_signal(signal.SIGSTOP),
                                   lambda: self.follower.process.send_signal(signal.SIGCONT))
         self.catch_up_by_snapshot(self.follower.kill, lambda: self.start(self.follower))
@@ -131,6 +143,11 @@ class Memory(unittest.TestCase):
     def test_kilobyte_values(self):
         self.survives(writes(1_000))
 
+    def test_overwrites_during_a_snapshot(self):
+        self.fill(writes(1_000))
+        self.overwrite_during_a_snapshot()
+        print(f"{self.id()}: at most {self.peak} MiB resident", flush=True)
+
     def test_megabyte_values(self):
         self.survives(writes(1_000_000))
 
@@ -138,7 +155,7 @@ class Memory(unittest.TestCase):
         self.survives(growing_values())
 
     def test_appends(self):
-        self.survives(appends())
+        self.survives(appends(), memory_per_byte=2)
 
     def test_expiring_keys(self):
         self.survives(expiring_keys())
@@ -155,7 +172,7 @@ class Memory(unittest.TestCase):
         for transactions in writes(8), writes(1_000_000), expiring_keys(), writes(1_000), growing_values():
             self.fill(transactions)
             self.delete_keys()
-        self.survives(appends())
+        self.survives(appends(), memory_per_byte=2)
 
 
 if __name__ == "__main__":

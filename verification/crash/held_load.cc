@@ -1,0 +1,47 @@
+// For LD_PRELOAD: stops a node in the middle of loading a snapshot in place, for as long as a test
+// holds an exclusive flock on the file HOLD_LOCK. Such a load is the only time at which a node
+// reads a received snapshot that it has synced.
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+
+namespace {
+
+std::atomic<bool> synced = false;
+
+bool IsReceivedSnapshot(int fd) {
+  std::array<char, 4096> path{};
+  const std::string link = "/proc/self/fd/" + std::to_string(fd);
+  return readlink(link.c_str(), path.data(), path.size() - 1) > 0 &&
+         std::string_view(path.data()).ends_with("/snapshot.receiving");
+}
+
+int Sync(long call, int fd) {
+  if (IsReceivedSnapshot(fd)) synced = true;
+  return static_cast<int>(syscall(call, fd));
+}
+
+}  // namespace
+
+extern "C" int NotedSync(int fd) asm("fsync");
+int NotedSync(int fd) { return Sync(SYS_fsync, fd); }
+
+extern "C" int NotedDataSync(int fd) asm("fdatasync");
+int NotedDataSync(int fd) { return Sync(SYS_fdatasync, fd); }
+
+extern "C" ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) asm("pread");
+ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) {
+  if (synced && IsReceivedSnapshot(fd)) {
+    const int lock = open(getenv("HOLD_LOCK"), O_RDONLY | O_CLOEXEC);
+    flock(lock, LOCK_SH);
+    close(lock);
+  }
+  return syscall(SYS_pread64, fd, to, bytes, offset);
+}

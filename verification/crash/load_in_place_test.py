@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+"""Three full voters under a memory cap. One of them loads a snapshot in place, and is disturbed in the middle of that.
+
+The cap is RLIMIT_DATA, which needs no privileges.
+"""
+import base64
+import fcntl
+import os
+import pathlib
+import random
+import subprocess
+import sys
+import unittest
+import urllib.error
+import urllib.request
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, "cluster")
+from loopback import NODE, Node, Stack, members, wait_for
+
+CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
+HELD_LOAD = pathlib.Path("verification/crash/held_load.so").resolve()
+DROPS_KEYS = "in place. The leader answers its reads"
+NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()
+
+
+class LoadInPlace(unittest.TestCase):
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.lock = self.enterContext((self.stack.dir / "hold").open("w"))
+        self.nodes = [Node(self.stack, name) for name in ("n1", "n2", "n3")]
+        for node in self.nodes:
+            self.start(node)
+        self.acknowledged = {}
+        while self.write(self.nodes[0], len(self.acknowledged), 0):
+            pass
+        leader = self.ask(self.nodes[0], type="status")["leader"]
+        self.leader, self.other, self.loader = sorted(self.nodes, key=lambda node: node.name != leader)
+        self.ask(self.loader, type="read", key=0)
+        self.loader.kill()
+        segment = max(self.stack.dir.glob(f"{leader}/log-*"))
+        self.overwrite(1)
+        self.backup(self.leader)
+        wait_for(lambda: not segment.exists(), "the leader to drop the log that the follower needs")
+        fcntl.flock(self.lock, fcntl.LOCK_EX)
+        self.start(self.loader)
+        wait_for(lambda: DROPS_KEYS in self.loader.log(), "the follower to drop its keys")
+
+    def start(self, node):
+        node.start("--cluster", members(self.nodes), "--bootstrap", "--io-threads", 2, "--data-dir", self.stack.dir,
+                   "--election-timeout-ms", 1000, 2000, program=["prlimit", f"--data={320 << 20}", NODE],
+                   env={"LD_PRELOAD": str(HELD_LOAD), "HOLD_LOCK": self.lock.name})
+
+    def ask(self, node, **body):
+        def decided():
+            try:
+                reply = node.ask(**body)
+            except OSError:
+                self.fail(f"{node.name} has ended: {node.log()[-1000:]}")
+            return reply.get("code") not in (11, 13) and reply
+
+        return wait_for(decided, body["type"])
+
+    def write(self, node, key, version):
+        """Returns false if the cluster is full."""
+        reply = self.ask(node, type="write", key=key, value=f"{version}{NOISE}")
+        if reply.get("reason") == "data_full":
+            return False
+        self.assertEqual(reply["type"], "write_ok")
+        self.acknowledged[key] = version
+        return True
+
+    def overwrite(self, version):
+        for key in list(self.acknowledged):
+            self.assertTrue(self.write(self.leader, key, version))
+
+    def backup_command(self, node):
+        return [CLIENT, "--connect", node.client, "--timeout", "100s", "backup", self.stack.dir / f"{node.name}.backup"]
+
+    def backup(self, node):
+        subprocess.run(self.backup_command(node), check=True)
+        self.backup_command(node)[-1].unlink()
+
+    def release(self):
+        fcntl.flock(self.lock, fcntl.LOCK_UN)
+
+    def assert_loader_has_everything(self):
+        self.release()
+        self.ask(self.loader, type="read", key=0)
+        for key, version in self.acknowledged.items():
+            reply = self.ask(self.loader, type="ryw_read", key=key, prefer_follower=True, if_behind="fail")
+            self.assertTrue(reply["value"] == f"{version}{NOISE}", key)
+        self.assertFalse(self.ask(self.loader, type="status").get("diverged"))
+
+    def test_forwards_requests_and_is_not_ready(self):
+        self.assertEqual(self.ask(self.loader, type="ryw_read", key=0, prefer_follower=True)["value"][0], "1")
+        self.assertTrue(self.write(self.leader, 0, 2))
+        with self.assertRaises(urllib.error.HTTPError) as refused:
+            urllib.request.urlopen(f"http://{self.loader.http}/readyz")
+        self.assertEqual(refused.exception.code, 503)
+        self.assert_loader_has_everything()
+
+    def test_survives_a_kill(self):
+        self.loader.kill()
+        self.release()
+        self.start(self.loader)
+        self.assert_loader_has_everything()
+
+    def test_survives_a_damaged_file(self):
+        with (self.stack.dir / self.loader.name / "snapshot.receiving").open("r+b") as file:
+            file.seek(-20_000, os.SEEK_END)
+            file.write(bytes(100))
+        self.assert_loader_has_everything()
+        self.assertIn("It loads its own data again", self.loader.log())
+
+    def test_is_not_repeated_after_backups_and_overwrites(self):
+        at_loader = self.enterContext(subprocess.Popen(self.backup_command(self.loader)))
+        self.addCleanup(at_loader.kill)
+        self.overwrite(2)
+        self.backup(self.leader)
+        self.assert_loader_has_everything()
+        self.assertEqual(at_loader.wait(), 0)
+        self.assertEqual(self.loader.log().count(DROPS_KEYS), 1)
+
+    def test_votes_for_the_next_leader(self):
+        self.leader.kill()
+        wait_for(lambda: self.other.ask(type="status")["role"] == "leader", "the other follower to lead")
+        self.release()
+        self.assertTrue(self.write(self.other, 0, 2))
+        self.assert_loader_has_everything()
+
+
+if __name__ == "__main__":
+    unittest.main()
