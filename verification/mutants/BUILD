@@ -14,7 +14,7 @@ TABLES = glob(["*.toml"])
 # The files of the product's libraries that rows of the tables change.
 switched_sources(
     name = "switched",
-    checks = "//docs:internals/simulation.md",
+    checks = "//verification/simulation:checks/README.md",
     invariants = "//node/raft:invariants.cc",
     sources = [
         "//node/disk_workers:inbox.cc",

@@ -8,6 +8,12 @@ package(default_visibility = [
     "//harness/simulation:__pkg__",
 ])
 
+# The report of the mutants reads the names of the checks from it.
+exports_files(
+    ["checks/README.md"],
+    visibility = ["//verification/mutants:__pkg__"],
+)
+
 bundled_library(
     name = "simulation",
     srcs = [
