@@ -86,12 +86,18 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
 }
 
 // The leader answers, so there is no outage. The answer only has to share the link with a backlog.
+// While only its pings arrive, the reply may be behind a large frame. The connection may also have
+// stalled, so the client keeps half of its time for another node.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
   const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&
                              read.reason == Reason::kFollowerBehind;
-  return node_.Follows(raft::Behavior::kRelease08) && (lag_.lags() || was_forwarded) &&
-         !read.demand.max_wait && (!if_behind || if_behind == IfBehind::kRedirect);
+  const bool hears_leader = node_.options().wait_from_reply && !node_.leads() &&
+                            node_.raft().Sticky(node_.now()) &&
+                            (node_.now() - read.arrived) * 2 < node_.options().request_timeout;
+  return node_.Follows(raft::Behavior::kRelease08) &&
+         (lag_.lags() || was_forwarded || hears_leader) && !read.demand.max_wait &&
+         (!if_behind || if_behind == IfBehind::kRedirect);
 }
 
 [[gnu::always_inline]] inline Waits<bool> PendingRywReads::EndedWaits(const OpenRead& read) const {
