@@ -126,7 +126,9 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   share_.Probed(asked_at + Duration{took.us - sample.us}, sample, upstream_->idle_round_trip,
                 answer.position.index);
   last_waited_ = Duration{took.us - sample.us};
-  shortest_round_trip_ = round_trip_ ? std::min(shortest_round_trip_, sample) : sample;
+  // The first answer of a feed may have waited for pages, which the upstream's status has not.
+  shortest_round_trip_ =
+      std::min(round_trip_ ? shortest_round_trip_ : upstream_->idle_round_trip.value(), sample);
   round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
   last_answer_time_ = std::min(took, kLongestUsualAnswer);
   answer_time_.Add(store_.now(), last_answer_time_);

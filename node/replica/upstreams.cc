@@ -23,6 +23,8 @@ constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
 constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
+// Added while a hub loads. It serves the reads meanwhile, and each try of a fallback delays it.
+constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
 constexpr uint32_t kMaxDoublingsOfBackoff = 3;
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
 
@@ -61,9 +63,12 @@ void Upstreams::Advance(bool renews, Duration late_after) {
 
 void Upstreams::Begin() {
   // An upstream that reaches a leader but cannot feed yet may be waiting for the link to be free.
+  const auto is_avoided = [this](const Candidate& one) {
+    return one.slow && store_.now() < one.backoff_ends + kBackoffBesideLoad;
+  };
   const bool stays = std::ranges::any_of(
-      all_, [this](const Candidate& one) { return !Avoids(one) && ReachesLeader(one); });
-  const auto is_skipped = [&](const Candidate& one) { return stays && Avoids(one); };
+      all_, [&](const Candidate& one) { return !is_avoided(one) && ReachesLeader(one); });
+  const auto is_skipped = [&](const Candidate& one) { return stays && is_avoided(one); };
   if (std::ranges::all_of(all_, [&](const auto& one) { return one.tried || is_skipped(one); })) {
     for (Candidate& candidate : all_) candidate.tried = false;
   }
