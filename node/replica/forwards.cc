@@ -38,6 +38,11 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
+// A poll that waits at the upstream has no cost, and its page no limit.
+bool MayBeLarge(const OpenRequest& open) {
+  return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
+}
+
 // Whether the read was refused only because something above is failing over or shutting down.
 bool IsWorthRepeating(const OpenRequest& open, const ReplyBody& reply) {
   using protocol::Reason;
@@ -152,7 +157,8 @@ void Forwards::Send(Forward* forward) {
     if (forward->cost) poll->watch.limit = std::min(poll->watch.limit, forward->cost->max_changes);
   }
   const std::optional<server::Read> read = server::ReadIn(onward.body);
-  Lane lane = read && IsProbe(read->query) ? Lane::kControl : upstream.Usable(Lane::kReads);
+  Lane lane = upstream.Usable(MayBeLarge(*forward) ? Lane::kLargeReads : Lane::kReads);
+  if (read && IsProbe(read->query)) lane = Lane::kControl;
   if (const auto* const write = std::get_if<protocol::WriteRequest>(&onward.body)) {
     // At one upstream, the writes of a client keep their order.
     OpenWrites& writes = writes_by_client_[onward.from.client];
@@ -171,19 +177,52 @@ void Forwards::Send(Forward* forward) {
   forward->number = upstream.Send(lane, std::move(onward));
   forward->connection = upstream.connection(lane);
   if (!forward->cost) return;
-  reads_connection_ = forward->connection;
+  reads_connections_.insert(forward->connection);
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
 // A replica often returns to the same upstream, whose connection has kept all its answers.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
-  if (route != nullptr && route->connection(route->Usable(Lane::kReads)) != reads_connection_)
-    share_.LoseAll();
+  const auto is_of_route = [route](ConnectionId id) { return route->LaneOf(id).has_value(); };
+  if (route != nullptr && !std::ranges::all_of(reads_connections_, is_of_route)) LoseAllReads();
+}
+
+void Forwards::LoseAllReads() {
+  reads_connections_.clear();
+  share_.LoseAll();
+}
+
+// The similar reads behind that answer may be large too, and cannot be overtaken. So their
+// connection becomes that of the large reads, unless more wait there, and the small reads are sent
+// again.
+void Forwards::AvoidSimilarReads(const Forward& surprise) {
+  Upstream& upstream = *surprise.upstream;
+  if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;
+  std::vector<const Forward*> small;
+  size_t similar = 0;
+  size_t large = 0;
+  for (const Forward* const open : open_.All()) {
+    if (!open->cost || open->connection == 0) continue;
+    if (open->connection == upstream.connection(Lane::kLargeReads)) ++large;
+    if (open->connection != surprise.connection) continue;
+    const server::Query query = server::ReadIn(open->request.body)->query;
+    if (share_.CostOf(query, open->cost->flow.cause).guess.may_be_large) {
+      ++similar;
+    } else {
+      small.push_back(open);
+    }
+  }
+  if (similar <= large) return;
+  upstream.SwapLanesOfReads();
+  for (const Forward* const open : small) {
+    share_.Lost(static_cast<uint64_t>(open->number));
+    returned_.push_back(Remove(open));
+  }
 }
 
 void Forwards::Handle(const BytesArrived& bytes) {
-  if (bytes.connection == reads_connection_) share_.AnswerIsArriving();
+  if (reads_connections_.contains(bytes.connection)) share_.AnswerIsArriving();
 }
 
 void Forwards::Enter(Forward&& forward, Time wake_at) {
@@ -243,10 +282,15 @@ void Forwards::EndWatchesOf(const std::string& client) {
 // The reply never changes the copy or its history, because a proof by token may be forged.
 void Forwards::Handle(UpstreamReply&& input) {
   protocol::Reply& reply = input.reply;
-  share_.Answered(static_cast<uint64_t>(reply.to.request), server::SizeOnLink(reply.body));
+  const server::AnswerSize size = server::SizeOnLink(reply.body);
+  share_.Answered(static_cast<uint64_t>(reply.to.request), size);
   const Forward* const found = open_.Find(reply.to.request);
   if (found == nullptr || found->connection != input.connection) return;
   Forward forward = Remove(found);
+  if (size.bytes > server::kLargestSmallAnswer && !MayBeLarge(forward) &&
+      forward.connection == forward.upstream->connection(Lane::kReads)) {
+    AvoidSimilarReads(forward);
+  }
   if (!Answers(reply.body, forward.request.body)) {
     return Fail(std::move(forward), "the upstream has sent a reply that does not fit the request");
   }
@@ -269,7 +313,7 @@ void Forwards::Reply(OpenRequest* open, protocol::Reply&& reply) {
 }
 
 void Forwards::Handle(const ConnectionLost& lost) {
-  if (lost.connection == reads_connection_) share_.LoseAll();
+  if (reads_connections_.contains(lost.connection)) LoseAllReads();
   for (const Forward* const open : open_.All()) {
     if (open->connection == 0 || open->connection != lost.connection) continue;
     RepeatOrFail(Remove(open), Concat("the connection to the upstream was lost (", lost.why, ")"));

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -63,6 +64,9 @@ class Forwards {
   };
 
   void Send(Forward* forward);
+  // The answer to `surprise` was large, although it has come on the lane for small reads.
+  void AvoidSimilarReads(const Forward& surprise);
+  void LoseAllReads();
   // `wake_at` is before its expiry if it is to be repeated then.
   void Enter(Forward&& forward, Time wake_at);
   Forward Remove(const Forward* open);
@@ -81,7 +85,7 @@ class Forwards {
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
-  ConnectionId reads_connection_ = 0;  // of the last read that the LinkShare has admitted
+  std::set<ConnectionId> reads_connections_;  // of the reads that the LinkShare has admitted
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;

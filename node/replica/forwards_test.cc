@@ -1,6 +1,8 @@
 // What becomes of the requests that a replica forwards.
 #include <optional>
+#include <string>
 
+#include "common/base/concat.h"
 #include "node/replica/testing/replica_fixture.h"
 
 namespace tidemark::replica::testing {
@@ -113,6 +115,41 @@ TEST_F(ReplicaForwards, LargeRepliesDoNotHoldUpTheWriteOfAnotherCaller) {
   EXPECT_TRUE(Is<protocol::WriteOk>(Await(-1, 100)));
   EXPECT_TRUE(Is<protocol::ReadOk>(Await(read)));
   EXPECT_TRUE(Is<protocol::TxnOk>(Await(reading)));
+}
+
+class ReplicaForwardsABurst : public ReplicaForwards {
+ protected:
+  // Each answer takes half a second.
+  void SendBurst() {
+    for (int key = 0; key < 6; ++key) Set(Concat("doc/", key), LongText(50'000));
+    fleet_.bytes_per_ms = 100;
+    for (int key = 0; key < 6; ++key) last_ = SendRead(Concat("doc/", key));
+    fleet_.Advance(100);
+  }
+  int64_t SendRead(const std::string& key) { return Send("r1", protocol::ReadRequest{Text(key)}); }
+  void TearDown() override { EXPECT_TRUE(Is<protocol::ReadOk>(Await(last_))); }
+
+  int64_t last_ = 0;
+};
+
+TEST_F(ReplicaForwardsABurst, OfUnknownSizeBesideSmallReads) {
+  Await(SendRead("x"));
+  SendBurst();
+  EXPECT_EQ(Listed(Await(SendRead("x"), 20).body), "0");
+}
+
+TEST_F(ReplicaForwardsABurst, OfUnknownSizeBesideReadsOfMissingKeys) {
+  Await(SendRead("user/1"));
+  SendBurst();
+  EXPECT_EQ(AsError(Await(SendRead("user/2"), 20).body).code, ErrorCode::kKeyMissing);
+}
+
+TEST_F(ReplicaForwardsABurst, ThatSeemedSmallAndASmallReadWaitsForOnlyOneAnswer) {
+  Set("doc/small", "1");
+  Await(SendRead("doc/small"));
+  SendBurst();
+  EXPECT_EQ(Listed(Await(SendRead("doc/small"), 450).body), "1");
+  EXPECT_EQ(Listed(Await(SendRead("doc/small"), 20).body), "1");
 }
 
 TEST_F(ReplicaForwards, ARequestCountsItsHops) {

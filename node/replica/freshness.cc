@@ -123,12 +123,15 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   const Duration took = store_.now() - asked_at;
   const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
   upstream_->idle_round_trip.Measure(store_.now(), sample);
+  // A hub that is cut off would suggest that nothing is written.
+  const bool is_recent = answer.age && *answer.age <= kLongestInterval;
   share_.Probed(asked_at + Duration{took.us - sample.us}, sample, upstream_->idle_round_trip,
-                answer.position.index);
+                is_recent ? answer.position.index : 0);
   last_waited_ = Duration{took.us - sample.us};
   // The first answer of a feed may have waited for pages, which the upstream's status has not.
-  shortest_round_trip_ =
-      std::min(round_trip_ ? shortest_round_trip_ : upstream_->idle_round_trip.value(), sample);
+  if (!round_trip_)
+    shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
+  shortest_round_trip_ = std::min(shortest_round_trip_, sample);
   round_trip_ = Duration{(round_trip_.value_or(sample).us * 7 + sample.us) / 8};
   last_answer_time_ = std::min(took, kLongestUsualAnswer);
   answer_time_.Add(store_.now(), last_answer_time_);

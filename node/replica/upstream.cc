@@ -72,6 +72,14 @@ void Upstream::Close(Lane lane) {
   ForgetChecks();
 }
 
+Lane Upstream::Usable(Lane lane) const {
+  if (At(lane).id != 0 || port_.now() >= shares_until_) return lane;
+  for (const Lane of_reads : {Lane::kReads, Lane::kLargeReads}) {
+    if (lane != Lane::kLargeWrites && At(of_reads).id != 0) return of_reads;
+  }
+  return Lane::kControl;
+}
+
 void Upstream::Heard(Lane lane) {
   Connection& connection = At(lane);
   connection.heard_at = heard_at_ = port_.now();
@@ -124,9 +132,8 @@ bool Upstream::IsDead(Lane lane, int64_t patience) {
                                                 : *connection.heard_at + kIdlePingAfter;
     if (!port_.IsDue(ping_at)) return false;
     // Nothing else tells an idle connection of these lanes that its server has lost the leader.
-    const bool asks_status = lane == Lane::kReads || lane == Lane::kLargeWrites;
-    asks_status ? Ping(lane, protocol::StatusRequest{.meta = true})
-                : Ping(lane, protocol::EchoRequest{"0"});
+    IsOptional(lane) ? Ping(lane, protocol::StatusRequest{.meta = true})
+                     : Ping(lane, protocol::EchoRequest{"0"});
   }
   port_.WakeAt(QuietAt());
   return port_.IsDue(*connection.waits_since +

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/raft/timeouts.h"
@@ -24,10 +25,13 @@ enum class Lane {
   kControl,  // the replica's own requests, probes, and small writes
   kFeed,
   kReads,
+  kLargeReads,   // also those whose size is not known
   kLargeWrites,  // also those whose replies may be large
 };
-inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads,
+inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads, Lane::kLargeReads,
                                       Lane::kLargeWrites};
+// Whether the lane has only forwarded requests, which can also take another one.
+inline bool IsOptional(Lane lane) { return lane != Lane::kControl && lane != Lane::kFeed; }
 
 // Any access token may read this key.
 inline constexpr char kProbedKey[] = R"("")";
@@ -48,13 +52,12 @@ class Upstream {
   bool HasAnswered(Lane lane) const { return At(lane).heard_at.has_value(); }
   bool HasOpenWrites(Lane lane) const { return !At(lane).writes.empty(); }
   void Close(Lane lane);
+  void SwapLanesOfReads() { std::swap(At(Lane::kReads), At(Lane::kLargeReads)); }
 
-  // The upstream has refused a further connection. For a while, Usable returns kControl in place of
-  // a lane that is not open.
+  // The upstream has refused a further connection. For a while, Usable returns another lane in
+  // place of one that is not open.
   void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
-  Lane Usable(Lane lane) const {
-    return At(lane).id == 0 && port_.now() < shares_until_ ? Lane::kControl : lane;
-  }
+  Lane Usable(Lane lane) const;
 
   // Bytes have arrived.
   void Heard(Lane lane);

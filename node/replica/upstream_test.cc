@@ -144,6 +144,8 @@ TEST_F(OneUpstream, IsUnknownAgainWhenItsControlConnectionCloses) {
   upstream_.Send(Lane::kReads, {});
   upstream_.NoteRefused();
   EXPECT_EQ(upstream_.Usable(Lane::kReads), Lane::kReads);
+  EXPECT_EQ(upstream_.Usable(Lane::kLargeReads), Lane::kReads);
+  EXPECT_EQ(upstream_.Usable(Lane::kLargeWrites), Lane::kControl);
   upstream_.Close(Lane::kReads);
   EXPECT_TRUE(upstream_.status() && Reaches() && upstream_.Usable(Lane::kReads) == Lane::kControl);
   upstream_.Close(Lane::kControl);

@@ -53,6 +53,17 @@ TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
   }
 }
 
+TEST_F(ThrottledReads, DoNotTrustAScanToBeAsSmallAsInTheCopy) {
+  FillLink();
+  Try(Get("x"), At(12));
+  const ConnectionId of_small_reads = Last(kForward).connection;
+  Mark();
+  SendMany(10, protocol::ScanRequest{.scan = protocol::Scan{.prefix = Quoted("x")}});
+  Advance(200);
+  EXPECT_EQ(All(kForward).size(), 2);
+  EXPECT_NE(Last(kForward).connection, of_small_reads);
+}
+
 TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   SendMany(52, Get("long"));
   Advance(200);

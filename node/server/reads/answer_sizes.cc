@@ -1,6 +1,7 @@
 #include "node/server/reads/answer_sizes.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 #include <variant>
 
@@ -123,38 +124,60 @@ AnswerSize SizeOnLink(const ReadServed& served) {
 AnswerSize SizeOnLink(const protocol::ReplyBody& reply) {
   const auto* const scanned = std::get_if<protocol::ScanOk>(&reply);
   const auto* const changed = std::get_if<protocol::ChangesOk>(&reply);
+  const auto* const error = std::get_if<protocol::Error>(&reply);
   return {kBytesAroundLine + static_cast<int64_t>(AnswerBytes(reply)) -
               (scanned != nullptr ? OvercountOf(scanned->page) : 0),
           changed != nullptr ? std::ssize(changed->page.changes) : 0,
-          std::holds_alternative<protocol::Error>(reply)};
+          error != nullptr && error->code != protocol::ErrorCode::kKeyMissing};
 }
 
 AnswerSizes::Guess AnswerSizes::GuessFor(const Query& query, const StoreView& store) const {
   Guess guess = FirstGuess(query);
-  if (const std::optional<int64_t> same = Find(store.now(), guess.query)) {
-    guess.bytes = *same;
-  } else if (const std::optional<int64_t> here = SizeIn(store, query)) {
-    guess.bytes = kBytesAroundKnownValue + *here;
-  } else {
-    guess.bytes = Find(store.now(), guess.family).value_or(guess.bytes) * guess.keys;
+  if (const Known* const same = Find(store.now(), guess.query)) {
+    guess.bytes = same->bytes;
+    guess.may_be_large = guess.bytes > kLargestSmallAnswer;
+    return guess;
   }
+  const Known* const family = Find(store.now(), guess.family);
+  const int64_t usual = family != nullptr ? family->bytes * guess.keys : 0;
+  const std::optional<int64_t> here = SizeIn(store, query);
+  if (here) guess.bytes = kBytesAroundKnownValue + *here;
+  // The upstream may have many more keys in a range than the copy.
+  if (!here || std::holds_alternative<const protocol::Scan*>(query)) {
+    guess.is_blind = usual == 0;
+    guess.awaits_similar = guess.is_blind && family != nullptr;
+    if (!here) guess.bytes = guess.is_blind ? guess.bytes * guess.keys : usual;
+    guess.bytes = std::max(guess.bytes, usual);
+  }
+  guess.may_be_large = guess.is_blind || guess.bytes > kLargestSmallAnswer ||
+                       (family != nullptr && store.now() < family->large_until);
   return guess;
 }
 
-void AnswerSizes::Note(Time now, const Guess& guess, int64_t bytes) {
-  const int64_t usual = Find(now, guess.family).value_or(guess.bytes / guess.keys);
-  const int64_t corrected =
-      std::clamp(bytes / guess.keys, usual / kLargestCorrection, usual * kLargestCorrection);
+void AnswerSizes::NoteAsked(Time now, const Guess& guess) {
+  if (!guess.is_blind || Find(now, guess.family) != nullptr) return;
   known_.resize(kKnownSizes);
-  known_[guess.query % kKnownSizes] = {guess.query, bytes, now + kSizeHoldsFor};
-  known_[guess.family % kKnownSizes] = {guess.family, std::max<int64_t>(corrected, 1),
-                                        now + kSizeHoldsFor};
+  known_[guess.family % kKnownSizes] = {guess.family, 0, now + kSizeHoldsFor};
 }
 
-std::optional<int64_t> AnswerSizes::Find(Time now, uint64_t hash) const {
-  if (known_.empty()) return std::nullopt;
+void AnswerSizes::Note(Time now, const Guess& guess, int64_t bytes) {
+  const Known* const found = Find(now, guess.family);
+  Known family = found != nullptr ? *found : Known{guess.family};
+  if (family.bytes == 0) family.bytes = (guess.is_blind ? bytes : guess.bytes) / guess.keys;
+  family.bytes =
+      std::max<int64_t>(1, std::clamp(bytes / guess.keys, family.bytes / kLargestCorrection,
+                                      family.bytes * kLargestCorrection));
+  family.until = now + kSizeHoldsFor;
+  if (bytes > kLargestSmallAnswer) family.large_until = family.until;
+  known_.resize(kKnownSizes);
+  known_[guess.query % kKnownSizes] = {guess.query, bytes, family.until};
+  known_[guess.family % kKnownSizes] = family;
+}
+
+const AnswerSizes::Known* AnswerSizes::Find(Time now, uint64_t hash) const {
+  if (known_.empty()) return nullptr;
   const Known& known = known_[hash % kKnownSizes];
-  return known.hash == hash && now < known.until ? std::optional(known.bytes) : std::nullopt;
+  return known.hash == hash && now < known.until ? &known : nullptr;
 }
 
 }  // namespace tidemark::server

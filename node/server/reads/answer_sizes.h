@@ -3,12 +3,14 @@
 #define TIDEMARK_NODE_SERVER_READS_ANSWER_SIZES_H_
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "node/server/reads/query.h"
 
 namespace tidemark::server {
+
+// A larger answer holds up those behind it noticeably.
+inline constexpr int64_t kLargestSmallAnswer = 32 << 10;
 
 struct AnswerSize {
   int64_t bytes = 0;  // that the answer has taken on its link, roughly
@@ -26,21 +28,26 @@ class AnswerSizes {
     uint64_t query = 0;
     uint64_t family = 0;
     int64_t keys = 1;  // of a batch read
+    bool may_be_large = false;
+    bool is_blind = false;        // neither an answer nor the copy has shown the size
+    bool awaits_similar = false;  // it is blind, and a similar query is under way
   };
 
   // The first that is known: the last answer to the same query, the value in `store`, and the
   // answers to similar queries.
   Guess GuessFor(const Query& query, const StoreView& store) const;
+  void NoteAsked(Time now, const Guess& guess);
   void Note(Time now, const Guess& guess, int64_t bytes);
 
  private:
   struct Known {
     uint64_t hash = 0;
-    int64_t bytes = 0;
+    int64_t bytes = 0;  // zero for a family whose first answer is awaited
     Time until;
+    Time large_until;  // of a family that has had a large answer
   };
 
-  std::optional<int64_t> Find(Time now, uint64_t hash) const;
+  const Known* Find(Time now, uint64_t hash) const;
 
   std::vector<Known> known_;  // a direct-mapped cache; empty until the first answer
 };

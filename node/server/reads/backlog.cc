@@ -35,6 +35,8 @@ void Backlog::NoteQueue(Time now, bool has_queued) {
 }
 
 void Backlog::NoteUpstream(Time now, Time asked_at, protocol::LogIndex index) {
+  // Zero: the upstream cannot tell how far the writes have got.
+  if (index == 0 && reached_ > 0) return;
   // Another upstream may be less far, or have another history.
   while (!marks_.empty() && marks_.back().index > index) marks_.pop_back();
   if (asked_at < next_mark_ || marks_.size() == kMaxMarks) return;

@@ -123,6 +123,30 @@ TEST_F(WaitFromReply, ABoundedReadWaitsForTheAnswerOfALeaderThatReplies) {
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 5'000)), "1");
 }
 
+TEST_F(WaitFromReply, ABoundedReadWaitsForHalfOfItsTimeWhileTheLeaderIsHeard) {
+  WriteAtN1();
+  Delay<ReadIndexReply>(4'000);
+  EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 4'100)), "1");
+  Delay<ReadIndexReply>(60'000);
+  cluster_.Advance(10'000);
+  EXPECT_EQ(AsError(Await(cluster_.Send("n2", GetWith(Within(1'000))), 6'000)).reason,
+            protocol::Reason::kStale);
+  CutOffN2();
+  EXPECT_EQ(AsError(Await(cluster_.Send("n2", GetWith(Within(1'000))), 2'100)).reason,
+            protocol::Reason::kStale);
+}
+
+TEST_F(WaitFromReply, AForwardedPollWithoutAPositionAsksForOneChange) {
+  StarveN2();
+  for (int i = 0; i < 20; ++i) WriteAtN1();
+  cluster_.Ask("n1", GetWith(Within(1'000)));  // a fresh leader begins the page at n2's index
+  const protocol::ReplyBody reply =
+      cluster_.Ask("n2", protocol::ChangesRequest{.bounds = Within(1'000)});
+  const protocol::ChangePage& page = std::get<protocol::ChangesOk>(reply).page;
+  EXPECT_EQ(page.changes.size(), 1);
+  EXPECT_FALSE(page.complete);
+}
+
 TEST_F(WaitFromReply, AForwardedPollAsksForAPageOfLimitedSize) {
   const protocol::Session since =
       std::get<protocol::ChangesOk>(cluster_.Ask("n1", protocol::ChangesRequest())).page.since;

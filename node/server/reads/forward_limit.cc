@@ -24,10 +24,12 @@ class SharedLinkLimit final : public ForwardLimit {
     if (options.keep_fresh && share_.MayBeQueued(read.number))
       return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
     uint64_t max_changes = UINT64_MAX;
-    if (!read.lacks_position && !IsProbe(read.query)) {
+    if (!IsProbe(read.query)) {
       share_.Expired(read.number);
-      const LinkShare::Cost cost = share_.CostOf(read.query, read.cause);
-      if (!share_.Admit(read.number, cost, read.arrived)) return {};
+      const LinkShare::Cost cost = read.lacks_position
+                                       ? share_.CostOfPosition(read.query, read.cause)
+                                       : share_.CostOf(read.query, read.cause);
+      if (!read.lacks_position && !share_.Admit(read.number, cost, read.arrived)) return {};
       share_.Sent(read.number, cost);
       max_changes = cost.max_changes;
     }

@@ -9,11 +9,19 @@ namespace tidemark::server {
 namespace {
 
 // The largest answers of all size classes but the last.
-constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, 32 << 10, 256 << 10};
+constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, kLargestSmallAnswer, 256 << 10};
+// During a backlog, reads of unknown size have a flow of their own while a similar read is under
+// way, and count as large. Otherwise a burst of large values is requested before any answer warns
+// of it.
+constexpr int kUnknownSize = -1;
+constexpr int64_t kWindowPerUnknown = 256 << 10;
 // A count has a short answer, but takes the upstream as long as a page.
 constexpr int64_t kWindowPerCount = 16 << 10;
 // Of changes.
 constexpr int64_t kWindowPerPoll = 4 << 10;
+// The flow of polls that ask for changes before the copy's position. The end of a backlog will not
+// serve them, so their debt ends with it.
+constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
 
@@ -69,14 +77,32 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   const bool counts = scan != nullptr && (*scan)->count_only;
   const int64_t bytes = counts ? kWindowPerCount : guess.bytes;
   Cost cost{{cause, ClassOf(query), SizeClassOf(ClassOf(query), bytes)}, guess, bytes};
-  if (WatchIn(query) == nullptr) return cost;
+  if (WatchIn(query) == nullptr) {
+    if (guess.awaits_similar && !counts && backlog_.exists(now())) {
+      cost.flow.size_class = kUnknownSize;
+      cost.bytes = std::max(bytes, kWindowPerUnknown);
+    }
+    return cost;
+  }
+  if (const auto& since = WatchIn(query)->since; since && since->index < store_.applied().value())
+    cost.flow.size_class = kOlderThanCopy;
   // Only a limit makes a page of changes predictable. A page that takes longer than its poll may
   // wait would also be fetched again and again.
   const auto flow = flows_.find(cost.flow);
   const int64_t window = flow != flows_.end() ? flow->second.window : kFirstWindow;
-  const int64_t page_bytes = std::clamp(2 * bytes, kSmallestPage, window / 2);
+  const bool was_busy = now() < backlog_at_ + kDebtsOutlastBacklog;
+  const int64_t page_bytes = std::clamp(2 * bytes, kSmallestPage, window / (was_busy ? 8 : 2));
   cost.bytes = std::max(bytes, kWindowPerPoll);
   cost.max_changes = static_cast<uint64_t>(std::max<int64_t>(1, page_bytes / bytes_per_change_));
+  return cost;
+}
+
+// The page begins at the index of this node, which may be far behind. The poll that follows it
+// waits for its turn.
+LinkShare::Cost LinkShare::CostOfPosition(const Query& query, Cause cause) const {
+  Cost cost = CostOf(query, cause);
+  cost.bytes = kWindowPerPoll;
+  cost.max_changes = 1;
   return cost;
 }
 
@@ -112,8 +138,11 @@ void LinkShare::Cancel(uint64_t read) {
 
 // The next read may be of any size, so that no answer is too large for its turn.
 bool LinkShare::HasRoom(const FlowId& id, const Flow& flow) const {
-  const bool owes = id.cause == Cause::kLag && now() < backlog_at_ + kDebtsOutlastBacklog &&
-                    flow.debt + flow.in_flight >= MaxDebt();
+  const bool is_old_poll = id.kind == RequestClass::kChanges && id.size_class == kOlderThanCopy;
+  const bool debt_holds =
+      is_old_poll ? backlog_.exists(now()) : now() < backlog_at_ + kDebtsOutlastBacklog;
+  const bool owes =
+      id.cause == Cause::kLag && debt_holds && flow.debt + flow.in_flight >= MaxDebt();
   return flow.in_flight < flow.window && !owes;
 }
 
@@ -129,6 +158,7 @@ const LinkShare::Place& LinkShare::NextOf(const FlowId& id, const Flow& flow) co
 void LinkShare::Sent(uint64_t request, const Cost& cost) {
   Lost(request);
   flights_[request] = {cost, now()};
+  sizes_.NoteAsked(now(), cost.guess);
   Flow& flow = flows_[cost.flow];
   flow.in_flight += cost.bytes;
   if (flow.in_flight >= flow.window) flow.full_at = now();

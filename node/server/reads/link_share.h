@@ -40,6 +40,8 @@ class LinkShare {
   ~LinkShare();
 
   Cost CostOf(const Query& query, Cause cause) const;
+  // For a poll without a position. It must get that in time, so it is sent without Admit.
+  Cost CostOfPosition(const Query& query, Cause cause) const;
   // Returns whether `read` may be forwarded now. Otherwise it waits until TakeNext returns it.
   bool Admit(uint64_t read, const Cost& cost, Time arrived);
   // Returns a waiting read that Admit would now let pass.

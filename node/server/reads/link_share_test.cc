@@ -210,6 +210,27 @@ TEST_F(SharedLink, ReadsThatWaitAtTheUpstreamGiveUpTheirPlacesOnlyOnAnIdleLink) 
   EXPECT_FALSE(share_.MayBeQueued(1));
 }
 
+TEST_F(SharedLink, DuringABacklogABurstOfUnknownSizeWaitsForItsFirstAnswer) {
+  Probe(/*queued=*/true);
+  int sent = 0;
+  for (int key = 0; key < 20; ++key) sent += Ask(Concat("doc/", key)) ? 1 : 0;
+  EXPECT_EQ(sent, 2);
+  EXPECT_TRUE(Ask("other")) << "only similar reads wait";
+  share_.Answered(1, {kLink});
+  EXPECT_EQ(CostOf("doc/2").bytes, kLink);
+}
+
+TEST_F(SharedLink, AnAnswerMayBeLargeUnlessItsQueryOrAllSimilarOnesHadSmallAnswers) {
+  const auto may_be_large = [this](const char* key) { return CostOf(key).guess.may_be_large; };
+  EXPECT_TRUE(may_be_large("user/1"));
+  Fetch("user/1", 200);
+  EXPECT_FALSE(may_be_large("user/2"));
+  Fetch("user/2", kLink);
+  EXPECT_FALSE(may_be_large("user/1"));
+  EXPECT_TRUE(may_be_large("user/2"));
+  EXPECT_TRUE(may_be_large("user/3"));
+}
+
 TEST_F(SharedLink, OneLargeAnswerChangesTheGuessOnlyForItsOwnQuery) {
   for (int key = 0; key < 5; ++key) Fetch(Concat("user/", key), 200);
   Fetch("user/9", kLink);

@@ -50,6 +50,22 @@ TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
+class SteadySeed : public ::testing::TestWithParam<uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(
+    Telling, SteadySeed,
+    ::testing::Values(300695,     // sidecars leave a hub that is catching up
+                      800162,     // a reply about freshness waits behind a large answer
+                      800265,     // watchers lose their positions at a follower that lags
+                      1100095,    // a fallback's first round trip is measured behind pages
+                      1100119,    // sidecars try their fallback again while the hub loads
+                      1100195,    // watchers fetch what they have missed during a replica's restart
+                      1102367));  // a hub that is cut off hides the rate of the writes
+
+TEST_P(SteadySeed, Passes) {
+  const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
+  EXPECT_FALSE(outcome.violation) << outcome.violation->text;
+}
+
 TEST(SteadyLoad, ASeedAlwaysGivesTheSameRun) {
   for (const uint64_t seed : {0, 8, 15}) {
     std::string first;
