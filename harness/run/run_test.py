@@ -375,6 +375,14 @@ class Scenarios(Case):
         self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
 
+    def test_a_node_is_said_to_need_all_others_only_if_it_acknowledged_no_write_without_one(self) -> None:
+        advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
+        self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
+        node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))
+        said = self.verdict(0, node, "--hold=2", *flags, "--only=leader_killed")
+        self.assertRegex(said, "missed_writes +passed")
+        self.assertNotIn(advice, said)
+
     def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
         said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
                             "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")

@@ -105,23 +105,27 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-// Returns whether hardly any write succeeded while a follower was away. A few may seem to, because
-// a fault does not begin and end exactly at its recorded times.
+// Returns whether the leader got the write while the only fault was a follower's absence, and had
+// not acknowledged the write by the end of that fault.
+bool WaitedForFollower(const Outcome& outcome, const Call& write) {
+  const auto faults = outcome.result.faults.During(write.invoked, write.invoked);
+  const std::string leader = outcome.FirstLeader();
+  return faults.size() == 1 && Outcome::KeepsAway(*faults[0]) && faults[0]->node != leader &&
+         write.node == leader && (!write.ok || write.ended > faults[0]->to);
+}
+
+// Only a scenario shows that a write waits: a random fault may end before the reply is due.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
-  size_t served = 0;
-  size_t unserved = 0;
+  bool waited = false;
   for (const Outcome& outcome : outcomes) {
-    const std::string leader = outcome.FirstLeader();
-    for (const auto& period : outcome.result.faults.periods()) {
-      if (period.node == leader || !Outcome::KeepsAway(period)) continue;
-      for (const Call& call : outcome.result.calls) {
-        if (call.IsRead() || call.node != leader) continue;
-        if (call.invoked < period.from || call.invoked > period.to) continue;
-        ++(call.ok && call.ended <= period.to ? served : unserved);
-      }
+    for (const Call& call : outcome.result.calls) {
+      if (call.IsRead()) continue;
+      const auto was_away = [&](const std::string& node) { return outcome.WasAway(node, call); };
+      if (call.ok && std::ranges::any_of(outcome.result.names, was_away)) return false;
+      waited = waited || (!outcome.not_carried_out.empty() && WaitedForFollower(outcome, call));
     }
   }
-  return served * 4 < unserved;
+  return waited;
 }
 
 // Says what the nodes lack for the scenarios that were not carried out; empty if that is not known.
