@@ -140,6 +140,9 @@ HARMLESS_WITH = {
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
     # The first message that a follower accepts then always ends what is left of its own entries.
     "acknowledges_its_log_length": {"no_op"},
+    # A follower then gets stuck at its first conflict, and never wins an election. Of the two entries at that index, the
+    # newer is a no-op, and the client of the older gets no reply. So the cluster stops, but no client misses a write.
+    "never_truncates": {"one_entry", "no_op", "drops_clients"},
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
