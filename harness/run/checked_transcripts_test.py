@@ -136,7 +136,15 @@ class Transcripts(unittest.TestCase):
     def test_a_split_vote_is_not_carried_out_if_a_candidate_gives_up_waiting(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
         self.replay(0, [*split, {"read_back": True}], "--strict")
-        self.assertIn("campaigned again", self.replay(0, [*split, {"advance_ms": 5000}, {"read_back": True}]))
+        late = [{"advance_ms": 5000}, {"read_back": True}]
+        self.assertIn("campaigned again", self.replay(0, [*split, *late]))
+        old_heartbeats = [{"release": ["$L", "$A"]}, {"release": ["$L", "$B"]}]
+        self.assertIn("campaigned again", self.replay(0, [*split, *old_heartbeats, *late]))
+
+    def test_a_split_vote_is_not_carried_out_if_only_one_node_campaigns(self):
+        """Only the node that has the write gets the other's pre-vote."""
+        lines = [START, CHECK, ROLES, {"partition": [["$A"]]}, WRITE, {"heal": True}, {"split_vote": ["$A", "$B"]}]
+        self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(0, [*lines, {"read_back": True}]))
 
     def test_a_new_await_ignores_a_message_that_is_held_already(self):
         link = ["$L", "$A"]

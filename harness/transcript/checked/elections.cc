@@ -224,37 +224,31 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   // The node that has campaigned more often has a later term, and would get the other's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
+  // Either both have sent more than their requests and replies, or neither has.
+  const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
+    return (watch.Count(there) > requests) == (watch.Count(back) > requests);
+  };
   LetThrough({there, back});
   const Time asked = world_.Now();
-  trial_.Until(replied, Duration{election_timeout.us / 3});  // a node need not send its refusal
+  // A node need not send its refusal.
+  const bool replies = trial_.Until(replied, Duration{election_timeout.us / 3});
   // On a busy machine, the nodes' next messages will take longer too.
+  constexpr Duration kMinReaction = Duration::Millis(30);
   const Duration reaction = {
-      std::min((world_.Now() - asked).us * 2 + Duration::Millis(30).us, election_timeout.us / 5)};
+      std::min((world_.Now() - asked).us * 2 + kMinReaction.us, election_timeout.us / 5)};
   trial_.Pass(Duration{reaction.us / 3});  // there may be several requests to reply to
   const auto campaigned = both_sent(watch.Count(there), watch.Count(back));
   LetThrough({there, back});
+  const bool replied_in_step = in_step();
   trial_.Until(campaigned, reaction);
   AwaitHeld({there, back});
-  candidates_ = there;
-  split_at_ = world_.Now();
+  split_ = {one, other, world_.Now(), replies ? reaction : std::min(reaction, kMinReaction),
+            replied_in_step && in_step()};
   return absl::OkStatus();
 }
 
 absl::Status Elections::CheckSplitVote() const {
-  const auto& [one, other] = candidates_;
-  for (const auto& [node, rival] : {Link(one, other), Link(other, one)}) {
-    Time heard = Time::Never(), campaigned = Time::Never();
-    for (const workload::Trace::Message& message : play_.tracer().trace().messages()) {
-      const bool of_voter = message.from != rival && world_.Owns(message.from);
-      if (of_voter && message.to == node && message.arrived > split_at_)
-        heard = std::min(heard, message.arrived);
-      if (message.from == node && message.to == rival && message.sent > split_at_)
-        campaigned = std::min(campaigned, message.sent);
-    }
-    if (campaigned < heard)
-      return absl::DeadlineExceededError(Concat(node, " campaigned again before it got a reply"));
-  }
-  return absl::OkStatus();
+  return split_ ? split_->Check(play_.tracer().trace(), names_) : absl::OkStatus();
 }
 
 // Whoever has the only up-to-date log among a majority wins, with any timers and with pre-vote.

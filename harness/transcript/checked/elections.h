@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "harness/transcript/checked/heartbeats.h"
+#include "harness/transcript/checked/split.h"
 #include "harness/transcript/checked/write_marks.h"
 #include "harness/transcript/play/playback.h"
 #include "harness/workload/probes.h"
@@ -41,8 +43,7 @@ class Elections {
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
   absl::Status SplitVote(const std::string& one, const std::string& other);
-  // An error if a candidate of the last SplitVote began another election before any voter's message
-  // reached it. REQUIRES: no message is held any more.
+  // Checks the last SplitVote. REQUIRES: no message is held any more.
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
@@ -82,8 +83,7 @@ class Elections {
   Duration interval_;              // of a leader's heartbeats; 0 until it is measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
-  cluster::Link candidates_;  // of the last SplitVote
-  Time split_at_ = Time::Never();
+  std::optional<Split> split_;  // of the last SplitVote
   Time first_roles_at_;
   std::vector<cluster::Link> unused_links_;  // between the first followers
   // Of CutAfter: is told each message that arrives on a link, and is null once it has cut that

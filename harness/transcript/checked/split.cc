@@ -1,0 +1,68 @@
+#include "harness/transcript/checked/split.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/concat.h"
+
+namespace tidemark::transcript {
+namespace {
+
+// When each of these first happened to a candidate after the split.
+struct Candidacy {
+  Time asked = Time::Never();    // a message of the candidate reached a voter
+  Time replied = Time::Never();  // a message arrived that a voter sent after it was asked
+  Time met = Time::Never();      // a message of the rival arrived
+  Time ended = Time::Never();    // the candidate sent to its rival, as the winner or in a new term
+
+  // A voter need not send its refusal.
+  bool AwaitedReply(Duration reaction) const {
+    return ended >= met || ended >= replied || (ended >= asked && ended - asked >= reaction * 2);
+  }
+  // To the rival, a win looks like another campaign.
+  bool MayHaveWon(Duration reaction) const {
+    return ended < met && ended >= replied && ended - replied < reaction;
+  }
+};
+
+Candidacy CandidacyOf(const std::string& node, const std::string& rival, Time split,
+                      const workload::Trace& trace, const std::vector<std::string>& nodes) {
+  const auto votes = [&](const std::string& name) {
+    return name != node && name != rival && std::ranges::count(nodes, name) > 0;
+  };
+  const auto note = [split](Time time, Time* first) {
+    if (time >= split) *first = std::min(*first, time);
+  };
+  Candidacy candidacy;
+  for (const workload::Trace::Message& message : trace.messages()) {
+    if (message.from == node && message.to == rival) note(message.sent, &candidacy.ended);
+    if (message.from == rival && message.to == node) note(message.arrived, &candidacy.met);
+    if (message.from == node && votes(message.to)) note(message.arrived, &candidacy.asked);
+    if (votes(message.from) && message.to == node && message.sent >= candidacy.asked)
+      note(message.arrived, &candidacy.replied);
+  }
+  return candidacy;
+}
+
+}  // namespace
+
+absl::Status Split::Check(const workload::Trace& trace,
+                          const std::vector<std::string>& nodes) const {
+  if (!even) {
+    return absl::DeadlineExceededError(
+        Concat(one, " and ", other, " did not stay candidates of one term"));
+  }
+  bool has_loser = false;
+  for (const auto& [node, rival] : {std::pair(one, other), std::pair(other, one)}) {
+    const Candidacy candidacy = CandidacyOf(node, rival, at, trace, nodes);
+    if (!candidacy.AwaitedReply(reaction))
+      return absl::DeadlineExceededError(Concat(node, " campaigned again before it got a reply"));
+    has_loser = has_loser || !candidacy.MayHaveWon(reaction);
+  }
+  if (has_loser) return absl::OkStatus();
+  // If both have won and no answer has shown it, another try is just as useful.
+  return absl::DeadlineExceededError(
+      Concat(one, " or ", other, " campaigned again before the vote was decided"));
+}
+
+}  // namespace tidemark::transcript
