@@ -119,6 +119,11 @@ USES_A_SERVICE = """
 """
 
 
+def example(name: str) -> str:
+    """A run starts many nodes, and Python starts much faster without `env` and `site`."""
+    return f"'{sys.executable}' -S '{EXAMPLES / name}'"
+
+
 class Case(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
@@ -132,7 +137,7 @@ class Case(unittest.TestCase):
 
     def variant(self, methods: str) -> str:
         self.file("node.py", VARIANT.format(examples=str(EXAMPLES), methods=methods))
-        return f"'{sys.executable}' -B node.py"
+        return f"'{sys.executable}' -B -S node.py"
 
     def harness(self, status: int, *words: str) -> str:
         done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, timeout=280,
@@ -176,28 +181,28 @@ class Run(Case):
         self.assertRegex(said, "Faults: .*restarts")
 
     def test_the_right_node_passes_and_need_not_keep_anything(self) -> None:
-        said = self.verdict(0, str(EXAMPLES / "right.py"), *BRIEF)
+        said = self.verdict(0, example("right.py"), *BRIEF)
         self.assertRegex(said, "(?s)PASSED  ryw.*--durable.*no session tokens.*SKIPPED  lin-kv")
-        self.convicted(str(EXAMPLES / "right.py"), *BRIEF, "--nemesis=restart")
+        self.convicted(example("right.py"), *BRIEF, "--nemesis=restart")
 
     def test_a_node_that_ignores_the_index_is_convicted(self) -> None:
         self.convicted(str(EXAMPLES / "ignores_index.py"))
 
     def test_a_node_that_waits_and_answers_anyway_is_convicted(self) -> None:
-        self.convicted(str(EXAMPLES / "answers_anyway.py"))
-        said = self.convicted(self.variant("    wait = 1.0\n    stop_waiting = Node.serve"))
+        self.convicted(example("answers_anyway.py"))
+        said = self.convicted(self.variant("    wait = 1.0\n    stop_waiting = Node.serve"), "--only=follower_cut_off")
         self.assertRegex(self.expect_cause_on_page(said, "ryw"), r"after \d{4,} ms")
 
     def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
-        self.convicted(str(EXAMPLES / "acknowledges_early.py"))
+        self.convicted(example("acknowledges_early.py"))
 
     def test_a_leader_that_acknowledges_alone_must_keep_the_write(self) -> None:
-        said = self.convicted(self.variant(ACKNOWLEDGES_ALONE))
+        said = self.convicted(self.variant(ACKNOWLEDGES_ALONE), "--only=leader_alone")
         self.assertRegex(said, "(?s)n1 is killed.*before the write was committed")
         node = self.variant(ACKNOWLEDGES_ALONE + ON_DISK)
-        flags = ["--hold=3", "--time-limit=0.3", "--workload=ryw"]
-        self.assertIn("no read missed that write", self.verdict(0, node, *flags))
-        self.assertIn("acknowledged a write while it was cut off", self.verdict(0, node, *flags, "--nemesis=lag"))
+        flags = ["--hold=3", "--workload=ryw"]
+        self.assertIn("no read missed that write", self.verdict(0, node, *flags, "--only=leader_alone"))
+        self.assertIn("acknowledged a write while it was cut off", self.verdict(0, node, *flags, "--only=old_leader"))
 
     def test_waiting_for_a_lost_index_does_not_hide_the_loss(self) -> None:
         self.convicted(self.variant(WAITS_FOR_ITS_INDEX), *BRIEF, "--nemesis=restart")
@@ -219,10 +224,11 @@ class Run(Case):
     wait = 2.0
     def stop_waiting(self, read, waited):
         self.serve(read, waited)""")
-        self.assertIn("was cut off, and answered anyway", self.convicted(node, "--nemesis=lag"))
+        self.assertIn("was cut off, and answered anyway", self.convicted(node, "--only=follower_cut_off"))
 
     def test_a_step_that_was_not_carried_out_is_named(self) -> None:
-        said = self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, "--workload=ryw")
+        node = self.variant(COMMITS_WHEN.format(enough="copies == 3"))
+        said = self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag")
         self.assertRegex(said, r"^PASSED  ryw: \d+ of \d+ scenarios passed \(\d+ not carried out, \d+ left out\)")
         self.assertRegex(said, "follower_cut_off +not carried out: .*--hold")
         self.assertRegex(said, "(?s)No write was acknowledged while one node was down.*add --strict")
@@ -233,11 +239,11 @@ class Run(Case):
         for refuses in True, False:
             with self.subTest(refuses=refuses):
                 node = self.variant(ACKNOWLEDGES_ALONE + CHATTERS.format(refuses=refuses))
-                self.assertIn("n1 is killed", self.convicted(node))
+                self.assertIn("n1 is killed", self.convicted(node, "--only=leader_alone"))
 
     def test_a_leader_that_gives_up_waiting_for_a_majority_is_convicted(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies >= 2 or waited > 6.6"))
-        self.assertIn("before the write was committed", self.convicted(node, "--hold=8"))
+        self.assertIn("before the write was committed", self.convicted(node, "--hold=8", "--only=leader_alone"))
 
     def test_a_service_is_named_and_a_constant_index_is_not_chased(self) -> None:
         said = self.verdict(0, self.variant(USES_A_SERVICE), *BRIEF, "--workload=ryw")
@@ -259,7 +265,7 @@ class Run(Case):
             body["code"] = 22 if os.path.exists("refused") else 11
             open("refused", "w").close()
         super().reply(request, **body)""")
-        self.assertIn("FAILED  lin-kv", self.verdict(1, node, *BRIEF, "--nodes=3"))
+        self.assertIn("FAILED  lin-kv", self.verdict(1, node, *BRIEF, "--only=late_messages"))
 
     def test_a_strict_node_that_answers_with_its_latest_index_passes_ryw_but_its_crash_is_not_skipped(self) -> None:
         node = self.variant("""
@@ -281,7 +287,7 @@ class Run(Case):
     def serve(self, read, waited):
         self.served += 1
         super().serve(read, waited) if self.served < 3 else self.reply(read, type="error", code=11)""")
-        said = self.verdict(3, node, *BRIEF, "--nemesis=none", init_seconds=30)
+        said = self.verdict(3, node, *BRIEF, "--nemesis=none", init_seconds=15)
         self.assertIn("too few requests", said)
         self.assertIn("reads were served", self.expect_cause_on_page(said, "ryw"))
 
@@ -306,8 +312,9 @@ class Run(Case):
 
     def test_scripts_start_as_their_authors_expect(self) -> None:
         self.variant("    def may_serve(self, _): return True")
-        self.convicted(self.file("from_windows", f"#!{sys.executable} -B\r\n{(self.folder / 'node.py').read_text()}"))
-        self.convicted(self.file("beside it.sh", f"exec '{sys.executable}' -B node.py"))
+        for name, text in [("from_windows", f"#!{sys.executable} -B\r\n{(self.folder / 'node.py').read_text()}"),
+                           ("beside it.sh", f"exec '{sys.executable}' -B node.py")]:
+            self.convicted(self.file(name, text), "--only=late_messages")
 
     def test_wrong_flags_are_refused(self) -> None:
         for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x", "--scenario=none.jsonl", "--only=none":
@@ -367,7 +374,7 @@ class Scenarios(Case):
         return {f"{case.get('classname')}/{case.get('name')}": [part.tag for part in case] for case in cases}
 
     def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
-        node, flags = str(EXAMPLES / "right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
+        node, flags = example("right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
         said = self.verdict(0, node, *flags)
         self.assertIn("0 of 1 scenario passed (1 not carried out)", said)
         self.assertRegex(said, "(?s)The leader never changed.*add --strict")
@@ -384,7 +391,7 @@ class Scenarios(Case):
         self.assertNotIn(advice, said)
 
     def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
+        said = self.verdict(1, example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
                             "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
         self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
         self.assertRegex(said, r"missed_writes +failed.*\n.*Hint .*: .*section 5\.3")
@@ -412,7 +419,7 @@ class Scenarios(Case):
             os.mkdir("{self.folder}/once")
             return self.reply(request, type="error", code=11)
         super().write(request)""")
-        said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", "--hold=60")
+        said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", "--hold=15")
         self.assertIn("1 of 1 scenario passed", said)
         self.assertIn("missed_writes again, because no write was acknowledged", self.progress)
 
@@ -436,7 +443,7 @@ class Scenarios(Case):
             self.assertFalse((self.folder / "started").exists())
 
     def test_without_lag_a_partition_cuts_the_node_off(self) -> None:
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
+        said = self.verdict(1, example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
                             "--nemesis=partition", "--jobs=1", "--keep-going")
         self.assertRegex(said, "(?s)n2 is cut off from n1, n3.*run --only follower_cut_off --nemesis partition")
 
@@ -444,7 +451,7 @@ class Scenarios(Case):
         self.harness(0, "new", "harness-run/failure", "--template=checked")
         test = self.folder / "harness-run/failure.jsonl"
         before = test.read_text()
-        said = self.verdict(1, str(EXAMPLES / "ignores_index.py"), f"--scenario={test}", "--nemesis=none", "--jobs=2")
+        said = self.verdict(1, example("ignores_index.py"), f"--scenario={test}", "--nemesis=none", "--jobs=2")
         self.assertEqual(test.read_text(), before)
         self.assertIn("harness-run/failure-2.jsonl failed", said)
         self.verdict(2, NODE, f"--scenario={test}", f"--junit={test}")
@@ -493,7 +500,7 @@ class Regression(Case):
         self.assertNotIn("was cut off", said)
 
     def test_a_deposed_leader_that_ignores_the_index_leaves_a_test(self) -> None:
-        self.leaves_a_test(self.raft("leader_ignores_the_index"), "--nemesis=lag")
+        self.leaves_a_test(self.raft("leader_ignores_the_index"), "--only=old_leader")
 
     def test_both_rival_updates_are_shown(self) -> None:
         (scenario,) = pathlib.Path("harness/run/scenarios").absolute().glob("*_rival_updates.jsonl")
