@@ -376,6 +376,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
+    // Any user's old cookie has this effect, so the connections stay.
+    if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
     const [{ at, began }, { router }] = [ended.attempt, this.#routing];

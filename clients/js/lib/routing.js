@@ -132,7 +132,13 @@ class Routing {
     if (!endpoint) return;
     ++endpoint.failures[Number(writes)];
     endpoint.close();
-    this.#hurry(endpoint);
+    this.hurry(endpoint);
+  }
+
+  /** Has the endpoint's name looked up soon. @param {Endpoint} endpoint */
+  hurry({ resolver }) {
+    resolver.hurry();
+    this.lookAt = Math.min(this.lookAt, resolver.dueAt);
   }
 
   /**
@@ -140,7 +146,7 @@ class Routing {
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
-    this.#hurry(endpoint);
+    this.hurry(endpoint);
     if (performance.now() >= endpoint.resolver.dueAt) endpoint.close();
   }
 
@@ -212,12 +218,6 @@ class Routing {
     for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
   }
 
-  /** @param {Endpoint} endpoint */
-  #hurry({ resolver }) {
-    resolver.hurry();
-    this.lookAt = Math.min(this.lookAt, resolver.dueAt);
-  }
-
   /** @param {() => boolean} isOver @param {number} ms @param {Waiter} waiter */
   async #until(isOver, ms, { signal, inBackground }) {
     await new Promise((resolve) => {
@@ -281,7 +281,7 @@ class Routing {
       this.#probe(at, true);
     } else {
       ++endpoint.failures[0];
-      if (at === this.router.home) this.#hurry(endpoint);
+      if (at === this.router.home) this.hurry(endpoint);
       this.#conclude(at, { health: "silent", ms: Infinity });
     }
   }

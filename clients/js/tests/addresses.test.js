@@ -137,6 +137,18 @@ test("a moved name is looked up after an answer of a stranger", async (t) => {
   }
 });
 
+test("a moved name is looked up after another cluster has refused a session", async (t) => {
+  const all = await world(t, 2);
+  const [[old, added], db] = [all.nodes, all.client("ordered")];
+  all.found = [old];
+  await db.get("k");
+  [all.found, old.answer] = [[added], () => problem(409, 22, "token_other_cluster")];
+  all.skippedMs += 2000;
+  await assert.rejects(db.get("k"), { reason: "token_other_cluster" });
+  await db.get("k").catch(() => {}); // it starts the lookup
+  await db.get("k");
+});
+
 test("the other IP family is only a fallback", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];

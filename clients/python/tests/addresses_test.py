@@ -114,6 +114,18 @@ class Names(Case):
                 db.get(self.key)
             db.get(self.key)
 
+    def test_a_moved_name_is_looked_up_after_another_cluster_has_refused_a_session(self):
+        old, new = self.proxy(), self.proxy()
+        self.found, db = [old], self.client(NAME)
+        db.get(self.key)
+        self.found, old.meddle = [new], lambda _: problem(409, 22, "token_other_cluster")
+        self.skipped += 2
+        self.assertRaises(tidemark.HistoryLost, db.get, self.key)
+        old.meddle = lambda one: one.forward()
+        now = time.monotonic() + self.skipped
+        with fake_clock(lambda: now):  # so that no regular lookup comes due
+            self.reads_until(db, lambda: calls(new), step=0)
+
     def test_a_name_server_that_hangs_holds_a_new_connection_only_briefly(self):
         self.found, db, never = [self.proxy()], self.client(NAME, timeout=100), self.gate()
         db.get(self.key)

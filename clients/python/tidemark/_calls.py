@@ -451,6 +451,8 @@ class Caller:
             is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
+            elif found.problem and found.problem.get("reason") == "token_other_cluster":
+                routing.hurry(ended.endpoint)  # any user's old cookie has this effect, so the connections stay
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)

@@ -117,13 +117,16 @@ class Routing:
         if endpoint := self.endpoints.get(at):
             endpoint.failures[writes] += 1
             endpoint.close()
-            endpoint.resolver.hurry()
-            self.look_at = min(self.look_at, endpoint.resolver.due_at)
+            self.hurry(endpoint)
+
+    def hurry(self, endpoint: Endpoint) -> None:
+        """Has the endpoint's name looked up soon."""
+        endpoint.resolver.hurry()
+        self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def doubt(self, endpoint: Endpoint) -> None:
         """The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup."""
-        endpoint.resolver.hurry()
-        self.look_at = min(self.look_at, endpoint.resolver.due_at)
+        self.hurry(endpoint)
         if self.clock() >= endpoint.resolver.due_at:
             endpoint.close()
 
