@@ -21,12 +21,12 @@ std::string_view MemberIn(std::string_view beginning, std::string_view name) {
   return rest.substr(0, rest.find(','));
 }
 
-bool DeniesAccess(std::string_view line) {
-  return MemberIn(line, "\"type\": ") == "\"error\"" &&
-         line.find(R"("reason": "access_denied")") != std::string_view::npos;
-}
-
 }  // namespace
+
+bool IsErrorWith(std::string_view line, std::string_view reason) {
+  return MemberIn(line, "\"type\": ") == "\"error\"" &&
+         line.find(Concat(R"("reason": ")", reason, "\"")) != std::string_view::npos;
+}
 
 EndpointConnection::EndpointConnection(const net::IoContext& io, int fd,
                                        std::unique_ptr<net::Transport> transport,
@@ -83,7 +83,7 @@ void EndpointConnection::OnLongLine(std::string_view beginning) {
 
 void EndpointConnection::OnLine(std::string_view line) {
   // The calls of this connection are then repeated on the next one.
-  if (ready_ && DeniesAccess(line) && callbacks_.renew_token()) {
+  if (ready_ && IsErrorWith(line, "access_denied") && callbacks_.renew_token()) {
     return Close("the access token has changed");
   }
   if (has_sent_bare_ && line.starts_with("{\"type\": ")) {

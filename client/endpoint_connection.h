@@ -26,6 +26,9 @@ struct ConnectionOptions {
   std::string token_file = {};  // may have a newer token when `token` is refused
 };
 
+// Whether the line is an error with this reason. It is cheap for other lines.
+bool IsErrorWith(std::string_view line, std::string_view reason);
+
 class EndpointConnection final : public net::Connection {
  public:
   struct Callbacks {

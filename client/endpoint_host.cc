@@ -73,12 +73,38 @@ void Host::AddLink(size_t link) {
               },
           .on_line =
               [this, link](std::string_view line) {
-                has_served_ = has_served_ || (!IsProbeLink(link) && Serves(line));
+                if (!IsProbeLink(link)) NoteReply(line);
                 context_->on_event(LineReceived{link, std::string(line)});
               }});
 }
 
+// Another cluster may have taken over the address before the name changed. The client is about to
+// ask for a new id and to repeat its write, which that cluster would acknowledge.
+void Host::NoteReply(std::string_view line) {
+  has_served_ = has_served_ || Serves(line);
+  if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
+  if (IsErrorWith(line, "outcome_forgotten") || IsErrorWith(line, "seq_reused")) Confirm();
+  has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
+}
+
+// Holds the requests of calls until the name has been looked up.
+void Host::Confirm() {
+  if (std::exchange(confirms_, true)) return;
+  context_->io.loop->RunAfter(context_->max_hold, [this, lookup = lookups_] {
+    if (lookup == lookups_) Release();
+  });
+  LookUp();
+}
+
+void Host::Release() {
+  if (!std::exchange(confirms_, false)) return;
+  for (const size_t endpoint : lost_) Disconnect(endpoint);
+  for (const auto& [link, body] : std::exchange(held_, {})) links_.at(link)->Send(body);
+}
+
 void Host::Connect(size_t link) {
+  std::erase_if(held_, [link](const auto& request) { return request.first == link; });
+  if (lost_.contains(link)) addresses_.at(link).clear();
   const bool is_sound = sound_.erase(link) > 0 && !addresses_.at(EndpointOf(link)).empty();
   if (IsProbeLink(link) && is_sound && is_fresh_) return Dial(link, "");
   const uint64_t connect = waiting_[link] = ++connects_;
@@ -91,13 +117,18 @@ void Host::Connect(size_t link) {
 }
 
 void Host::Send(size_t link, const std::string& body) {
-  links_.at(link)->Send(body);
+  if (std::exchange(is_outdated_, false)) Confirm();
+  if (confirms_ && !IsProbeLink(link)) {
+    held_.emplace_back(link, body);
+  } else {
+    links_.at(link)->Send(body);
+  }
   if (!is_fresh_) LookUp();
   if (IsProbeLink(link) || std::exchange(watches_, true)) return;
   has_served_ = false;
   context_->io.loop->RunAfter(kDoubtAfter, [this] {
     watches_ = false;
-    if (!has_served_) LookUp();
+    if (!has_served_ || has_doubt_) LookUp();
   });
 }
 
@@ -107,13 +138,23 @@ void Host::LookUp() {
   context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
     looks_up_ = false;
     if (found.ok()) Assign(ByNode(*found));
+    ++lookups_;
     is_fresh_ = true;
-    context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = ++lookups_] {
-      if (lookup == lookups_) is_fresh_ = false;
-    });
+    is_outdated_ = has_doubt_ = false;
+    ExpireLater();
+    Release();
     const std::string problem = found.ok() ? Concat(address_.host, " no longer has this address")
                                            : std::string(found.status().message());
     while (!waiting_.empty()) Dial(waiting_.begin()->first, problem);
+  });
+}
+
+// A client that is in use renews its addresses between the two steps, so no request waits.
+void Host::ExpireLater() {
+  context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
+    if (lookup != lookups_) return;
+    is_outdated_ = !std::exchange(is_fresh_, false);
+    if (!is_outdated_) ExpireLater();
   });
 }
 

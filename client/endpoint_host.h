@@ -11,6 +11,8 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/core.h"
@@ -31,6 +33,8 @@ struct HostContext {
   std::vector<Host*> hosts = {};  // by endpoint
   // A name is looked up again at the first request after this time.
   Duration max_age_of_addresses = Duration::Millis(50'000);
+  // How long requests wait for the name server if their connection may lead to a stranger.
+  Duration max_hold = Duration::Millis(250);
 };
 
 // For the loop's thread only, which must have been stopped when the host is destroyed.
@@ -51,7 +55,11 @@ class Host {
 
   size_t AddEndpoint();
   void AddLink(size_t link);
+  void NoteReply(std::string_view line);
+  void Confirm();
+  void Release();
   void LookUp();
+  void ExpireLater();
   void Assign(std::vector<Addresses> nodes);
   void Announce(size_t endpoint, bool has_several);
   void Dial(size_t link, const std::string& problem);
@@ -65,12 +73,17 @@ class Host {
       waiting_;             // by link: the number of the Connect that awaits the look-up
   std::set<size_t> lost_;   // endpoints whose Lost event is the last
   std::set<size_t> sound_;  // links whose last Connect has succeeded
+  // The links and bodies of the requests that wait while `confirms_`.
+  std::vector<std::pair<size_t, std::string>> held_;
   uint64_t connects_ = 0;
   uint64_t lookups_ = 0;  // that have ended
   bool is_fresh_ = false;
+  bool is_outdated_ = false;  // no request has renewed the addresses for twice their max age
   bool looks_up_ = false;
+  bool confirms_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;
+  bool has_doubt_ = false;  // a refusal since the last look-up may have been a stranger's
 };
 
 }  // namespace tidemark::client

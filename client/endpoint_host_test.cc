@@ -1,5 +1,6 @@
 #include "client/endpoint_host.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <functional>
@@ -15,8 +16,8 @@
 namespace tidemark::client {
 namespace {
 
-// The test is the name server, and runs the loop. Connections are accepted at 127.0.2.1 to .3, and
-// nothing is answered there.
+// The test is the name server, and runs the loop. Connections are accepted at 127.0.2.1 to .3,
+// where the test may play the node.
 class HostTest : public ::testing::Test {
  protected:
   using Lines = std::vector<std::string>;
@@ -26,6 +27,7 @@ class HostTest : public ::testing::Test {
       sockets_.push_back(*net::Listen({number, 0}));
     }
     context_.io = {&loop_, absl::MakeSpan(buffer_)};
+    context_.options.max_reply_bytes = 1'000;
     context_.on_event = [this](const Event& event) {
       told_.push_back(std::visit(
           Overloaded{[](const Connected& one) { return Concat(one.endpoint, " connected"); },
@@ -44,6 +46,7 @@ class HostTest : public ::testing::Test {
   }
   ~HostTest() override {
     for (const net::ListeningSocket& one : sockets_) close(one.fd);
+    if (node_ >= 0) close(node_);
   }
 
   net::Endpoint At(size_t node) const { return sockets_.at(node - 1).endpoint; }
@@ -65,7 +68,41 @@ class HostTest : public ::testing::Test {
     host_->Disconnect(0);
     told_.clear();
   }
+  void ConnectToFirstAndStay() {
+    host_->Connect(0);
+    Answer(std::vector{At(1)});
+    ASSERT_EQ(Told(1), Lines{"0 connected"});
+    RunUntil([this] { return (node_ = accept(sockets_[0].fd, nullptr, nullptr)) >= 0; });
+  }
+  void NodeSays(const std::string& members) {
+    const std::string line = Concat(R"({"body": {)", members, "}}\n");
+    ASSERT_EQ(send(node_, line.data(), line.size(), 0), std::ssize(line));
+    ASSERT_EQ(Told(1).size(), 1u);
+  }
+  // Returns the node's next bytes, or nothing if the connection ends first.
+  std::string NodeGets() {
+    char bytes[100];
+    ssize_t count = -1;
+    RunUntil([&] { return (count = recv(node_, bytes, sizeof bytes, MSG_DONTWAIT)) >= 0; });
+    return count < 0 ? "no end" : std::string(bytes, static_cast<size_t>(count));
+  }
+  void Pass(Duration time) {
+    bool has_passed = false;
+    loop_.RunAfter(time, [&has_passed] { has_passed = true; });
+    RunUntil([&] { return has_passed; });
+  }
+  // The addresses expire in two steps.
+  void StayIdleForLong() {
+    context_.max_age_of_addresses = Duration::Millis(1);
+    ConnectToFirstAndStay();
+    Pass(Duration::Millis(2));
+    Pass(Duration::Millis(2));
+  }
 
+  static constexpr char kForgotten[] =
+      R"("type": "error", "code": 13, "reason": "outcome_forgotten")";
+  static constexpr char kRequest[] = "{\"body\": {}}\n";
+  int node_ = -1;
   std::vector<net::ListeningSocket> sockets_;
   std::vector<char> buffer_ = std::vector<char>(100);
   net::EventLoop loop_;
@@ -132,6 +169,60 @@ TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDeniesTheName) {
   host_->Connect(0);
   Answer(absl::NotFoundError("no such name"));
   EXPECT_EQ(Told(2), (Lines{"0: ", "0 connected"}));
+}
+
+TEST_F(HostTest, AnAddressThatTheNameHasLostIsNotUsedIfTheNameServerThenFails) {
+  ConnectToFirstAndStay();
+  host_->Send(0, "{}");
+  Answer(std::vector{At(2)});
+  host_->Disconnect(0);
+  Told(3);
+  host_->Connect(0);
+  Answer(absl::UnavailableError("try again"));
+  EXPECT_EQ(Told(1), Lines{"0: try again"});
+}
+
+TEST_F(HostTest, AClientThatWasIdleForLongSendsNothingToAnAddressThatTheNameHasLost) {
+  context_.max_hold = Duration::Millis(60'000);
+  StayIdleForLong();
+  host_->Send(0, "{}");
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(3), (Lines{"1 is kv/127.0.2.2", "0 is lost", "0: "}));
+  EXPECT_EQ(NodeGets(), "");
+}
+
+TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfTheNameIsUnchanged) {
+  context_.max_hold = Duration::Millis(60'000);
+  StayIdleForLong();
+  host_->Send(0, "{}");
+  Answer(std::vector{At(1)});
+  EXPECT_EQ(NodeGets(), kRequest);
+}
+
+TEST_F(HostTest, ANodeThatLacksTheClientIdGetsNoMoreRequestsIfTheNameHasMoved) {
+  context_.max_hold = Duration::Millis(60'000);
+  ConnectToFirstAndStay();
+  NodeSays(kForgotten);
+  host_->Send(0, "{}");
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(3), (Lines{"1 is kv/127.0.2.2", "0 is lost", "0: "}));
+  EXPECT_EQ(NodeGets(), "");
+}
+
+TEST_F(HostTest, ANameServerThatHangsHoldsRequestsOnlyBriefly) {
+  ConnectToFirstAndStay();
+  NodeSays(kForgotten);
+  host_->Send(0, "{}");
+  EXPECT_EQ(NodeGets(), kRequest);
+}
+
+TEST_F(HostTest, TheNameIsLookedUpAgainAfterAnotherClusterHasRefusedASession) {
+  ConnectToFirstAndStay();
+  NodeSays(R"("type": "error", "code": 22, "reason": "token_other_cluster")");
+  host_->Send(0, "{}");
+  NodeSays(R"("type": "ryw_read_ok")");
+  Answer(std::vector{At(2)});
+  EXPECT_EQ(Told(2), (Lines{"1 is kv/127.0.2.2", "0 is lost"}));
 }
 
 TEST_F(HostTest, TheLinkOfProbesFollowsItsEndpointToAnotherAddress) {
