@@ -82,6 +82,7 @@ bundled_library(
         "attempts_routing.cc",
         "cluster_choice.cc",
         "core.cc",
+        "core_events.cc",
         "core_routing.cc",
         "describe.cc",
         "evidence.cc",
