@@ -10,6 +10,7 @@ namespace {
 
 constexpr Duration kProbeEvery = Duration::Millis(2'000);
 constexpr Duration kDrawEvery = Duration::Millis(60'000);
+constexpr Duration kTrialOfDraw = Duration::Millis(10'000);
 constexpr Duration kQuietAfterWrite = Duration::Millis(1'000);
 constexpr Duration kSampleEvery = Duration::Millis(100);
 constexpr int kSamples = 20;
@@ -245,6 +246,15 @@ void Router::Compare(const Evidence& probed, Time now) {
 // share of them is too much for the node, and a queue that shrinks needs nobody else to leave.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
+  // Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is
+  // long.
+  if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
+    Endpoints better = Watched(now);
+    std::erase_if(better, [&home](const Evidence* one) {
+      return WithMargin(one->worst()) >= home.newer || one->unloaded > WithMargin(home.unloaded);
+    });
+    if (!better.empty()) return Choose(Reason::kFaster, std::move(better), now);
+  }
   if (!HasBetter(now)) {
     chance_ = kFirstChance;
     return;

@@ -55,6 +55,19 @@ def new_draw(world):
         world.is_at(1, "spread")
 
 
+@scenario("That draw leads to a queue")
+def draw_into_queue(world):
+    for rounds, first, home in (1, 1, 0), (3, 1, 0), (4, 1, 1), (1, 200, 1):
+        world.begin("nearest", 1, 1, 80)
+        world("random", 99)
+        world.rounds_until(1)
+        world.answers[0] = first
+        world.probes(rounds)
+        world.answers[1] = 200
+        world.probes()
+        world.is_at(home, "spread" if home else "faster")
+
+
 @scenario("The client has just written")
 def draw_after_write(world):
     def probes_after_writes(rounds):

@@ -11,7 +11,7 @@ const { ProbePlan } = require("./probe_plan.js");
  */
 
 const PROBE_EVERY_MS = 2000;
-const DRAW_EVERY_MS = 60_000;
+const [DRAW_EVERY_MS, TRIAL_MS] = [60_000, 10_000];
 const QUIET_AFTER_WRITE_MS = 1000;
 const [SAMPLE_EVERY_MS, SAMPLES, MOST] = [100, 20, 12];
 const [LONG_WAIT_MS, WAITS] = [100, 5];
@@ -342,6 +342,8 @@ class Router {
     } else if (one !== home) {
       const isNearer = one.unloaded + MARGIN_MS < home.unloaded && one.worst + MARGIN_MS < home.best;
       if (isNearer && !this.#hasFled && this.#isUsable(one, now)) this.#choose("faster", this.#watched(now, one), now);
+    } else if (this.#betterThanDraw(now).length) {
+      this.#choose("faster", this.#betterThanDraw(now), now);
     } else if (!this.#hasBetter(now)) {
       this.#chance = FIRST_CHANCE;
     } else {
@@ -354,6 +356,17 @@ class Router {
       this.#choose("faster", this.#watched(now), now);
       this.#hasFled = true;
     }
+  }
+
+  /**
+   * Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is long.
+   * @param {number} now
+   */
+  #betterThanDraw(now) {
+    const home = this.#home;
+    if (this.reason !== "spread" || now >= this.#movedAt + TRIAL_MS || !home.isReady) return [];
+    return this.#watched(now)
+      .filter((one) => one.worst + MARGIN_MS < home.newer && one.unloaded <= home.unloaded + MARGIN_MS);
   }
 
   /** Two homes in a row rarely hang. More likely, a crowd runs from queue to queue. @param {number} now */

@@ -12,7 +12,7 @@ from ._probe_plan import ProbePlan
 Reason = Literal["first", "nearest", "failed", "returned", "unready", "faster", "forwards", "congested", "spread"]
 
 _PROBE_EVERY = 2
-_DRAW_EVERY = 60
+_DRAW_EVERY, _TRIAL = 60, 10
 _QUIET_AFTER_WRITE = 1
 _SAMPLE_EVERY, _SAMPLES, _MOST = 0.1, 20, 12
 _LONG_WAIT, _WAITS = 0.1, 5
@@ -296,6 +296,8 @@ class Router:
             is_nearer = one.unloaded + MARGIN < home.unloaded and one.worst + MARGIN < home.best
             if is_nearer and not self._has_fled and self._is_usable(one, now):
                 self._choose("faster", self._watched(now, one), now)
+        elif others := self._better_than_draw(home, now):
+            self._choose("faster", others, now)
         elif not self._has_better(home, now):
             self._chance = _FIRST_CHANCE
         else:
@@ -307,6 +309,13 @@ class Router:
             if not is_shrinking and self._random() < chance:
                 self._choose("faster", self._watched(now), now)
                 self._has_fled = True
+
+    def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
+        """Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is long."""
+        if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
+            return []
+        return [one for one in self._watched(now)
+                if one.worst + MARGIN < home.newer and one.unloaded <= home.unloaded + MARGIN]
 
     def _left_silence(self, now: float) -> None:
         """Two homes in a row rarely hang. More likely, a crowd runs from queue to queue."""
