@@ -6,6 +6,7 @@
 
 #include "client/attempts.h"
 #include "client/reply.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::client {
 namespace {
@@ -125,7 +126,7 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   // A replica's own access token may cover only a prefix. That the replica has served other keys
   // does not make this a revocation.
   const bool is_outside =
-      ErrorIn(reply.typed)->text.find("outside the prefixes") != std::string::npos;
+      ErrorIn(reply.typed)->text.find(protocol::phrases::kOutsidePrefixes) != std::string::npos;
   const bool needs_witness =
       is_outside && !is_second && router_->HasAccepted(reply.endpoint, kind_);
   if (router_->Denied(reply.endpoint, kind_, is_second, now) && !needs_witness) return false;

@@ -26,6 +26,9 @@ inline constexpr std::string_view kBeforeAdvice[] = {
 inline constexpr char kLimitCommand[] = " limit BYTES`";
 // Ends the refusal of an access token by a node that asks for none. A replica then goes on.
 inline constexpr char kWithoutTokens[] = "without --tokens";
+// In `access_denied`: other keys may be allowed, so a client asks one more endpoint. The packages
+// for Python and JavaScript search for it too.
+inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
 
 }  // namespace tidemark::protocol::phrases
 

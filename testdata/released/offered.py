@@ -93,7 +93,8 @@ COMMANDS_OF_0_7 = [
 
 # The client and the read replica of the releases search the texts of errors for these.
 PHRASES = ["nothing was done:", "nothing was done.", "may still happen:", "may have happened:", "may have been before:",
-           "was not executed:", "never will;", "(--change-history-bytes):", " limit BYTES`", "without --tokens"]
+           "was not executed:", "never will;", "(--change-history-bytes):", " limit BYTES`", "without --tokens",
+           "outside the prefixes"]
 
 
 def save(facts: Facts, path: Path) -> None:
@@ -240,6 +241,13 @@ def phrases(node: Path, folder: Path) -> Facts:
         removal: dict[str, Any] = {"type": "remove_member", "node": "n2", "changed_at": 1 << 40}
         wait_for(lambda: cluster.ask(cluster.leader(["n1", "n2"]), **removal).get("reason") == "no_quorum", "no_quorum")
         provoke("no quorum", cluster.leader(["n1", "n2"]), **removal)
+    (guarded := folder / "guarded").mkdir()
+    token = subprocess.check_output([node, "token", "tokens", "shop", "write:shop/"], cwd=guarded, text=True).strip()
+    with Served(node, guarded, ["n1"], "--tokens", "tokens", "--insecure-network") as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.token = token
+        provoke("a key outside the prefixes", **write)
+        provoke("a scan outside the prefixes", type="scan")
     return facts
 
 

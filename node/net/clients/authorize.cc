@@ -8,6 +8,7 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/json/excerpt.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::net {
 namespace {
@@ -131,7 +132,8 @@ class KeyCheck {
   static Permission AllKeys() { return {"this request needs an access token without prefixes"}; }
 
   Permission Outside(Access access, std::string_view what) const {
-    return {Concat(what, " outside the prefixes that the access token may ", NameOf(access), ": ",
+    return {Concat(what, " ", protocol::phrases::kOutsidePrefixes, " that the access token may ",
+                   NameOf(access), ": ",
                    json::Shortened(absl::StrJoin(rights_.Prefixes(access), ", "), 200))};
   }
 
