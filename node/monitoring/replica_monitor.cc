@@ -16,8 +16,7 @@
 namespace tidemark::monitoring {
 namespace {
 
-void ExposeCapacity(const replica::Copy& copy, Exposition* out) {
-  const uint64_t best = net::DataCapacityOfReplica();
+void ExposeCapacity(const replica::Copy& copy, uint64_t best, Exposition* out) {
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
       .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
 }
@@ -31,7 +30,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   out->Metric("tidemark_applied_index", "The last entry that reads from the copy see.")
       .Add(position.index);
   if (copy != nullptr) ExposeKeys(*copy, out);
-  if (copy != nullptr) ExposeCapacity(*copy, out);
+  if (copy != nullptr && parts.data_capacity) ExposeCapacity(*copy, parts.data_capacity(), out);
   out->Metric("tidemark_replica_has_copy", "1 if there is a complete copy.").Add(copy != nullptr);
   out->Metric("tidemark_replica_loading", "1 while a copy is loaded.").Add(all.loading);
   out->Metric("tidemark_replica_loads_total",

@@ -2,6 +2,8 @@
 #ifndef TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
 #define TIDEMARK_NODE_MONITORING_REPLICA_MONITOR_H_
 
+#include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "node/monitoring/time_histogram.h"
@@ -22,6 +24,7 @@ struct ReplicaParts {
   net::Mailbox* core = nullptr;                // for tasks
   replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
   const TimeHistogram* steps = nullptr;
+  std::function<uint64_t()> data_capacity;  // null if the memory is not to be looked at
 };
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "common/process/memory.h"
-
 namespace tidemark::net {
 namespace {
 
@@ -27,9 +25,8 @@ uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
   return (memory - std::min(kMemoryBesideData, memory / 3)) / (snapshots_in_memory ? 4 : 2);
 }
 
-uint64_t DataCapacityOfReplica() {
-  constexpr uint64_t kUsualThreads = 7;
-  return DataCapacity(UsableMemory(kUsualThreads), /*snapshots_in_memory=*/false);
+uint64_t DataCapacityOfReplica(uint64_t memory) {
+  return memory - std::min(kMemoryBesideData, memory / 3);
 }
 
 // `best` assumes two states that take just what the data counts. But the first has spare room and

@@ -18,9 +18,8 @@ namespace tidemark::net {
 // Returns how much data a node can hold at best in `memory` bytes, if it still has to take
 // snapshots, to receive them, and to restart.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
-// The same for this process if it is a read replica. It keeps its old copy while it loads a new
-// one, so it needs as much memory as a node.
-uint64_t DataCapacityOfReplica();
+// The same for a read replica, which drops its old copy if a new one needs the room.
+uint64_t DataCapacityOfReplica(uint64_t memory);
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 

@@ -175,7 +175,8 @@ void Freshness::TakeCovered(const Copy& copy) {
 
 void Freshness::Forget() {
   fresh_as_of_.reset();
-  confirmed_ = 0;
+  // A confirmation that is forgotten here has to be asked for again.
+  confirmed_ = confirmation_asked_ = 0;
   index_ = 0;
   claims_.clear();
 }

@@ -175,7 +175,7 @@ void Subscription::Take(const protocol::FeedOk& page) {
   gains_keys_ = gains_keys_ || !page.keys.empty();
   // On a slow link, the answers about freshness wait for the pages before them.
   if (!page.complete || !too_old_) progress_at_ = store_.now();
-  if (loads()) return loading_->loaded() ? FinishLoad() : void();
+  if (loads()) return loading_->loaded() ? FinishLoad() : MakeRoomForLoad();
   Publish();
   listener_.CopyAdvanced(page);
   changes_.Trim();
@@ -190,6 +190,16 @@ void Subscription::FinishLoad() {
   port_.Report(Event::Kind::kLoaded, Concat("has loaded ", copy_->data().size(), " keys at index ",
                                             copy_->position()->index));
   listener_.CopyReplaced();
+}
+
+// The old copy stays as long as possible, because it serves in an outage. Its gaps count with their
+// bound, and the new copy has hardly any.
+void Subscription::MakeRoomForLoad() {
+  if (copy_ == nullptr || loading_->data().size() == 0) return;
+  const uint64_t old = copy_->data().memory().present;
+  if (old + old / kv::kBytesPerGap + loading_->data().memory().present <= memory_for_copies_)
+    return;
+  DropServedCopy("the new copy needs its memory (--memory-guard)");
 }
 
 void Subscription::Publish() {
@@ -244,11 +254,15 @@ void Subscription::Take(const protocol::Error& error) {
 
 void Subscription::Drop(const std::string& why) {
   if (Target() == nullptr) return;
-  port_.Report(Event::Kind::kCopyDropped, Concat("has dropped its copy, because ", why));
   port_.Discard(std::move(loading_));
-  port_.Discard(changes_.RetireWith(std::move(copy_)));
   after_verdict_ = true;
   compacted_at_.reset();
+  DropServedCopy(why);
+}
+
+void Subscription::DropServedCopy(const std::string& why) {
+  port_.Report(Event::Kind::kCopyDropped, Concat("has dropped its copy, because ", why));
+  port_.Discard(changes_.RetireWith(std::move(copy_)));
   freshness_.Forget();
   changes_.BeginAfter(0);
   Publish();

@@ -47,6 +47,8 @@ class Subscription {
   // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
   void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
+  // The copy is dropped when it and the one that loads would take more than this together.
+  void set_memory_for_copies(uint64_t bytes) { memory_for_copies_ = bytes; }
   // Call it once a second, with the highest index that the upstream is known to have.
   void SampleLag(protocol::LogIndex upstream_index);
   const Lag& lag() const { return lag_; }
@@ -55,6 +57,8 @@ class Subscription {
 
   // The copy that may be served, or null.
   const Copy* copy() const { return copy_.get(); }
+  // The copy that is not complete yet, or null.
+  const Copy* loading() const { return loading_.get(); }
   bool loads() const { return loading_ != nullptr; }
   // The same, or an upstream lacks the changes since the copy's position.
   bool may_reload() const { return loads() || compacted_at_; }
@@ -83,6 +87,9 @@ class Subscription {
   void Take(int64_t request, protocol::FreshnessOk&& answer);
   void Take(const protocol::Error& error);
   void FinishLoad();
+  void MakeRoomForLoad();
+  // Leaves a load as it is.
+  void DropServedCopy(const std::string& why);
   bool IsFirstPageOverdue() const;
   void SendCredits();
   void Publish();
@@ -105,6 +112,7 @@ class Subscription {
   // Upstreams::attempts() when an upstream first lacked the changes since the position.
   std::optional<uint64_t> compacted_at_;
   bool must_load_ = false;
+  uint64_t memory_for_copies_ = UINT64_MAX;
   uint64_t loads_completed_ = 0;
   Time urgent_until_;
 

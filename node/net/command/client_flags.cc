@@ -207,6 +207,15 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
   return problem;
 }
 
+Problem ParseMemoryGuard(const std::string& text, uint64_t* bytes) {
+  constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
+  *bytes = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
+  if (text == "auto" || *bytes >= kLeastGuardedMemory) return "";
+  return Concat("--memory-guard is \"", OneLine(text, 100),
+                "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
+                kLeastGuardedMemory >> 20, "MiB");
+}
+
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address) {
   absl::StatusOr<Address> parsed = ParseAddress(text, port);
   if (!parsed.ok()) return Concat(flag, ": ", std::string(parsed.status().message()));

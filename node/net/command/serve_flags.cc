@@ -11,7 +11,6 @@
 #include "common/net/address.h"
 #include "common/process/memory.h"
 #include "common/process/names.h"
-#include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
 #include "node/flags/serve_options.h"
@@ -26,7 +25,6 @@ namespace {
 
 // A leader gives up a peer that has written no further piece of a snapshot for some seconds.
 constexpr uint64_t kSlowestSnapshot = uint64_t{128} << 10;
-constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
 constexpr uint64_t kThreadsBesideIo = 6;
 
 void DescribeDev(CLI::App* app, ServeFlags* flags) {
@@ -218,12 +216,9 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 
 Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
   if (flags.memory_guard == "off") return "";
-  const uint64_t named = ParseQuantity(flags.memory_guard, BaseUnit::kBytes).value_or(0);
-  if (flags.memory_guard != "auto" && named < kLeastGuardedMemory) {
-    return Concat("--memory-guard is \"", OneLine(flags.memory_guard, 100),
-                  "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
-                  kLeastGuardedMemory >> 20, "MiB");
-  }
+  uint64_t named = 0;
+  if (Problem problem = ParseMemoryGuard(flags.memory_guard, &named); !problem.empty())
+    return problem;
   // The nodes of --dev share one machine.
   options->data_capacity = [named, threads = options->io_threads + kThreadsBesideIo,
                             nodes = std::max<size_t>(flags.nodes, 1), in_memory = flags.in_memory] {

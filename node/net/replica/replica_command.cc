@@ -13,6 +13,7 @@
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/net/clock.h"
+#include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -31,6 +32,7 @@ namespace {
 
 // The default bound of a lazy replica, because a test must not depend on the clock.
 constexpr int64_t kLazyMaxStalenessMs = 3'600'000;
+constexpr uint64_t kReplicaThreadsBesideIo = 4;
 
 struct ReplicaFlags {
   std::vector<std::string> from;
@@ -43,6 +45,7 @@ struct ReplicaFlags {
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
   const CLI::Option* change_history = nullptr;  // whether it was given
+  std::string memory_guard = "auto";
   logging::Options log;
 };
 
@@ -83,6 +86,11 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
       number("--change-history-bytes", &flags->limits.change_history_bytes, size_t{1'024}, kHuge,
              "the memory for the latest changes, from which watchers and further replicas resume. "
              "Without this flag, up to an eighth of the data");
+  app->add_option("--memory-guard", flags->memory_guard,
+                  "drop the old copy if a new one that loads needs its memory. "
+                  "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
+      ->type_name("auto|off|BYTES")
+      ->capture_default_str();
 }
 
 void DescribeReplica(CLI::App* app, ReplicaFlags* flags) {
@@ -182,6 +190,16 @@ std::string DefaultReplicaName(const ClientFlags& flags) {
   return Concat(host, "-", address.ok() ? address->port : kClientPort);
 }
 
+Problem SetReplicaMemory(const ReplicaFlags& flags, ReplicaOptions* options) {
+  if (flags.memory_guard == "off") return "";
+  uint64_t named = 0;
+  Problem problem = ParseMemoryGuard(flags.memory_guard, &named);
+  options->data_capacity = [named, threads = options->io_threads + kReplicaThreadsBesideIo] {
+    return DataCapacityOfReplica(named != 0 ? named : UsableMemory(threads));
+  };
+  return problem;
+}
+
 Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   replica::Options& replica = options->replica = flags.limits;
   replica.name = flags.id.empty() ? DefaultReplicaName(flags.clients) : flags.id;
@@ -195,6 +213,7 @@ Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {
   if (problem.empty() && !flags.prefix.empty())
     problem = Quoted("--prefix", flags.prefix, &replica.prefix);
   if (problem.empty()) problem = ToClientSide(flags.clients, replica.name, {}, options);
+  if (problem.empty()) problem = SetReplicaMemory(flags, options);
   if (problem.empty() && replica.lazy &&
       !(IsLoopbackOnly(options->client_listen) &&
         IsLoopbackOnly(options->http_listen.value_or(options->client_listen)))) {

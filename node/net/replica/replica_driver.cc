@@ -1,5 +1,6 @@
 #include "node/net/replica/replica_driver.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
@@ -12,6 +13,9 @@
 
 namespace tidemark::net {
 namespace {
+
+// A container can be resized.
+constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
 
 // As states, so that the last lines of the log say whether the replica has an upstream and a copy.
 logging::Notice NoticeOf(replica::Event::Kind kind, std::string text) {
@@ -37,8 +41,9 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
     : Driver(options, Limits(), signals, log),
       upstream_options_(options.upstreams),
       least_history_bytes_(options.replica.change_history_bytes),
+      data_capacity_(options.data_capacity),
       replica_(options.replica, host::SystemEntropy(), Now()) {
-  if (options.history_grows) memory_guard_.emplace(DataCapacityOfReplica);
+  if (options.history_grows && data_capacity_) memory_guard_.emplace(data_capacity_);
 }
 
 ReplicaDriver::~ReplicaDriver() { StopThreads(); }
@@ -61,7 +66,7 @@ absl::Status ReplicaDriver::StartCore() {
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
   monitoring::AddReplicaRoutes({side_.id, &replica_, clients_.get(), security_.get(), &mailbox_,
-                                replica_.lazy_report(), &steps_},
+                                replica_.lazy_report(), &steps_, data_capacity_},
                                &site_.routes);
   ServeHttp(*ports);
   return absl::OkStatus();
@@ -87,6 +92,7 @@ void ReplicaDriver::Step() {
   if (phase() == Phase::kGivingUp) inputs_.emplace_back(replica::Stopping{});
   const Time begun_at = Now();
   log_->PassDeadline(begun_at);
+  LimitCopies(begun_at);
   ResizeHistory(begun_at);
   CarryOut(&replica_.Step(begun_at, inputs_));
   inputs_.clear();
@@ -95,11 +101,26 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
+// The capacity leaves room for a history of the default size. One that has grown beyond its least
+// size shrinks before the copies need the room.
+void ReplicaDriver::LimitCopies(Time now) {
+  if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
+  limit_again_at_ = now + kLimitCopiesInterval;
+  const uint64_t usual_history = replica::Options().change_history_bytes;
+  const uint64_t extra_history = std::max(least_history_bytes_, usual_history) - usual_history;
+  replica_.set_memory_for_copies(std::max(data_capacity_(), extra_history) - extra_history);
+}
+
 void ReplicaDriver::ResizeHistory(Time now) {
-  const replica::Copy* const copy = replica_.copy();
-  if (!memory_guard_ || copy == nullptr) return;
-  const MemoryGuard::Usage usage{
-      .data_bytes = copy->data_bytes(), .memory = copy->data().memory(), .is_current = true};
+  if (!memory_guard_ || replica_.copy() == nullptr) return;
+  MemoryGuard::Usage usage{.is_current = true};
+  for (const replica::Copy* const copy : {replica_.copy(), replica_.loading()}) {
+    if (copy == nullptr) continue;
+    const kv::MemoryUse memory = copy->data().memory();
+    usage.data_bytes += copy->data_bytes();
+    usage.memory.present += memory.present;
+    usage.memory.when_loaded += memory.when_loaded;
+  }
   memory_guard_->NeedsLimit(now, usage);
   if (const std::optional<uint64_t> bytes =
           memory_guard_->HistoryBytes(usage, least_history_bytes_, replica_.max_history_bytes())) {

@@ -3,6 +3,7 @@
 #define TIDEMARK_NODE_NET_REPLICA_REPLICA_DRIVER_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -20,6 +21,8 @@ struct ReplicaOptions : ClientSide {
   UpstreamOptions upstreams;
   replica::Options replica;
   bool history_grows = false;  // beyond change_history_bytes, while memory is free
+  // Returns a DataCapacityOfReplica. Null if the memory is not to be looked at.
+  std::function<uint64_t()> data_capacity;
 };
 
 class ReplicaDriver final : public Driver {
@@ -38,11 +41,14 @@ class ReplicaDriver final : public Driver {
   bool MustHandOver() const override { return true; }
   bool HasHandedOver() const override { return replica_.has_signed_off(); }
 
+  void LimitCopies(Time now);
   void ResizeHistory(Time now);
   void CarryOut(replica::Output* out);
 
   const UpstreamOptions upstream_options_;
   const uint64_t least_history_bytes_;
+  const std::function<uint64_t()> data_capacity_;
+  Time limit_again_at_;
   std::optional<MemoryGuard> memory_guard_;  // only sizes the history, if that grows
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;

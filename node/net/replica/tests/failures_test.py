@@ -68,6 +68,27 @@ class Upstreams(FleetTest):
         self.assertEqual([slow.read("x", session), slow.read("gone", session)], [([29, LARGE], "r1"), (None, "r1")])
         self.assertEqual([one.metrics()["replica_loads_total"] for one in (slow, fast)], [2, 1])
 
+    def test_a_reload_drops_the_old_copy_only_if_the_memory_cannot_hold_both(self):
+        (node,) = self.cluster("--change-history-bytes=1000000")
+        for number in range(24):
+            node.write(number, LARGE)
+        # 32 MiB leave 21 MiB for copies, and one takes 12 MiB.
+        replicas = [self.replica([node], f"--memory-guard={memory}") for memory in ("32MiB", "64MiB", "off")]
+        below = self.replica([replicas[0]])
+        for replica in replicas:
+            replica.process.send_signal(signal.SIGSTOP)
+        for number in range(48):
+            session = node.write(number % 24, [number, LARGE])
+        for replica in replicas:
+            replica.process.send_signal(signal.SIGCONT)
+        for replica in *replicas, below:
+            wait_for(lambda one=replica: one.metrics()["replica_loads_total"] == 2)
+            self.assertEqual(replica.read(23, session), ([47, LARGE], replica.name))
+        self.assertEqual(["needs its memory" in replica.log() for replica in replicas], [True, False, False])
+        small, large, unguarded = (replica.metrics().get("data_capacity_bytes") for replica in replicas)
+        self.assertTrue(12e6 < small < 22.4e6 < large < 44.8e6, (small, large))
+        self.assertIsNone(unguarded)
+
     def test_the_history_grows_with_the_data_unless_its_size_is_given(self):
         (node,) = self.cluster("--memory-guard=2GiB")
         for number in range(180):  # an eighth of this is 22 MB
