@@ -37,6 +37,8 @@ constexpr size_t kQueueBytesPerKey = 24;
 // Determines the order of a copy, so it must be the same in every process.
 uint64_t OrderOf(std::string_view key) { return HashText(0, key); }
 
+size_t PartOf(std::string_view key) { return OrderOf(key) >> (64 - kPartBits); }
+
 absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
 
 }  // namespace
@@ -396,6 +398,7 @@ void Data::MoveItems() {
 size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
   size_t work = 0;
   const auto move = [&](Item* item, bool is_indexed) {
+    if (!arena_->pools().IsMoving(PartOf(item->key()))) return item;
     decltype(Copy::versions)::node_type version;
     if (copy_) version = copy_->versions.extract(item);
     Item* const moved = is_indexed ? arena_->MoveItem(item, to, from) : item->MoveTo(to, from);
@@ -425,7 +428,7 @@ size_t Data::pooled_bytes() const { return arena_->pools().held(); }
 
 // A fork is small and never moves, so one pool is enough.
 BlockPool* Data::BlocksOf(std::string_view key) {
-  return arena_->pools().Of(base_ != nullptr ? 0 : OrderOf(key) >> (64 - kTableBits));
+  return arena_->pools().Of(base_ != nullptr ? 0 : PartOf(key));
 }
 
 size_t Data::TableOf(std::string_view key) const {

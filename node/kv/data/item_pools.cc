@@ -19,9 +19,9 @@ constexpr size_t kMovedPerWritten = 2 * kUrgentBytesPerGap;
 
 }  // namespace
 
-BlockPool* ItemPools::Of(size_t table) {
-  const size_t pool = table / kTablesPerPool;
-  if (next_ != nullptr && pool == next_table_ / kTablesPerPool && table < next_table_) {
+BlockPool* ItemPools::Of(size_t part) {
+  const size_t pool = part / kPartsPerPool;
+  if (next_ != nullptr && pool == next_part_ / kPartsPerPool && part < next_part_) {
     return next_.get();
   }
   if (pools_[pool] == nullptr) pools_[pool] = std::make_unique<BlockPool>();
@@ -42,13 +42,21 @@ size_t ItemPools::MostFragmented() const {
 
 void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*)> move) {
   if (next_ == nullptr) {
-    next_table_ = MostFragmented() * kTablesPerPool;
+    next_part_ = MostFragmented() * kPartsPerPool;
+    parts_at_once_ = 1;
     next_ = std::make_unique<BlockPool>();
   }
-  std::unique_ptr<BlockPool>& pool = pools_.at(next_table_ / kTablesPerPool);
+  std::unique_ptr<BlockPool>& pool = pools_.at(next_part_ / kPartsPerPool);
   for (last_work_ = 0; last_work_ < kBytesPerMove;) {
-    last_work_ += move(next_table_, next_.get(), pool.get());
-    if (++next_table_ % kTablesPerPool != 0) continue;
+    const size_t table = next_part_ / kPartsPerTable;
+    moving_end_ = std::min(next_part_ + parts_at_once_, (table + 1) * kPartsPerTable);
+    const size_t work = move(table, next_.get(), pool.get());
+    last_work_ += work;
+    // The next parts have about as many items as these.
+    const size_t work_of_part = work / (moving_end_ - next_part_) + 1;
+    parts_at_once_ = std::clamp<size_t>(kBytesPerMove / 2 / work_of_part, 1, kPartsPerTable);
+    next_part_ = moving_end_;
+    if (next_part_ % kPartsPerPool != 0) continue;
     pool = std::move(next_);
     return;
   }
@@ -56,7 +64,7 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// With millions of keys, one table is several times the work of a usual move, and pays for as much.
+// One part can be more than the work of a usual move, and then pays for as much.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

@@ -16,17 +16,22 @@ namespace tidemark::kv {
 // With a million keys each table holds 244, so growing one takes microseconds.
 inline constexpr int kTableBits = 12;
 inline constexpr size_t kTables = size_t{1} << kTableBits;
+// A table with thousands of keys moves in several parts, by further bits of the keys' hashes.
+inline constexpr int kPartBits = kTableBits + 4;
+inline constexpr size_t kPartsPerTable = size_t{1} << (kPartBits - kTableBits);
 
 class ItemPools {
  public:
-  // Where the items of that table are, or belong.
-  BlockPool* Of(size_t table);
+  // Where the items of that part are, or belong.
+  BlockPool* Of(size_t part);
 
   // Whether a move has begun, or is worth its cost.
   bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
-  // Moves the next tables, for about a millisecond, and at least one table. `move` must move all
-  // items of a table, and return the sum of their WorkOf. REQUIRES: WantsToMove().
+  // Moves the next parts, for about a millisecond, and at least one part. `move` must move those
+  // items of a table whose part IsMoving, and return the sum of their WorkOf. REQUIRES:
+  // WantsToMove().
   void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
+  bool IsMoving(size_t part) const { return part >= next_part_ && part < moving_end_; }
   static size_t WorkOf(size_t item_bytes);
 
   // Writes can make gaps faster than moves in the background close them. So after an item was
@@ -38,16 +43,18 @@ class ItemPools {
 
  private:
   static constexpr size_t kPools = 8;
-  static constexpr size_t kTablesPerPool = kTables / kPools;
+  static constexpr size_t kPartsPerPool = kTables * kPartsPerTable / kPools;
 
   // Returns kPools if no pool is worth a move.
   size_t MostFragmented() const;
   size_t Sum(size_t (BlockPool::*bytes)() const) const;
 
   std::array<std::unique_ptr<BlockPool>, kPools> pools_;  // made when needed
-  // During a move: has those tables of the moving pool that come before `next_table_`.
+  // During a move: has those parts of the moving pool that come before `next_part_`.
   std::unique_ptr<BlockPool> next_;
-  size_t next_table_ = 0;
+  size_t next_part_ = 0;
+  size_t moving_end_ = 0;
+  size_t parts_at_once_ = 1;
   size_t owed_work_ = 0;
   size_t last_work_ = 0;  // of the last MoveSome
 };

@@ -1,5 +1,6 @@
 #include "node/kv/data/item_pools.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <vector>
 
@@ -8,28 +9,61 @@
 namespace tidemark::kv {
 namespace {
 
-// Returns the work of the moves that 3,000 writes owe while the gaps are urgent.
-size_t WorkOwedWithTablesOf(size_t items) {
-  constexpr size_t kItemBytes = 256;
-  ItemPools pools;
-  std::vector<void*> blocks(4'096);
-  for (void*& block : blocks) block = pools.Of(0)->Take(kItemBytes);
-  for (void* block : blocks) pools.Of(0)->Give(block, kItemBytes);
-  size_t work = 0;
-  const auto move = [&](size_t /*table*/, BlockPool* /*to*/, BlockPool* /*from*/) {
-    work += items * ItemPools::WorkOf(kItemBytes);
-    return items * ItemPools::WorkOf(kItemBytes);
-  };
-  for (int write = 0; write < 3'000; ++write) {
-    for (size_t owed = pools.MovesOwedFor(kItemBytes); owed > 0; --owed) pools.MoveSome(move);
+// Pools whose first one has urgent gaps, and whose tables have so many items each.
+class GappyPools {
+ public:
+  explicit GappyPools(size_t items_of_table)
+      : work_of_part_(items_of_table * ItemPools::WorkOf(kItemBytes) / kPartsPerTable) {
+    std::vector<void*> blocks(4'096);
+    for (void*& block : blocks) block = pools_.Of(0)->Take(kItemBytes);
+    for (void* block : blocks) pools_.Of(0)->Give(block, kItemBytes);
   }
-  return work;
-}
+
+  // Returns its work. Each part must move once, in the order of the parts.
+  size_t MoveSome() {
+    const size_t before = moved_parts_;
+    pools_.MoveSome([&](size_t table, BlockPool* /*to*/, BlockPool* from) {
+      const size_t first = moved_parts_;
+      for (size_t part = table * kPartsPerTable; part < (table + 1) * kPartsPerTable; ++part) {
+        if (!pools_.IsMoving(part)) continue;
+        EXPECT_EQ(part, moved_parts_++);
+        EXPECT_EQ(pools_.Of(part), from);
+      }
+      return (moved_parts_ - first) * work_of_part_;
+    });
+    return (moved_parts_ - before) * work_of_part_;
+  }
+  size_t WorkOwedFor(int writes) {
+    size_t work = 0;
+    for (; writes > 0; --writes) {
+      for (size_t owed = pools_.MovesOwedFor(kItemBytes); owed > 0; --owed) work += MoveSome();
+    }
+    return work;
+  }
+  size_t LargestMove() {
+    size_t most = 0;
+    while (pools_.WantsToMove()) most = std::max(most, MoveSome());
+    return most;
+  }
+
+ private:
+  static constexpr size_t kItemBytes = 256;
+
+  const size_t work_of_part_;
+  ItemPools pools_;
+  size_t moved_parts_ = 0;
+};
 
 TEST(OwedMoves, DoNotGrowWithTheTables) {
-  const size_t with_a_million_keys = WorkOwedWithTablesOf(250);
+  const size_t with_a_million_keys = GappyPools(250).WorkOwedFor(3'000);
   EXPECT_GT(with_a_million_keys, 0u);
-  EXPECT_LT(WorkOwedWithTablesOf(2'500), with_a_million_keys * 5 / 4);
+  EXPECT_LT(GappyPools(2'500).WorkOwedFor(3'000), with_a_million_keys * 5 / 4);
+}
+
+TEST(SliceOfAMove, DoesNotGrowWithTheTables) {
+  const size_t with_a_million_keys = GappyPools(250).LargestMove();
+  for (const size_t items : {2'500, 10'000})
+    EXPECT_LT(GappyPools(items).LargestMove(), with_a_million_keys * 3 / 2) << items;
 }
 
 }  // namespace
