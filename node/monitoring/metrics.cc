@@ -73,6 +73,11 @@ void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
   }
 }
 
+void ExposeLongestStep(Duration cpu_time, Exposition* out) {
+  out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
+      .Add(cpu_time);
+}
+
 void ExposeProcess(Exposition* out) {
   timespec used = {};
   if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {

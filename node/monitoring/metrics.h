@@ -18,6 +18,7 @@ void ExposeInfo(const NodeId& name, ClusterId id, Exposition* out);
 void ExposeKeys(const kv::Keyspace& state, Exposition* out);
 void ExposeReads(const server::ReadCounters& reads, Exposition* out);
 
+void ExposeLongestStep(Duration cpu_time, Exposition* out);
 void ExposeUptime(Duration uptime, Exposition* out);
 void ExposeSecurity(const net::Security& security, Exposition* out);
 void ExposeClients(const net::ClientPort& clients, Exposition* out);

@@ -130,6 +130,7 @@ std::string Monitor::MetricsOfCore(Exposition::Form form) const {
   ExposeUptime(now - started_at_, &out);
   ExposeServer(parts_.node->server(), now, &out);
   parts_.observer->Expose(now, &out);
+  ExposeLongestStep(*parts_.longest_step_cpu, &out);
   ExposeClients(*parts_.clients, &out);
   ExposeSecurity(*parts_.security, &out);
   return out.Take();

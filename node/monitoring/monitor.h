@@ -32,6 +32,7 @@ struct Parts {
   const net::Security* security = nullptr;
   net::Mailbox* core = nullptr;  // for tasks
   std::string directory;         // empty: the data is in memory
+  const Duration* longest_step_cpu = nullptr;
 };
 
 // For the core. The routes send tasks there.

@@ -186,6 +186,7 @@ class Metrics(unittest.TestCase):
                             'role{role="leader"}': 1, "elections_won_total": 1, "has_leader": 1}.items():
             self.assertEqual(metrics[name], value, name)
         self.assertGreater(metrics["step_seconds_count"], 8)
+        self.assertGreater(metrics["longest_step_cpu_seconds"], 0)
         self.assertNotIn("secret", node.get("/metrics")[1])
 
     def test_a_read_that_waits_for_its_write_has_prevented_a_stale_one(self):

@@ -56,6 +56,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   ExposeReads(all.reads, out);
   parts.steps->Expose("tidemark_step_seconds", "The time of a step, for which all reads wait.",
                       out);
+  ExposeLongestStep(*parts.longest_step_cpu, out);
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
       .Add(all.open_requests);
   out->Metric("tidemark_subscribers", "The read replicas that are fed from here.")

@@ -25,6 +25,7 @@ struct ReplicaParts {
   replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
   const TimeHistogram* steps = nullptr;
   std::function<uint64_t()> data_capacity;  // null if the memory is not to be looked at
+  const Duration* longest_step_cpu = nullptr;
 };
 
 void AddReplicaRoutes(const ReplicaParts& parts, std::vector<http::Route>* routes);

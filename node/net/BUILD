@@ -193,6 +193,7 @@ bundled_library(
         "command/serve_flags.h",
         "command/usage.h",
         "driver.h",
+        "longest_step.h",
         "network_driver.h",
         "ports.h",
         "replica/replica_driver.h",

@@ -64,7 +64,7 @@ host::ExitStatus Driver::Run() {
     status = CoreStatus();  // after a step of an I/O thread
     if (!status.ok()) break;
     if (signalled) HandleSignals();
-    Step();
+    longest_step_.Measure([this] { Step(); });
     clients_->AwaitEncoding();
     status = CoreStatus();
   }
@@ -157,7 +157,7 @@ bool Driver::Wait() {
 // Only the core thread may wait until replies are encoded: this thread might wait for itself.
 std::optional<Time> Driver::StepInIoThread() {
   if (clients_->encoding_lags() || NeedsCoreThread()) return std::nullopt;
-  Step();
+  longest_step_.Measure([this] { Step(); });
   if (!CoreStatus().ok() || HasWork()) return std::nullopt;
   return NextDeadline();
 }

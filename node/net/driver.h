@@ -24,6 +24,7 @@
 #include "node/net/clients/client_port.h"
 #include "node/net/clients/request_queue.h"
 #include "node/net/http/routes.h"
+#include "node/net/longest_step.h"
 #include "node/net/mailbox.h"
 #include "node/net/ports.h"
 #include "node/net/security.h"
@@ -116,6 +117,7 @@ class Driver {
   SharedLimits limits_;
   std::unique_ptr<Security> security_;
   http::Site site_;
+  LongestStep longest_step_;
 
  private:
   absl::Status Start();

@@ -165,7 +165,7 @@ void NetworkDriver::Serve(const Ports& ports) {
   if (!directory.empty()) ConcatTo(&directory, "/", storage::DirectoryName(options_.id));
   monitor_ = std::make_unique<monitoring::Monitor>(
       monitoring::Parts{node_.get(), &observer_, clients_.get(), peers_.get(), security_.get(),
-                        &mailbox_, std::move(directory)});
+                        &mailbox_, std::move(directory), &longest_step_.cpu_time()});
   monitor_->AddRoutes(&site_.routes);
   ServeHttp(ports);
 }

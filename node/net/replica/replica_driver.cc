@@ -65,9 +65,10 @@ absl::Status ReplicaDriver::StartCore() {
   upstreams_ = std::make_unique<UpstreamPort>(upstream_options_, *std::move(tls),
                                               AdmitThreads().back(), deliver);
   ServeClients(*ports);
-  monitoring::AddReplicaRoutes({side_.id, &replica_, clients_.get(), security_.get(), &mailbox_,
-                                replica_.lazy_report(), &steps_, data_capacity_},
-                               &site_.routes);
+  monitoring::AddReplicaRoutes(
+      {side_.id, &replica_, clients_.get(), security_.get(), &mailbox_, replica_.lazy_report(),
+       &steps_, data_capacity_, &longest_step_.cpu_time()},
+      &site_.routes);
   ServeHttp(*ports);
   return absl::OkStatus();
 }

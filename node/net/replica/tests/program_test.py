@@ -146,6 +146,7 @@ class Steps(FleetTest):
         after = replica.metrics()
         self.assertGreaterEqual(after["step_seconds_count"], before["step_seconds_count"] + 10)
         self.assertGreater(after["step_seconds_sum"], 0)
+        self.assertGreater(after["longest_step_cpu_seconds"], 0)
 
 
 if __name__ == "__main__":

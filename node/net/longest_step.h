@@ -1,0 +1,51 @@
+// Finds the most CPU time that one step has taken. Unlike a step's duration, that does not depend
+// on what else the machine runs.
+#ifndef TIDEMARK_NODE_NET_LONGEST_STEP_H_
+#define TIDEMARK_NODE_NET_LONGEST_STEP_H_
+
+#include <algorithm>
+#include <ctime>
+
+#include "common/base/time.h"
+#include "common/net/clock.h"
+
+namespace tidemark::net {
+
+// To read a thread's CPU time takes a system call, so most steps start from an earlier reading. The
+// result may therefore be too high by kPrecision.
+class LongestStep {
+ public:
+  static constexpr Duration kPrecision = Duration::Millis(1);
+
+  template <typename Step>
+  void Measure(const Step& step) {
+    Reading& start = LastReading();
+    if (const Time now = Now(); now >= start.outdated_at) start = {CpuTime(), now + kPrecision};
+    step();
+    if (Now() + kPrecision - start.outdated_at > cpu_time_)
+      cpu_time_ = std::max(cpu_time_, Duration{CpuTime().us - start.cpu_time.us});
+  }
+  const Duration& cpu_time() const { return cpu_time_; }
+
+ private:
+  struct Reading {
+    Duration cpu_time;
+    Time outdated_at;
+  };
+
+  static Reading& LastReading() {
+    thread_local Reading reading;
+    return reading;
+  }
+  static Duration CpuTime() {
+    timespec used{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return Duration{used.tv_sec * 1'000'000 + used.tv_nsec / 1'000};
+  }
+
+  Duration cpu_time_;
+};
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_LONGEST_STEP_H_
