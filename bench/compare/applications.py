@@ -1,5 +1,4 @@
 """The scenario with the costs that an application meets first: the libraries' CPU time, an import and a restart."""
-import base64
 import contextlib
 import functools
 import pathlib
@@ -10,7 +9,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-from measure import Contender, in_turn, median, ratio, short
+from measure import DAY_MS, Contender, in_turn, median, ratio, short
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, run, say
 from sizes import expect_keys
@@ -18,6 +17,7 @@ from stores import HOST, DurableRedis, Redis, Store, Tidemark, TidemarkWithHttp
 
 READERS = TOP / "bench/compare/readers"
 PYTHON = ["env", f"PYTHONPATH={TOP}/clients/python", sys.executable, "-B"]
+FIRST_KEY = "session:" + 32 * "0"
 
 
 def has_library(name: str, *probe: object) -> bool:
@@ -62,13 +62,17 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
 
 
 def write_files(folder: pathlib.Path, keys: int) -> None:
-    """The same keys in random order, for both stores."""
+    """The same sessions for both stores: keys of 40 bytes, JSON objects of 100 to 500 bytes, and a lifetime."""
     draw = random.Random(1)
+    items = [f'{{"count":{draw.randint(1, 4)},"sku":"item-{draw.randrange(100_000):05}"}}' for _ in range(100_000)]
     with open(folder / "keys.jsonl", "w", encoding="ascii") as lines, open(folder / "keys.resp", "wb") as resp:
-        for number in draw.sample(range(keys), keys):
-            key, value = f"key:{number:012x}", base64.b64encode(draw.randbytes(96)).decode()
-            lines.write(f'{{"key": "{key}", "value": "{value}"}}\n')
-            resp.write(f"*3\r\n$3\r\nSET\r\n$16\r\n{key}\r\n$128\r\n{value}\r\n".encode())
+        for number in range(keys):
+            key = f"session:{draw.getrandbits(128):032x}" if number else FIRST_KEY
+            cart = ",".join(draw.choices(items, k=draw.randint(1, 13)))
+            value = f'{{"csrf":"{draw.randbytes(draw.randint(24, 38)).hex()}","items":[{cart}]}}'
+            lines.write(f'{{"key":"{key}","value":{value},"ttl_ms":{DAY_MS}}}\n')
+            words = "".join(f"${len(word)}\r\n{word}\r\n" for word in ("SET", key, value, "PX", str(DAY_MS)))
+            resp.write(f"*5\r\n{words}".encode())
 
 
 def import_and_restart(store: Store, command: list[object], file: pathlib.Path, serves: Callable[[], bool],
@@ -99,7 +103,7 @@ def bulk_tidemark(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
     with Tidemark(settings, size=1) as store:
         command: list[object] = [settings.program("client"), "--connect", f"{HOST}:{store.ports[0]}", "import", "-"]
         result = import_and_restart(store, command, folder / "keys.jsonl",
-                                    lambda: "value" in store.ask(0, type="read", key=f"key:{0:012x}"), take_snapshot)
+                                    lambda: "value" in store.ask(0, type="read", key=FIRST_KEY), take_snapshot)
         expect_keys(store, 0, keys)
     return result
 
@@ -119,7 +123,7 @@ def bulk_redis(settings: Settings, folder: pathlib.Path, keys: int) -> Json:
 
 def measure_bulk(settings: Settings) -> Iterator[Json]:
     keys = settings.sizes[1]
-    say(f"importing {keys:,} keys, and restarting")
+    say(f"importing {keys:,} sessions, and restarting")
     with tempfile.TemporaryDirectory(prefix="compare-") as name:
         folder = pathlib.Path(name)
         write_files(folder, keys)
@@ -127,8 +131,8 @@ def measure_bulk(settings: Settings) -> Iterator[Json]:
         if settings.has("redis"):
             contenders["Redis"] = functools.partial(bulk_redis, settings, folder, keys)
         rounds = in_turn(settings, contenders, "import")
-    for field, title in [("import", f"importing {keys:,} keys"), ("at_once", "restarting right after that"),
-                         ("after_snapshot", "restarting after a snapshot of these keys")]:
+    for field, title in [("import", f"importing {keys:,} sessions"), ("at_once", "restarting right after that"),
+                         ("after_snapshot", "restarting after a snapshot of them")]:
         yield {"title": f"{title}, in s",
                "rounds": [(store, [{"cost": one[field]} for one in each]) for store, each in rounds]}
 

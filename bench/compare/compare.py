@@ -24,6 +24,7 @@ import applications
 import bad_day
 import feeds
 import followers
+import many_sessions
 import rates
 import regions
 import replicas
@@ -65,6 +66,9 @@ SCENARIOS = {
     "feed": Scenario(feeds.measure_feed, feeds.report_feed, "a replica's feed beside one TCP stream, and what it costs"),
     "sizes": Scenario(sizes.measure_sizes, sizes.report_sizes, "writes, memory, disk, restart and catch-up at --sizes",
                       has_rounds=False),
+    "many-sessions": Scenario(many_sessions.measure_many_sessions, many_sessions.report_many_sessions,
+                              "a busy cluster with many sessions goes through snapshots, restarts and expiry",
+                              has_rounds=False),
     "deletion": Scenario(sizes.measure_deletion, sizes.report_deletion, "memory and disk after deleting most keys",
                          has_rounds=False),
     "pipe": Scenario(tasks.measure_pipe, tasks.report_task, "piped gets through client_cli and redis-cli"),
@@ -86,7 +90,8 @@ def arguments() -> argparse.Namespace:
     add("--rounds", type=int, default=5, help="for each contender (5)")
     add("--seconds", type=float, default=2, help="of a round of the table; all durations grow with it (2)")
     add("--sizes", type=numbers, default=[100_000, 1_000_000, 10_000_000], metavar="N,N,...",
-        help="numbers of keys (100000,1000000,10000000). The table has the first two, deletion and scan the second")
+        help="numbers of keys (100000,1000000,10000000). The table has the first two, deletion and scan the second, "
+             "and many-sessions the last")
     add("--rows", type=lambda text: text.split(","), default=rates.ROWS, metavar="ROW,...",
         help=f"of the table: {','.join(rates.ROWS)}")
     add("--replicas", type=int, default=50, metavar="N", help="the most read replicas (50); a fifth as many learners")

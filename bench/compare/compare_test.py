@@ -9,6 +9,10 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import many_sessions
+
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 # A busy machine must not cause elections.
 SMALL = ["--rounds=1", "--seconds=0.01", "--sizes=200,1500", "--replicas=3",
@@ -43,9 +47,9 @@ class CompareTest(unittest.TestCase):
         done = self.compare("all", f"--results={results}")
         self.assertIn("etcd is left out", done.stderr)
         self.assertIn("redis is left out", done.stderr)
-        self.assertEqual(done.stdout.count("\n|---|"), 16)
+        self.assertEqual(done.stdout.count("\n|---|"), 17)
         table = json.loads((results / "table.json").read_text())["results"]
-        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
+        self.assertEqual([len(row["rounds"]) for row in table], [1, 1, 1, 1, 1, 1, 1, 2, 2, 1, 2])
 
         for file in results.glob("*.json"):
             file.write_text(json.dumps(json.loads(file.read_text()), sort_keys=True))
@@ -76,6 +80,13 @@ class CompareTest(unittest.TestCase):
                 done = sessions(lie, 1)
                 self.assertRegex(done.stderr, complaint)
                 self.assertEqual(done.stdout, "")
+
+    def test_many_sessions_fails_for_an_election_a_failed_request_or_a_long_step(self):
+        well = {"title": "a backup", "elections": 0, "errors": 0, "step_ms": 50}
+        self.assertEqual(many_sessions.faults_in([well, well]), [])
+        for change, fault in [({"elections": 1}, "a backup: 1 elections"), ({"errors": 2}, "a backup: 2 failed requests"),
+                              ({"step_ms": 51}, "a step has taken 51 ms of CPU time, and 50 are allowed")]:
+            self.assertEqual(many_sessions.faults_in([well | change, well]), [fault])
 
     def test_bad_arguments_are_named(self):
         self.assertIn("'tabel' is none of table,", self.compare("tabel", status=2).stderr)

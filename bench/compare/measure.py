@@ -1,8 +1,10 @@
 """Rounds of the load generator, and contenders in turn."""
+import contextlib
 import json
 import os
 import statistics
-from collections.abc import Callable, Mapping
+import subprocess
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from settings import Failed, Json, Settings, run, say
@@ -11,6 +13,9 @@ from stores import Store
 Contender = Callable[[], Json]  # measures one round
 # Of each contender, by name. It is a list, because a tool that sorts the keys of saved results would invert the ratios.
 Rounds = list[tuple[str, list[Json]]]
+DAY_MS = 86_400_000
+# Flags of the generator for sessions: keys of 40 bytes, JSON objects of 100 to 500 bytes, and a lifetime.
+SESSIONS: Json = {"bytes": 100, "session_bytes": 500, "ttl_ms": DAY_MS}
 
 
 def key_name(number: int) -> str:
@@ -18,18 +23,43 @@ def key_name(number: int) -> str:
     return f"key:{number:012x}"
 
 
-def generate(store: Store, flags: Json) -> Json:
-    """Runs the generator. A wrong value ends the run, and so does a stale one where the read promises otherwise."""
-    done = run(store.settings.program("generator"), *(
+def generator_command(store: Store, flags: Json) -> list[str]:
+    return [store.settings.program("generator"), *(
         f"--{name.replace('_', '-')}={round(one) if isinstance(one, float) else one}"
-        for name, value in flags.items() for one in (value if isinstance(value, list) else [value])))
-    result: Json = json.loads(done.stdout)
+        for name, value in flags.items() for one in (value if isinstance(value, list) else [value]))]
+
+
+def checked(store: Store, flags: Json, output: str, complaint: str) -> Json:
+    """A wrong value ends the run, and so does a stale one where the read promises otherwise."""
+    result: Json = json.loads(output)
     if result["wrong"] or (result["stale"] and flags.get("reading", "local") != "local"):
         raise Failed(f"{store.protocol} has answered with {result['wrong']} wrong and {result['stale']} stale values. "
-                     f"The first reply that was not right: {done.stderr!r}")
+                     f"The first reply that was not right: {complaint!r}")
     if result["errors"]:
-        say(f"  {store.protocol}: {result['errors']} errors. {done.stderr!r}")
+        say(f"  {store.protocol}: {result['errors']} errors. {complaint!r}")
     return result
+
+
+def generate(store: Store, flags: Json) -> Json:
+    done = run(*generator_command(store, flags))
+    return checked(store, flags, done.stdout, done.stderr)
+
+
+@contextlib.contextmanager
+def generating(store: Store, flags: Json) -> Iterator[Json]:
+    """Runs the generator during a `with` statement. After that, the dictionary has its result."""
+    result: Json = {}
+    command = generator_command(store, flags | {"ms": DAY_MS, "until_eof": 1})
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          text=True, errors="replace") as process:
+        try:
+            yield result
+            output, complaint = process.communicate()
+        finally:
+            process.kill()
+    if process.returncode:
+        raise Failed(f"the generator has ended with status {process.returncode}: {complaint[-500:]!r}")
+    result |= checked(store, flags, output, complaint)
 
 
 def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, tolerant: bool = False,
@@ -55,8 +85,8 @@ def load(store: Store, *, readers: slice = slice(-1, None), http: bool = False, 
                      "other_cores": max(0, (os.cpu_count() or 1) - (result["idle_s"] + sum(cpu_s)) / seconds)}
 
 
-def fill(store: Store, keys: int) -> Json:
-    return load(store, work="fill", keys=keys, warm_ms=0, tolerant=True, **store.filling)
+def fill(store: Store, keys: int, **data: Any) -> Json:
+    return load(store, work="fill", keys=keys, warm_ms=0, tolerant=True, **store.filling, **data)
 
 
 def in_turn(settings: Settings, contenders: Mapping[str, Contender], shown: str = "rate") -> Rounds:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import charts
-from measure import Contender, fill, in_turn, load, median, ratio, short
+from measure import SESSIONS, Contender, fill, in_turn, load, median, ratio, short
 from report import Report, table
 from settings import Json, Settings, say
 from sizes import overwrite
@@ -30,11 +30,13 @@ class Side:
 
 def side(name: str, kind: Callable[[Settings], Store], **flags: Any) -> Side:
     """One cluster for all rounds."""
+    data = {flag: flags[flag] for flag in SESSIONS if flag in flags}
+
     @contextlib.contextmanager
     def start(settings: Settings) -> Iterator[Contender]:
         with kind(settings) as store:
             if flags["work"] == "read":
-                fill(store, settings.keys)
+                fill(store, settings.keys, **data)
             yield lambda: load(store, **flags)
     return Side(name, start, "etcd" if kind is Etcd else "redis" if kind in (Redis, RedisWithTls) else "node")
 
@@ -49,8 +51,10 @@ def grown(keys: int) -> Side:
 
 
 Rows = dict[str, tuple[str, Side, Side]]
-ROWS = ["writes", "lone", "reads", "sessions", "objects", "large", "growth", "tls", "redis-tls", "increments"]
+ROWS = ["writes", "lone", "reads", "http-reads", "sessions", "objects", "large", "growth", "tls", "redis-tls",
+        "increments"]
 TOKEN_READS: Json = {"work": "read", "reading": "token"}
+SESSION_READS = TOKEN_READS | SESSIONS
 
 
 def main_rows(settings: Settings) -> Rows:
@@ -64,17 +68,19 @@ def main_rows(settings: Settings) -> Rows:
     return {
         "writes": ("durable writes", *beside_etcd(work="write")),
         "lone": ("durable writes, one connection", *beside_etcd(work="write", connections=1)),
-        "reads": ("token reads at a follower", side("Tidemark", Tidemark, **TOKEN_READS),
-                  side("Redis GET", Redis, work="read")),
+        "reads": ("token reads at a follower", side("Tidemark", Tidemark, **SESSION_READS),
+                  side("Redis GET", Redis, work="read", **SESSIONS)),
+        "http-reads": ("token reads over HTTP", side("Tidemark", TidemarkWithHttp, http=True, **SESSION_READS),
+                       side("Redis GET", Redis, work="read", **SESSIONS)),
         "sessions": ("sessions of 1 write and 19 reads", *sessions()),
         "objects": ("sessions with JSON objects of 1 kB", *sessions(items=10)),
         "large": ("writes of 1 MB",
                   *beside_etcd(work="write", bytes=1_000_000, connections=8, keys=100, tolerant=True)),
         "growth": (f"writes with {settings.sizes[1]:,} keys", grown(settings.sizes[1]), grown(settings.sizes[0])),
-        "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **TOKEN_READS),
-                side("plain TCP", Tidemark, **TOKEN_READS)),
-        "redis-tls": ("token reads with TLS", side("Tidemark", TidemarkWithTls, **TOKEN_READS),
-                      side("Redis GET with TLS", RedisWithTls, work="read")),
+        "tls": ("token reads with TLS", side("TLS", TidemarkWithTls, **SESSION_READS),
+                side("plain TCP", Tidemark, **SESSION_READS)),
+        "redis-tls": ("token reads with TLS", side("Tidemark", TidemarkWithTls, **SESSION_READS),
+                      side("Redis GET with TLS", RedisWithTls, work="read", **SESSIONS)),
         "increments": ("increments of one counter", side("increments", Tidemark, work="increment", keys=1),
                        side("durable writes", Tidemark, work="write")),
     }

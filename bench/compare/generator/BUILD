@@ -15,11 +15,13 @@ bundled_library(
         "link.cc",
         "load.cc",
         "resp.cc",
+        "sessions.cc",
     ],
     hdrs = [
         "dialect.h",
         "link.h",
         "load.h",
+        "sessions.h",
     ],
     # The node loads these when it needs them, so //third_party:openssl has only their headers.
     linkopts = [

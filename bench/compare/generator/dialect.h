@@ -12,7 +12,7 @@
 
 namespace tidemark::generator {
 
-enum class Verb { kRead, kWrite, kDelete, kIncrement };
+enum class Verb { kRead, kWrite, kDelete, kIncrement, kSetTtl };
 
 // What a read promises: the session's writes, nothing, or all acknowledged writes. kRepeated gets
 // the session's writes from etcd, by repeating a local read until it has the last write's revision.
@@ -31,7 +31,8 @@ struct Request {
   size_t client = 0;
   Verb verb = Verb::kRead;
   Reading reading = Reading::kLocal;
-  std::vector<Pair> pairs;  // more than one only in a write, which is a transaction then
+  std::vector<Pair> pairs;  // more than one only in kWrite and kSetTtl, as a transaction
+  uint64_t ttl_ms = 0;      // of these two; zero: the keys do not expire
   std::string token;        // with kToken: that of the last reply, kept by the dialect
   int64_t index = 0;        // that of the last write, likewise
 };
@@ -74,6 +75,24 @@ inline std::string_view After(std::string_view text, std::string_view mark) {
 
 inline std::string_view Before(std::string_view text, char end) {
   return text.substr(0, text.find(end));
+}
+
+// Appends the lowest 32 bits.
+inline void AppendHex(uint64_t number, std::string& to) {
+  for (int shift = 28; shift >= 0; shift -= 4) to += "0123456789abcdef"[number >> shift & 15];
+}
+
+// Appends the value of a Pair as JSON.
+inline void AppendValue(std::string_view value, std::string& out) {
+  const std::string_view quote = value.starts_with('{') ? "" : "\"";
+  out.append(quote).append(value).append(quote);
+}
+
+// The reverse, for a text that may go on after the value.
+inline std::string_view ValueAtStart(std::string_view text) {
+  if (text.starts_with('"')) return Before(text.substr(1), '"');
+  const size_t end = text.find(kEndOfObject);
+  return text.substr(0, end == std::string_view::npos ? 0 : end + kEndOfObject.size());
 }
 
 }  // namespace tidemark::generator

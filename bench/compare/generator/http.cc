@@ -52,12 +52,15 @@ class Routes : public Http {
   void Send(Request& request) override {
     const auto& [key, value] = request.pairs[0];
     if (request.verb == Verb::kRead) return Ask(request, "GET /v1/keys/" + key, "");
-    Ask(request, "PUT /v1/keys/" + key, '"' + value + '"');
+    std::string body;
+    AppendValue(value, body);
+    const std::string ttl = request.ttl_ms > 0 ? "?ttl_ms=" + std::to_string(request.ttl_ms) : "";
+    Ask(request, "PUT /v1/keys/" + key + ttl, body);
   }
 
  private:
   void Read(std::string_view head, std::string_view body, Reply& reply) override {
-    reply.value = Before(After(body, "\""), '"');
+    reply.value = ValueAtStart(body);
     if (reply.request->reading != Reading::kToken) return;
     reply.request->token = Before(After(head, "\nTidemark-Session: "), '\r');
     reply.ok = !reply.request->token.empty();

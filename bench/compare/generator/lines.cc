@@ -18,20 +18,10 @@ std::string_view TypeOf(const Request& request) {
     case Verb::kDelete:
       return "delete";
     case Verb::kIncrement:
+    case Verb::kSetTtl:
       return "txn";
   }
   Fail("no such verb");
-}
-
-void AppendValue(std::string_view value, std::string& out) {
-  const std::string_view quote = value.starts_with('{') ? "" : "\"";
-  out.append(quote).append(value).append(quote);
-}
-
-std::string_view ValueAtStart(std::string_view text) {
-  if (text.starts_with('"')) return Before(text.substr(1), '"');
-  const size_t end = text.find(kEndOfObject);
-  return text.substr(0, end == std::string_view::npos ? 0 : end + kEndOfObject.size());
 }
 
 class Lines : public Dialect {
@@ -48,15 +38,22 @@ class Lines : public Dialect {
     } else if (type == "txn") {
       out_ += R"(,"txn":[)";
       for (const auto& [key, value] : request.pairs) {
-        out_.append(R"(["w",")").append(key).append(R"(",)");
-        AppendValue(value, out_);
-        out_ += "],";
+        if (request.verb == Verb::kWrite) {
+          out_.append(R"(["w",")").append(key).append(R"(",)");
+          AppendValue(value, out_);
+          out_ += "],";
+        }
+        if (request.ttl_ms == 0) continue;
+        out_.append(R"(["set_ttl",")").append(key).append(R"(",)");
+        out_.append(std::to_string(request.ttl_ms)) += "],";
       }
       out_.back() = ']';
     } else {
       out_.append(R"(,"key":")").append(request.pairs[0].key) += '"';
     }
     if (type == "write") AppendValue(request.pairs[0].value, out_.append(R"(,"value":)"));
+    if (type == "write" && request.ttl_ms > 0)
+      out_.append(R"(,"ttl_ms":)").append(std::to_string(request.ttl_ms));
     const bool session = request.reading == Reading::kToken;
     if (type == "ryw_read") {
       out_.append(R"(,"last_write_index":)").append(std::to_string(session ? request.index : 0));

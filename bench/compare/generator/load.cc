@@ -1,6 +1,8 @@
 #include "bench/compare/generator/load.h"
 
+#include <poll.h>
 #include <sys/epoll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -11,8 +13,9 @@ namespace {
 
 constexpr double kTimeoutSeconds = 60;
 
-void AppendHex(uint64_t number, std::string& to) {
-  for (int shift = 28; shift >= 0; shift -= 4) to += "0123456789abcdef"[number >> shift & 15];
+bool InputHasEnded() {
+  pollfd input = {.fd = STDIN_FILENO};
+  return poll(&input, 1, 0) > 0;
 }
 
 // The same in each run, because one run checks what another has written.
@@ -50,6 +53,7 @@ Load::Load(Plan plan)
     before_text_ = R"({"id": ")";
     after_text_ = R"(", "items": [)" + Items(plan_.items) + "]}";
   }
+  if (plan_.session_bytes > 0) sessions_.emplace(plan_.bytes, plan_.session_bytes);
   const auto connect = [this](int port) { return &connections_.emplace_back(plan_, port, epoll_); };
   for (size_t i = 0; i < plan_.connections; ++i) {
     Client client = {.request = {.reading = plan_.reading}};
@@ -80,7 +84,7 @@ Times Load::Run(double seconds) {
   last_success_ = Now();
   const double end = last_success_ + seconds;
   while (open_ + paused_.size() > 0 &&
-         (HasEnd() || Now() < end ||
+         (HasEnd() || (Now() < end && (plan_.until_eof == 0 || !InputHasEnded())) ||
           times_.writes.size() + times_.reads.size() < 2 * clients_.size())) {
     if (Now() > last_success_ + kTimeoutSeconds) Fail("no request succeeds: " + faults_.first);
     Poll();
@@ -106,22 +110,50 @@ std::string_view Load::Padding(uint32_t version) const {
   return std::string_view(noise_).substr(version % (noise_.size() - plan_.bytes), plan_.bytes - 16);
 }
 
+void Load::SetPair(uint64_t key, Verb verb, uint32_t version, Pair& pair) const {
+  if (sessions_) {
+    SetSessionKey(static_cast<uint32_t>(key), pair.key);
+    if (verb == Verb::kWrite) sessions_->Set(static_cast<uint32_t>(key), version, pair.value);
+    return;
+  }
+  pair.key = "key:0000";
+  AppendHex(key, pair.key);
+  if (verb != Verb::kWrite) return;
+  pair.value = before_text_;
+  AppendHex(key, pair.value);
+  AppendHex(version, pair.value);
+  pair.value.append(Padding(version)).append(after_text_);
+}
+
+std::optional<uint32_t> Load::VersionOf(uint32_t key, std::string_view value) {
+  if (sessions_) return sessions_->VersionOf(key, value);
+  if (value.size() != before_text_.size() + plan_.bytes + after_text_.size() ||
+      !value.starts_with(before_text_) || !value.ends_with(after_text_)) {
+    return std::nullopt;
+  }
+  const std::string_view text = value.substr(before_text_.size(), plan_.bytes);
+  const auto version = static_cast<uint32_t>(Integer(text.substr(8, 8), 16));
+  if (Integer(text.substr(0, 8), 16) != key || text.substr(16) != Padding(version))
+    return std::nullopt;
+  return version;
+}
+
+uint64_t Load::TtlOf(Verb verb) const {
+  if (verb != Verb::kSetTtl) return plan_.ttl_ms;
+  const auto passed_ms = static_cast<uint64_t>(1e3 * (Now() - began_));
+  if (passed_ms >= plan_.ttl_ms) Fail("the deadline has passed before all keys have got it");
+  return plan_.ttl_ms - passed_ms;
+}
+
 // Makes the client's request one for `count` keys from `key` on, and sends it.
 void Load::Prepare(Client& client, Verb verb, uint64_t key, uint64_t count) {
   client.key = static_cast<uint32_t>(key);
   client.request.verb = verb;
+  client.request.ttl_ms = TtlOf(verb);
   client.request.pairs.resize(count);
   for (Pair& pair : client.request.pairs) {
-    pair.key = "key:0000";
-    AppendHex(key, pair.key);
-    if (verb == Verb::kWrite) {
-      client.version = static_cast<uint32_t>(random_());
-      pair.value = before_text_;
-      AppendHex(key, pair.value);
-      AppendHex(client.version, pair.value);
-      pair.value.append(Padding(client.version)).append(after_text_);
-    }
-    ++key;
+    if (verb == Verb::kWrite) client.version = static_cast<uint32_t>(random_());
+    SetPair(key++, verb, client.version, pair);
   }
   Send(client);
 }
@@ -144,18 +176,19 @@ void Load::Next(Client& client) {
       return Prepare(client, Verb::kIncrement, random_() % plan_.keys);
     case Work::kRead:
       return Prepare(client, Verb::kRead, random_() % plan_.keys);
-    case Work::kSession: {
+    case Work::kSession:
       if (client.reads_left > 0) {
         --client.reads_left;
         return Prepare(client, Verb::kRead, client.key);
       }
       client.reads_left = plan_.reads;
-      const uint64_t row = random_() % (plan_.keys / clients_.size());
-      return Prepare(client, Verb::kWrite, row * clients_.size() + client.request.client);
-    }
-    case Work::kFill: {
+      paused_.push_back(&client);
+      return SendDueWrites();
+    case Work::kFill:
+    case Work::kExpire: {
+      const Verb verb = plan_.work == Work::kFill ? Verb::kWrite : Verb::kSetTtl;
       const uint64_t count = std::min(plan_.batch, plan_.keys - next_key_);
-      if (count > 0) Prepare(client, Verb::kWrite, next_key_, count);
+      if (count > 0) Prepare(client, verb, plan_.first_key + next_key_, count);
       next_key_ += count;
       return;
     }
@@ -169,7 +202,12 @@ void Load::Next(Client& client) {
 void Load::SendDueWrites() {
   while (running_ && !paused_.empty() && (plan_.rate == 0 || Now() >= due_at_)) {
     if (plan_.rate > 0) due_at_ += 1 / static_cast<double>(plan_.rate);
-    Prepare(*paused_.front(), Verb::kWrite, plan_.first_key + random_() % plan_.keys);
+    Client& client = *paused_.front();
+    const uint64_t key =
+        plan_.work == Work::kSession
+            ? random_() % (plan_.keys / clients_.size()) * clients_.size() + client.request.client
+            : plan_.first_key + random_() % plan_.keys;
+    Prepare(client, Verb::kWrite, key);
     paused_.pop_front();
   }
 }
@@ -182,15 +220,8 @@ void Load::Check(const Client& client, const Reply& reply) {
   if (!reply.ok) return count(faults_.errors);
   if (client.request.verb != Verb::kRead) return;
   ++faults_.reads;
-  if (reply.value.size() != before_text_.size() + plan_.bytes + after_text_.size() ||
-      !reply.value.starts_with(before_text_) || !reply.value.ends_with(after_text_)) {
-    return count(faults_.wrong);
-  }
-  const std::string_view value = reply.value.substr(before_text_.size(), plan_.bytes);
-  const auto version = static_cast<uint32_t>(Integer(value.substr(8, 8), 16));
-  if (Integer(value.substr(0, 8), 16) != client.key || value.substr(16) != Padding(version)) {
-    return count(faults_.wrong);
-  }
+  const std::optional<uint32_t> version = VersionOf(client.key, reply.value);
+  if (!version) return count(faults_.wrong);
   if (plan_.work == Work::kSession && version != client.version) count(faults_.stale);
 }
 

@@ -7,6 +7,7 @@
 
 #include "bench/compare/generator/dialect.h"
 #include "bench/compare/generator/link.h"
+#include "bench/compare/generator/sessions.h"
 
 namespace tidemark::generator {
 
@@ -17,6 +18,7 @@ enum class Work {
   kFill,       // writes each key, and ends
   kThin,       // deletes all keys but each tenth, and ends
   kIncrement,  // random keys
+  kExpire,     // gives all keys one deadline, which is `ttl_ms` after the start, and ends
 };
 
 struct Plan {
@@ -31,10 +33,13 @@ struct Plan {
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
   uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
-  uint64_t batch = 1;  // keys in a write of kFill
-  uint64_t reads = 1;  // after each write of kSession
-  uint64_t rate = 0;   // writes a second of kWrite; 0: as many as possible
-  uint64_t first_key = 0;  // of kWrite
+  uint64_t session_bytes = 0;  // if not 0, the data are sessions of `bytes` up to so many bytes
+  uint64_t ttl_ms = 0;         // of each key that is written; 0: none
+  uint64_t batch = 1;          // keys in a write of kFill or kExpire
+  uint64_t reads = 1;          // after each write of kSession
+  uint64_t rate = 0;           // writes a second of kWrite or kSession; 0: as many as possible
+  uint64_t first_key = 0;      // of kWrite, kFill and kExpire
+  int until_eof = 0;           // if not 0, Run also ends with the standard input
 };
 
 // What the checks have found since the start.
@@ -83,8 +88,14 @@ class Load {
     double sent_at = 0;
   };
 
-  bool HasEnd() const { return plan_.work == Work::kFill || plan_.work == Work::kThin; }
+  bool HasEnd() const {
+    return plan_.work == Work::kFill || plan_.work == Work::kThin || plan_.work == Work::kExpire;
+  }
   std::string_view Padding(uint32_t version) const;
+  void SetPair(uint64_t key, Verb verb, uint32_t version, Pair& pair) const;
+  // Returns nullopt if `value` was never written to `key`.
+  std::optional<uint32_t> VersionOf(uint32_t key, std::string_view value);
+  uint64_t TtlOf(Verb verb) const;
   void Prepare(Client& client, Verb verb, uint64_t key, uint64_t count = 1);
   void Send(Client& client);
   void Next(Client& client);
@@ -100,11 +111,13 @@ class Load {
   std::string noise_;
   std::string before_text_;  // in each value
   std::string after_text_;
+  std::optional<SessionValues> sessions_;
   std::deque<Connection> connections_;
   std::vector<Connection*> unflushed_;
   std::vector<Client> clients_;
   std::deque<Client*> paused_;  // until the next write is due
-  double due_at_ = Now();
+  const double began_ = Now();
+  double due_at_ = began_;
   uint64_t next_key_ = 0;
   size_t open_ = 0;
   bool running_ = false;

@@ -91,7 +91,8 @@ void Main(int argc, char** argv) {
   ReadPlainFlags(
       "Puts load on a store on this machine, and checks every reply",
       {{"--protocol", &protocol, "tidemark, tidemark-http, etcd, etcd-http or redis"},
-       {"--work", &work, "write, read, session, fill, or thin or increment (only for tidemark)"},
+       {"--work", &work,
+        "write, read, session, fill, or thin, increment or expire (only for tidemark)"},
        {"--reading", &reading,
         "token, local (etcd's serializable), linearizable, or repeated (only for etcd)"},
        {"--write-port", &plan.write_port, "where writes go"},
@@ -102,12 +103,17 @@ void Main(int argc, char** argv) {
        {"--keys", &plan.keys, "how many keys there are"},
        {"--bytes", &plan.bytes, "the size of a value"},
        {"--items", &plan.items, "wraps each value in a JSON object with so many further objects"},
-       {"--batch", &plan.batch, "how many keys fill writes at once (only for tidemark and etcd)"},
+       {"--session-bytes", &plan.session_bytes,
+        "makes keys of 40 bytes, and JSON objects of --bytes up to so many bytes"},
+       {"--ttl-ms", &plan.ttl_ms, "the lifetime of each key that is written (not for etcd)"},
+       {"--batch", &plan.batch,
+        "the keys in a request of fill or expire (only for tidemark and etcd)"},
        {"--reads", &plan.reads, "how often a session reads what it has written"},
-       {"--rate", &plan.rate, "the writes a second of the work write; 0 for as many as possible"},
-       {"--first-key", &plan.first_key, "the first key of the work write"},
+       {"--rate", &plan.rate, "the writes a second of write or session; 0 for as many as possible"},
+       {"--first-key", &plan.first_key, "the first key of write, fill or expire"},
        {"--warm-ms", &warm_ms, "how long to run before measuring"},
        {"--ms", &ms, "how long to measure"},
+       {"--until-eof", &plan.until_eof, "1 to end earlier if the pipe on stdin is closed"},
        {"--pid", &pids, "processes whose CPU time is printed, before the generator's own"}},
       argc, argv);
   plan.dialect = Choose<decltype(plan.dialect)>(protocol, {{"tidemark", TidemarkLines},
@@ -120,7 +126,8 @@ void Main(int argc, char** argv) {
                                   {"session", Work::kSession},
                                   {"fill", Work::kFill},
                                   {"thin", Work::kThin},
-                                  {"increment", Work::kIncrement}});
+                                  {"increment", Work::kIncrement},
+                                  {"expire", Work::kExpire}});
   plan.reading = Choose<Reading>(reading, {{"token", Reading::kToken},
                                            {"local", Reading::kLocal},
                                            {"linearizable", Reading::kLinearizable},
@@ -132,9 +139,14 @@ void Main(int argc, char** argv) {
   if (plan.work == Work::kSession && plan.keys < plan.connections * plan.depth) {
     Fail("each session needs a key of its own");
   }
-  if ((plan.work == Work::kThin || plan.work == Work::kIncrement) && protocol != "tidemark") {
-    Fail(work + " is only for tidemark");
+  const bool needs_lines =
+      plan.work == Work::kThin || plan.work == Work::kIncrement || plan.work == Work::kExpire;
+  if (needs_lines && protocol != "tidemark") Fail(work + " is only for tidemark");
+  if (plan.session_bytes > 0 &&
+      (plan.bytes < kLeastSessionBytes || plan.bytes > plan.session_bytes || plan.items > 0)) {
+    Fail("--session-bytes needs --bytes from 100 up to itself, and no --items");
   }
+  if (plan.ttl_ms > 0 && protocol.starts_with("etcd")) Fail("--ttl-ms is not for etcd");
   if (plan.batch > 1 && protocol != "tidemark" && protocol != "etcd") {
     Fail("--batch is only for tidemark and etcd");
   }

@@ -13,9 +13,15 @@ class Resp : public Dialect {
 
   void Send(Request& request) override {
     const bool write = request.verb == Verb::kWrite;
-    out_ += write ? "*3\r\n$3\r\nSET\r\n" : "*2\r\n$3\r\nGET\r\n";
+    const bool expires = write && request.ttl_ms > 0;
+    out_ += expires ? "*5\r\n" : write ? "*3\r\n" : "*2\r\n";
+    out_ += write ? "$3\r\nSET\r\n" : "$3\r\nGET\r\n";
     PutString(request.pairs[0].key);
     if (write) PutString(request.pairs[0].value);
+    if (expires) {
+      PutString("PX");
+      PutString(std::to_string(request.ttl_ms));
+    }
     open_.push_back(&request);
   }
 
