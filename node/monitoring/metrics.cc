@@ -73,11 +73,6 @@ void ExposePeers(const raft::Raft& raft, Time now, Exposition* out) {
   }
 }
 
-void ExposeLongestStep(Duration cpu_time, Exposition* out) {
-  out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
-      .Add(cpu_time);
-}
-
 void ExposeProcess(Exposition* out) {
   timespec used = {};
   if (clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used) == 0) {
@@ -151,6 +146,11 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
          "tidemark_stale_reads_prevented_total",
          "Reads that waited, were proved or redirected, and whose key had changed in that gap.")
       .Add(reads.stale_reads_prevented);
+}
+
+void ExposeLongestStep(Duration cpu_time, Exposition* out) {
+  out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
+      .Add(cpu_time);
 }
 
 void ExposeUptime(Duration uptime, Exposition* out) {
