@@ -122,7 +122,7 @@ def miss_a_snapshot(cluster: Cluster) -> float:
 
 def expire(cluster: Cluster, seconds_per_key: float) -> None:
     keys = cluster.keys - cluster.lasting
-    seconds = 1 + 3 * keys * seconds_per_key
+    seconds = 1 + 5 * keys * seconds_per_key
     with cluster.phase(f"{keys:,} keys get one deadline") as phase:
         deadline = time.monotonic() + seconds
         phase["errors"] = cluster.in_bulk("expire", cluster.lasting, keys, ttl_ms=1_000 * seconds)["errors"]
