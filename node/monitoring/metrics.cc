@@ -148,6 +148,11 @@ void ExposeReads(const server::ReadCounters& reads, Exposition* out) {
       .Add(reads.stale_reads_prevented);
 }
 
+void ExposeLongestStep(Duration cpu_time, Exposition* out) {
+  out->Metric("tidemark_longest_step_cpu_seconds", "The most processor time that a step has taken.")
+      .Add(cpu_time);
+}
+
 void ExposeUptime(Duration uptime, Exposition* out) {
   out->Metric("tidemark_uptime_seconds", "The time since the start.").Add(uptime);
 }

@@ -16,8 +16,7 @@
 namespace tidemark::monitoring {
 namespace {
 
-void ExposeCapacity(const replica::Copy& copy, Exposition* out) {
-  const uint64_t best = net::DataCapacityOfReplica();
+void ExposeCapacity(const replica::Copy& copy, uint64_t best, Exposition* out) {
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
       .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
 }
@@ -31,7 +30,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   out->Metric("tidemark_applied_index", "The last entry that reads from the copy see.")
       .Add(position.index);
   if (copy != nullptr) ExposeKeys(*copy, out);
-  if (copy != nullptr) ExposeCapacity(*copy, out);
+  if (copy != nullptr && parts.data_capacity) ExposeCapacity(*copy, parts.data_capacity(), out);
   out->Metric("tidemark_replica_has_copy", "1 if there is a complete copy.").Add(copy != nullptr);
   out->Metric("tidemark_replica_loading", "1 while a copy is loaded.").Add(all.loading);
   out->Metric("tidemark_replica_loads_total",
@@ -57,6 +56,7 @@ void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {
   ExposeReads(all.reads, out);
   parts.steps->Expose("tidemark_step_seconds", "The time of a step, for which all reads wait.",
                       out);
+  ExposeLongestStep(*parts.longest_step_cpu, out);
   out->Metric("tidemark_open_requests", "Requests that wait for their answer.")
       .Add(all.open_requests);
   out->Metric("tidemark_subscribers", "The read replicas that are fed from here.")
