@@ -27,6 +27,7 @@ class LoadInPlace : public Queries {
   }
 
   LoadInPlace() : Queries(WithSmallLogs()), old_position_(Position()) {
+    cluster_.Write("n3", "x", "0");  // opens n3's writer
     cluster_.disk("n3").two_states_fit = false;
     cluster_.disk("n3").loads_hang = true;
     cluster_.Partition({{"n1", "n2"}, {"n3"}});

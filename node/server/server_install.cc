@@ -1,5 +1,5 @@
 // How Server replaces its state by that of a snapshot which it has received
-// (docs/internals/consensus.md, loading in place).
+// (docs/internals/durability.md, loading in place).
 #include <memory>
 #include <utility>
 
