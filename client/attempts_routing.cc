@@ -77,12 +77,12 @@ bool Attempts::TakeRoutedTurn(Time now) {
       asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
   if (!plan_.is_urgent && is_first_hedge && asked_.back().sent &&
       !router_->AllowHedge(asked_.back().candidate.endpoint, now)) {
-    next_turn_ = now + std::max(Duration{FifthOfTimeout().us / 4}, Duration::Millis(1));
+    next_turn_ = now + std::max(FifthOfTimeout() / 4, Duration::Millis(1));
     return false;
   }
   next_turn_ = EndOfShare(follows_router_ ? candidates_.size() : router_->size(), now);
   if (!plan_.is_urgent && !follows_router_ && router_->IsOverloaded(now)) {
-    next_turn_ = std::max(now, plan_.quiet_until) + Duration{FifthOfTimeout().us * 5 / 2};
+    next_turn_ = std::max(now, plan_.quiet_until) + FifthOfTimeout() * 5 / 2;
   }
   return true;
 }

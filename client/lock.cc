@@ -110,7 +110,7 @@ class LockHolder {
   // Returns false if the lock is released or lost before this time.
   bool SleepUntil(Time time, MutexLock* lock) TM_REQUIRES(mutex_);
   // Only nine tenths count, because this machine's clock may be slower than the leader's.
-  Time TrustedUntil() const TM_REQUIRES(mutex_) { return sent_at_ + Duration{ttl_.us / 10 * 9}; }
+  Time TrustedUntil() const TM_REQUIRES(mutex_) { return sent_at_ + ttl_ / 10 * 9; }
   bool IsOver() TM_REQUIRES(mutex_);
   void Lose(const std::string& why) TM_REQUIRES(mutex_) {
     if (loss_.empty()) loss_ = why;
@@ -200,7 +200,7 @@ LockHolder::Outcome LockHolder::Create() {
   Outcome sent = Send(Write{key_, value_, 0, options_.ttl}, Time::Never());
   if (std::holds_alternative<Failure>(sent) || !std::get<bool>(sent)) return sent;
   // A retry can report a success of long ago. Such a lock is given up and acquired again.
-  if (net::Now() < sent_at + Duration{ttl_.us / 2}) return true;
+  if (net::Now() < sent_at + ttl_ / 2) return true;
   ReportBlocked("the cluster answers too slowly for its ttl");
   return false;
 }
@@ -346,7 +346,7 @@ std::chrono::milliseconds LockHolder::TimeUntil(Time deadline) const {
 // No call lasts beyond TrustedUntil, so on_lost is not late.
 void LockHolder::KeepRenewing() {
   MutexLock lock(mutex_);
-  for (Time next = sent_at_ + Duration{ttl_.us / 3}; SleepUntil(next, &lock);) {
+  for (Time next = sent_at_ + ttl_ / 3; SleepUntil(next, &lock);) {
     const Time sent_at = net::Now();
     const Time deadline = TrustedUntil();
     lock.unlock();
@@ -354,10 +354,10 @@ void LockHolder::KeepRenewing() {
     lock.lock();
     if (const auto* failure = std::get_if<Failure>(&renewed)) {
       if (failure->kind == Failure::Kind::kHistoryLost) Lose(failure->text);
-      next = std::min(net::Now() + Duration{ttl_.us / 10}, TrustedUntil());
+      next = std::min(net::Now() + ttl_ / 10, TrustedUntil());
     } else if (std::get<bool>(renewed)) {
       sent_at_ = sent_at;
-      next = sent_at + Duration{ttl_.us / 3};
+      next = sent_at + ttl_ / 3;
     } else {
       Lose(kKeyWasChanged);
     }

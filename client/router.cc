@@ -263,7 +263,7 @@ void Router::ConsiderFleeing(Time now) {
       home.is_ready() ? std::max<int64_t>(home.newer.us - home.older.us, 0) : 0);
   const double chance = chance_ + growth / (growth + static_cast<double>(kProbeEvery.us));
   chance_ = std::min(chance_ * kChanceGrowth, 1.0);
-  const bool shrinks = WithMargin(home.newer) < Duration{home.older.us / 10 * 9};
+  const bool shrinks = WithMargin(home.newer) < home.older / 10 * 9;
   if (shrinks || random_() >= chance) return;
   Choose(Reason::kFaster, Watched(now), now);
   has_fled_ = true;
@@ -319,7 +319,7 @@ void Router::Sampled(size_t at, Duration took, Duration waited, bool is_forwarde
   if (is_forwarded) {
     ++samples_.forwarded;
     samples_.fastest_forwarded = std::min(samples_.fastest_forwarded, took);
-  } else if (Duration{took.us - waited.us} > WithMargin(Home().unloaded * 2)) {
+  } else if (took - waited > WithMargin(Home().unloaded * 2)) {
     ++samples_.slow;
   }
   if (++samples_.count == kSamples) {

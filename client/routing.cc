@@ -89,7 +89,7 @@ void Routing::OnFound(const Found& found, Time now, ClientCore::Output* out) {
 void Routing::OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out) {
   StartProbes(now, out);
   if (!Holds(awaits_cluster)) return;
-  const Time end_of_wait = now + std::min(kMaxFirstWait, Duration{timeout.us / 5});
+  const Time end_of_wait = now + std::min(kMaxFirstWait, timeout / 5);
   if (!router_.is_settled()) settle_at_ = std::min(settle_at_, end_of_wait);
   if (awaits_cluster) agree_at_ = std::min(agree_at_, end_of_wait);
   SettleIfDue(now);

@@ -168,7 +168,7 @@ class User {
   void BeginCall(Duration timeout) {
     attempts_.emplace(AttemptsPlan{.endpoints = {router_->home()},
                                    .deadline = now_ + timeout,
-                                   .attempt_timeout = Duration{timeout.us / 5},
+                                   .attempt_timeout = timeout / 5,
                                    .repeat = true,
                                    .is_write = is_write_,
                                    .is_routed = true},

@@ -16,7 +16,7 @@ constexpr Duration kBetweenWords = Duration::Millis(1'000);
 
 // The longer it takes, the less it matters to learn of the end at once.
 Duration PauseAfter(Duration waited) {
-  return std::clamp(Duration{waited.us / 8}, Duration::Millis(50), Duration::Millis(1'000));
+  return std::clamp(waited / 8, Duration::Millis(50), Duration::Millis(1'000));
 }
 
 bool Removes(const AwaitedMembers& awaited) {

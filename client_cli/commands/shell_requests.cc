@@ -66,8 +66,8 @@ client::AttemptsResult Shell::ProbeNodes() {
                             R"("prefer_follower": false, "max_staleness_ms": 0, "session": {}})";
   // Other nodes may drop or refuse a request unless they lead.
   constexpr Duration kPause = Duration::Millis(50);
-  const Duration patience = std::min(
-      options_.timeout, std::max(Duration::Millis(3'000), Duration{options_.timeout.us / 4}));
+  const Duration patience =
+      std::min(options_.timeout, std::max(Duration::Millis(3'000), options_.timeout / 4));
   const Time deadline = caller_->Now() + options_.timeout;
   client::AttemptsResult attempts;
   size_t turn = in_use_;

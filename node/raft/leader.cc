@@ -24,7 +24,7 @@ void Raft::BeginLeading(Time now, Entry first) {
   const Index last = log_.last_index();
   role_ = Leader{
       .no_op_index = last.Next(),
-      .rounds = Rounds(options_.election_timeout_max, Duration{options_.heartbeat.us / 8}),
+      .rounds = Rounds(options_.election_timeout_max, options_.heartbeat / 8),
       .heartbeat_deadline = now + options_.heartbeat,
       .timeout = timeouts_.ForSilence(now).max,
   };

@@ -87,10 +87,9 @@ Time Freshness::NextQuestionAt() const {
   const bool confirms = confirmation_wanted_ > confirmation_asked_;
   if (!last_asked_ || (confirms && asked_.empty())) return store_.now();
   const Duration interval = Interval();
-  if (confirms)
-    return *last_asked_ + std::clamp(Duration{last_answer_time_.us / 4}, kShortestGap, interval);
+  if (confirms) return *last_asked_ + std::clamp(last_answer_time_ / 4, kShortestGap, interval);
   if (!wanted_) return *last_asked_ + interval;
-  return *last_asked_ + std::clamp(Duration{round_trip().us / 2}, Duration::Millis(1), interval);
+  return *last_asked_ + std::clamp(round_trip() / 2, Duration::Millis(1), interval);
 }
 
 // All that wait share one question, which has none of their tokens. Otherwise one made-up token
@@ -125,9 +124,9 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   upstream_->idle_round_trip.Measure(store_.now(), sample);
   // A hub that is cut off would suggest that nothing is written.
   const bool is_recent = answer.age && *answer.age <= kLongestInterval;
-  share_.Probed(asked_at + Duration{took.us - sample.us}, sample, upstream_->idle_round_trip,
+  share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
-  last_waited_ = Duration{took.us - sample.us};
+  last_waited_ = took - sample;
   // The first answer of a feed may have waited for pages, which the upstream's status has not.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;

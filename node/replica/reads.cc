@@ -136,8 +136,7 @@ server::Waits<Time> Reads::EndsOfWaits(const OpenRequest& open,
     if (misses_nothing && store_.now() < freshness_.unrenewed_since() + kFailoverTime)
       wait = kWatchAwaitsConfirmation;
     // The upstream needs time too.
-    wait =
-        std::min({wait, demand.max_wait.value_or(wait), Duration{options_.request_timeout.us / 2}});
+    wait = std::min({wait, demand.max_wait.value_or(wait), options_.request_timeout / 2});
   }
   Time stale_at = open.arrived + demand.max_wait.value_or(Duration()) + kFreshnessMargin +
                   freshness_.round_trip() * 2;

@@ -133,7 +133,7 @@ class Serializer {
         stage.Pass(RecoveryFrom(action));
       } else if (!Ask(index, timeout, &stage)) {
         open.insert(index);
-        if (schedule_.requests[index].answer) timeout = Duration{options_.wait.us / 10};
+        if (schedule_.requests[index].answer) timeout = options_.wait / 10;
       } else if (SaysWhenNotWhat(*stage.answer(index)->Find("body"))) {
         unfit.insert(index);
       } else {

@@ -231,12 +231,12 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   LetThrough({there, back});
   const Time asked = world_.Now();
   // A node need not send its refusal.
-  const bool replies = trial_.Until(replied, Duration{election_timeout.us / 3});
+  const bool replies = trial_.Until(replied, election_timeout / 3);
   // On a busy machine, the nodes' next messages will take longer too.
   constexpr Duration kMinReaction = Duration::Millis(30);
   const Duration reaction = {
       std::min((world_.Now() - asked).us * 2 + kMinReaction.us, election_timeout.us / 5)};
-  trial_.Pass(Duration{reaction.us / 3});  // there may be several requests to reply to
+  trial_.Pass(reaction / 3);  // there may be several requests to reply to
   const auto campaigned = both_sent(watch.Count(there), watch.Count(back));
   LetThrough({there, back});
   const bool replied_in_step = in_step();
@@ -285,7 +285,7 @@ std::vector<std::string> Elections::Favour(const std::string& node, const std::s
     (have_it.size() + 1 < majority ? have_it : voters).push_back(name);
   }
   play_.Inject(cluster::Partition{{{voters.begin() + 1, voters.end()}}});
-  if (!trial_.Await(probes_.Write(leader), Duration{limit_.us / 3})) return {};
+  if (!trial_.Await(probes_.Write(leader), limit_ / 3)) return {};
   // An even number of nodes needs one more voter, which may then win.
   if (voters.size() < majority && have_it.size() > 1) {
     voters.push_back(have_it.back());

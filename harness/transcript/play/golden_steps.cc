@@ -151,7 +151,7 @@ std::optional<Arrival> GoldenSteps::Next() {
 void GoldenSteps::Missing(size_t line) {
   // In real time, the other lines are still of interest, but not worth as long a wait.
   if (options_.tolerant && options_.real_clock) {
-    wait_ = Duration{options_.wait.us / 10};
+    wait_ = options_.wait / 10;
     return;
   }
   const json::Json* src = std::get<Expected>(script_.lines[line].step).json.Find("src");

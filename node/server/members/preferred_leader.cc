@@ -15,8 +15,7 @@ constexpr Duration kLongestBackoff = Duration::Millis(3'600'000);
 constexpr int64_t kBackoffFactor = 4;
 
 Duration BackedOff(Duration first, size_t attempts) {
-  for (; attempts > 0 && first < kLongestBackoff; --attempts) first = first * kBackoffFactor;
-  return std::min(first, kLongestBackoff);
+  return ExponentialBackoff(first, kLongestBackoff, attempts, kBackoffFactor);
 }
 
 }  // namespace

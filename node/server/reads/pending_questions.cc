@@ -110,7 +110,7 @@ bool PendingRywReads::ForwardNext() {
   for (const uint64_t write : later_writes_.TakeAnswered()) {
     for (OpenRead* const read : by_write_.Between(write, write)) AwaitLaterWrites(read);
   }
-  const Time late = node_.now() + Duration{node_.options().request_timeout.us / 8};
+  const Time late = node_.now() + node_.options().request_timeout / 8;
   while (const std::optional<uint64_t> next = limit_->TakeNext()) {
     any = true;
     if (OpenRead* const read = waiting_.Find(*next); ExpiryOf(*read) > late) {

@@ -28,7 +28,7 @@ void Network::Reseed(uint64_t seed) {
 
 void Network::SlowDown(Duration round_trip, int64_t bytes_per_second) {
   slow_ = true;
-  slow_delay_ = Duration{round_trip.us / 2};
+  slow_delay_ = round_trip / 2;
   bytes_per_second_ = bytes_per_second;
 }
 

@@ -83,7 +83,7 @@ void Applications::Send(size_t application) {
   // A token takes as long to reach the far region as its entry.
   const Duration seen_ago = is_bounded        ? kBoundOfApplications
                             : is_linearizable ? Duration()
-                                              : Duration{scenario_.round_trip.us / 2};
+                                              : scenario_.round_trip / 2;
   read.must_see = users_.TokenOf(seen_ago).index;
   const protocol::Session token =
       users_.TokenOf(is_bounded || is_linearizable ? agenda_.now() - Time() : seen_ago);

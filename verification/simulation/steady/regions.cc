@@ -225,8 +225,8 @@ Regions::Regions(const Scenario* scenario, uint64_t seed, Agenda* agenda, Listen
       listener_(std::move(listener)),
       random_(seed),
       nearby_(agenda, kNearbyDelay, 0),
-      outward_(agenda, Duration{scenario->round_trip.us / 2}, scenario->bytes_per_second),
-      homeward_(agenda, Duration{scenario->round_trip.us / 2}, scenario->bytes_per_second) {
+      outward_(agenda, scenario->round_trip / 2, scenario->bytes_per_second),
+      homeward_(agenda, scenario->round_trip / 2, scenario->bytes_per_second) {
   for (const ProcessPlan& process : scenario_.processes) {
     const int number = static_cast<int>(processes_.size());
     if (!process.is_voter()) {

@@ -67,7 +67,7 @@ void Users::BeginRead(int process) {
   protocol::LogIndex must_see = 0;
   switch (scenario_.shape.reads) {
     case Reads::kToken:
-      token = TokenOf(Duration{scenario_.round_trip.us / 2});
+      token = TokenOf(scenario_.round_trip / 2);
       must_see = token.index;
       break;
     case Reads::kLinearizable:

@@ -36,8 +36,7 @@ class ReleasedLimit final : public ForwardLimit {
     Duration later = options.raft.election_timeout_min * intervals;
     if (is_limited && node_.Follows(raft::Behavior::kRelease06))
       later = std::max(later, node_.now() - std::min(read.first_forwarded, node_.now()));
-    return {Turn::Action::kAsk,
-            node_.NextRetry() + std::min(later, Duration{options.request_timeout.us / 3})};
+    return {Turn::Action::kAsk, node_.NextRetry() + std::min(later, options.request_timeout / 3)};
   }
   // Each round takes all reads of one class before it looks at the next class.
   std::optional<uint64_t> TakeNext() override {
