@@ -51,8 +51,7 @@ struct ServerNotices {
             absl::StrCat(me,
                          " has no memory for two copies of the data, so it drops its own and "
                          "loads the snapshot at index ",
-                         e.last_included.value(),
-                         " in place. The leader answers its reads until then")};
+                         e.last_included.value(), " in place. It is not ready until then")};
   }
   Notice operator()(const server::LoadInPlaceFailed& e) const {
     return {Level::kError, absl::StrCat(me, " could not load the snapshot at index ",

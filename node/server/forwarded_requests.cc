@@ -237,8 +237,9 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
-  // The entry that raises the level is not applied yet. The node asks again.
-  if (ask.needs_level_2() && !node_.has_versions())
+  // The entry that raises the level is not applied yet, or a former leader loads a snapshot. The
+  // node asks again.
+  if (!node_.has_keys() || (ask.needs_level_2() && !node_.has_versions()))
     return Answer(requester, NotLeader{node_.leader()});
   size_t work = 0;
   ReadServed served = Evaluate(query, node_, ChangesFor(query, history_, ask.need), &work);

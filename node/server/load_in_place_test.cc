@@ -114,6 +114,23 @@ TEST_F(LoadInPlace, HoldsALinearizableReadUntilTheKeysAreBack) {
   EXPECT_EQ(ValueOf(Await(asked)), "1");
 }
 
+TEST_F(LoadInPlace, PassesOnThatTheLeaderLacksChangesWhichTheOldKeysHad) {
+  BeginLoad();
+  Question question;
+  cluster_.lose = [&](const PeerMessage& message) {
+    if (!Asks<ForwardRead>(message)) return false;
+    question = std::get<Question>(message.body);
+    return true;
+  };
+  const int64_t asked = cluster_.Send("n3", ChangesOf("", old_position_));
+  ASSERT_TRUE(cluster_.AdvanceUntil([&] { return question.number != 0; }));
+  cluster_.Deliver("n3",
+                   {cluster_.node("n1").raft().HeaderFor("n3"),
+                    Answer{question.boot_id, question.number,
+                           ReadServed{.session = old_position_, .compacted = Loader().applied()}}});
+  EXPECT_EQ(AsError(Await(asked, 10)).reason, protocol::Reason::kCompacted);
+}
+
 TEST_F(LoadInPlace, ForwardsWrites) {
   BeginLoad();
   EXPECT_GT(IndexOf(cluster_.Write("n3", "x", "2")), 0u);

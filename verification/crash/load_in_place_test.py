@@ -20,7 +20,7 @@ from loopback import NODE, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 HELD_LOAD = pathlib.Path("verification/crash/held_load.so").resolve()
-DROPS_KEYS = "in place. The leader answers its reads"
+DROPS_KEYS = "in place. It is not ready until then"
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()
 
 

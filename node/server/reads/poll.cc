@@ -96,6 +96,7 @@ Poll::Poll(protocol::ClientRequest* request, LaterWrites* writes, const StoreVie
 std::optional<protocol::ChangePage> KnownChanges(const protocol::Watch& watch,
                                                  const StoreView& state,
                                                  const ChangeHistory& history) {
+  if (!state.has_keys()) return {};
   if (!HasApplied(state, watch.since) || watch.since->index == state.applied().value()) return {};
   size_t work = 0;
   ReadServed found = Evaluate(&watch, state, {&history, watch.since->index}, &work);
