@@ -95,6 +95,7 @@ TEST_F(ReloadInLittleMemory, TheDropEndsFeedsAndForwardsWatchers) {
 TEST_F(ReloadInLittleMemory, TheLoadResumesAfterTheDropIfItsConnectionBreaks) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
+  EXPECT_EQ(replica_->copy(), nullptr);
   Break(Last(kCredit));
   Next(kSubscribe);
   const FeedRequest resumed = Last(kSubscribe).feed();
