@@ -75,7 +75,8 @@ class LoadInPlace(unittest.TestCase):
             self.assertTrue(self.write(self.leader, key, version))
 
     def backup_command(self, node):
-        return [CLIENT, "--connect", node.client, "--timeout", "100s", "backup", self.stack.dir / f"{node.name}.backup"]
+        file = self.stack.dir / f"{node.name}.backup"
+        return [CLIENT, "--connect", node.client, "--timeout-ms", "100000", "backup", file]
 
     def backup(self, node):
         subprocess.run(self.backup_command(node), check=True)

@@ -144,7 +144,8 @@ void Simulation::ObserveCommits(Machine* machine, Index last_before) {
   seen.applied = applied;
   // After an installation the state is compared too, whatever its index is.
   const bool installed = applied == raft.log().base().index;
-  if ((installed || applied.value() % kCompareEvery == 0) && !IsOdd(*machine)) {
+  const bool is_comparable = machine->server->has_keys() && !IsOdd(*machine);
+  if ((installed || applied.value() % kCompareEvery == 0) && is_comparable) {
     safety_checker_.State(machine->id, applied, machine->server->machine().Hash());
   }
 }

@@ -59,7 +59,10 @@ void Simulation::SendProbes() {
     all_served = false;
     const bool open = std::any_of(probes_.begin(), probes_.end(), [&](uint32_t ordinal) {
       const Attempt& probe = clients_.attempt(ordinal);
-      return probe.node == node && !probe.call->finished;
+      // A load that began before the healing may fail, and restart its node.
+      const bool is_lost = plan_.short_of_memory && machines_[static_cast<size_t>(node)].up() &&
+                           probe.boot_id != machines_[static_cast<size_t>(node)].boot_id;
+      return probe.node == node && !probe.call->finished && !is_lost;
     });
     if (open) continue;
     const uint32_t ordinal = kFirstProbe + static_cast<uint32_t>(probes_.size());
