@@ -1,6 +1,6 @@
 // For LD_PRELOAD: stops a node in the middle of loading a snapshot in place, for as long as a test
 // holds an exclusive flock on the file HOLD_LOCK. Such a load is the only time at which a node
-// reads a received snapshot that it has synced.
+// reads a received snapshot after fsync; an incomplete one gets only fdatasync.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/syscall.h>
@@ -23,18 +23,13 @@ bool IsReceivedSnapshot(int fd) {
          std::string_view(path.data()).ends_with("/snapshot.receiving");
 }
 
-int Sync(long call, int fd) {
-  if (IsReceivedSnapshot(fd)) synced = true;
-  return static_cast<int>(syscall(call, fd));
-}
-
 }  // namespace
 
 extern "C" int NotedSync(int fd) asm("fsync");
-int NotedSync(int fd) { return Sync(SYS_fsync, fd); }
-
-extern "C" int NotedDataSync(int fd) asm("fdatasync");
-int NotedDataSync(int fd) { return Sync(SYS_fdatasync, fd); }
+int NotedSync(int fd) {
+  if (IsReceivedSnapshot(fd)) synced = true;
+  return static_cast<int>(syscall(SYS_fsync, fd));
+}
 
 extern "C" ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) asm("pread");
 ssize_t HeldRead(int fd, void* to, size_t bytes, off_t offset) {
