@@ -48,7 +48,7 @@ class LoadInPlace(unittest.TestCase):
 
     def start(self, node):
         node.start("--cluster", members(self.nodes), "--bootstrap", "--io-threads", 2, "--data-dir", self.stack.dir,
-                   "--election-timeout-ms", 1000, 2000, program=["prlimit", f"--data={320 << 20}", NODE],
+                   "--election-timeout-ms", 2000, 4000, program=["prlimit", f"--data={320 << 20}", NODE],
                    env={"LD_PRELOAD": str(HELD_LOAD), "HOLD_LOCK": self.lock.name})
 
     def ask(self, node, **body):
@@ -89,12 +89,12 @@ class LoadInPlace(unittest.TestCase):
         self.release()
         self.ask(self.loader, type="read", key=0)
         for key, version in self.acknowledged.items():
-            reply = self.ask(self.loader, type="ryw_read", key=key, prefer_follower=True, if_behind="fail")
+            reply = self.ask(self.loader, type="ryw_read", key=key, last_write_index=0, if_behind="fail")
             self.assertTrue(reply["value"] == f"{version}{NOISE}", key)
         self.assertFalse(self.ask(self.loader, type="status").get("diverged"))
 
     def test_forwards_requests_and_is_not_ready(self):
-        self.assertEqual(self.ask(self.loader, type="ryw_read", key=0, prefer_follower=True)["value"][0], "1")
+        self.assertEqual(self.ask(self.loader, type="ryw_read", key=0, last_write_index=0)["value"][0], "1")
         self.assertTrue(self.write(self.leader, 0, 2))
         with self.assertRaises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(f"http://{self.loader.http}/readyz")
