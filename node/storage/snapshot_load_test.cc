@@ -96,10 +96,22 @@ TEST_F(LargeSnapshot, IsLoadedWhileItsFileGrows) {
 
 TEST_F(LargeSnapshot, StopsLoadingAtTheSpareMemoryAndGoesOnLater) {
   const uint64_t bytes = Write();
-  EXPECT_TRUE(SnapshotLoader(&files_, "file").Advance(bytes, uint64_t{64} << 20));
+  EXPECT_TRUE(SnapshotLoader(&files_, "file").FitsInto(uint64_t{64} << 20));
   SnapshotLoader loader(&files_, "file");
-  EXPECT_FALSE(loader.Advance(bytes, 0));
+  loader.Advance(bytes, 0);
+  EXPECT_FALSE(loader.FitsInto(0));
   ExpectSame(loader.Finish(Sorting::kNow));
+}
+
+TEST_F(LargeSnapshot, DoesNotFitIfTheEndOfTheFileUnpacksToMoreThanTheSpareMemory) {
+  const std::string compressible(1'000'000, '1');
+  for (auto part = parts_.end() - 60; part != parts_.end(); ++part) {
+    std::get<kv::KeyPart>(*part).value = compressible;
+  }
+  const uint64_t bytes = Write();
+  SnapshotLoader loader(&files_, "file");
+  loader.Advance(bytes, uint64_t{24} << 20);
+  EXPECT_FALSE(loader.FitsInto(uint64_t{24} << 20));
 }
 
 }  // namespace

@@ -253,7 +253,7 @@ void SnapshotDirectory::AbandonReceived() {
 // the file must fail here.
 absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
-  if (receiving_->loader->Advance(receiving_->draft.bytes(), spare_memory_)) return true;
+  if (receiving_->loader->FitsInto(spare_memory_)) return true;
   absl::Status usable = CheckIsWhat(snapshot, receiving_->draft);
   if (usable.ok()) usable = receiving_->draft.Sync();
   if (!usable.ok()) return DropReceiving(usable);

@@ -26,12 +26,17 @@ SnapshotLoader::SnapshotLoader(FileSystem* file_system, std::string path)
       path_(std::move(path)),
       parts_([this](const kv::StatePart& part) { return Take(part); }) {}
 
-bool SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
+void SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   if (reader_) reader_->Grow(size);
   while (!end_ && memory_ < max_memory && (reader_ ? reader_->unread() : size) > kAheadBytes) {
     ReadBlock();
   }
-  return end_ || memory_ < max_memory;
+}
+
+// The last few kilobytes of a file can unpack to most of its state.
+bool SnapshotLoader::FitsInto(uint64_t max_memory) {
+  while (!end_ && memory_ < max_memory) ReadBlock();
+  return end_.has_value();
 }
 
 void SnapshotLoader::ReadBlock() {
