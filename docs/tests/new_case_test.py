@@ -22,7 +22,7 @@ ADDED = [
     ("node/raft/messages.h", "using Body =\n    std::variant<", "ProbeMessage"),
     ("node/raft/types.h", "  std::variant<NoOp, SharedValue<ConfigurationEntry>,", "ProbeEntry"),
     ("node/raft/events.h", "using Event =\n    std::variant<", "ProbeRaftEvent"),
-    ("node/server/events.h", "using Event = std::variant<", "ProbeEvent"),
+    ("node/server/events.h", "using Event =\n    std::variant<", "ProbeEvent"),
     ("protocol/command.h", "using Operation = std::variant<", "ProbeOperation"),
     ("protocol/command.h", "using Result =\n    std::variant<", "ProbeResult"),
     ("protocol/query.h", "using Selection = std::variant<", "ProbeSelection"),

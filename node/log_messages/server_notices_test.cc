@@ -139,7 +139,9 @@ std::vector<Case> MakeCases() {
       "--prefer-leader names n9, which is not a voter");
   add(server::OwnLogUnreadable{Index(9), "it is damaged"}, Level::kError,
       "n1 cannot read its log from entry 9 on, and sends a new snapshot instead: it is damaged");
-  add(server::LoadsInPlace{Index(9)}, Level::kInfo, "loads the snapshot at index 9 in place");
+  add(server::LoadsInPlace{Index(9)}, Level::kInfo,
+      "n1 has no memory for two copies of the data, so it drops its own and loads the snapshot at "
+      "index 9 in place");
   add(server::LoadInPlaceFailed{Index(9), "too short"}, Level::kError,
       "n1 could not load the snapshot at index 9 (too short). It loads its own data again");
   add(server::OwnSnapshotDamaged{Index(9)}, Level::kError,

@@ -40,7 +40,7 @@ class Resilience(unittest.TestCase):
     def test_a_limit_beyond_the_memory_does_not_turn_the_guard_off(self):
         [node] = self.cluster(1, "--memory-guard", 16 << 20)
         decided(node, type="set_limit", max_data_bytes=1 << 30)
-        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(120)][-1]
+        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(200)][-1]
         self.assertEqual(last.get("reason"), "data_full")
         self.assertIn("give all nodes more memory", last["text"])
         node.kill()
@@ -52,7 +52,7 @@ class Resilience(unittest.TestCase):
 
     def test_removing_a_low_limit_is_not_advised_while_the_data_fills_the_memory(self):
         [node] = self.cluster(1, "--memory-guard", 16 << 20)
-        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(120)][-1]
+        last = [decided(node, type="write", key=key, value="v" * 50_000) for key in range(200)][-1]
         self.assertEqual(last.get("reason"), "data_full")
         decided(node, type="set_limit", max_data_bytes=1000)
         self.assertIn("give all nodes more memory", decided(node, type="write", key="more", value=1)["text"])
