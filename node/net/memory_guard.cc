@@ -19,6 +19,8 @@ constexpr uint64_t kMaxHistoryStepsDown = 2;
 constexpr uint64_t kBytesPerAside = 16;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
+uint64_t MemoryForData(uint64_t memory) { return memory - std::min(kMemoryBesideData, memory / 3); }
+
 // The most memory that a state takes while its node runs, if its items and indexes take `bytes`.
 uint64_t WithGapsAndAside(uint64_t bytes) {
   return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
@@ -34,12 +36,10 @@ uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
 // A node that receives a snapshot has two states for a moment. Without a disk, it also has the
 // files of up to three snapshots.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
-  return (memory - std::min(kMemoryBesideData, memory / 3)) / (snapshots_in_memory ? 4 : 2);
+  return MemoryForData(memory) / (snapshots_in_memory ? 4 : 2);
 }
 
-uint64_t DataCapacityOfReplica(uint64_t memory) {
-  return memory - std::min(kMemoryBesideData, memory / 3);
-}
+uint64_t DataCapacityOfReplica(uint64_t memory) { return MemoryForData(memory); }
 
 // `best` assumes two states that take just what the data counts. But the first has spare room and
 // gaps too. Gaps count with their bound, because they can appear while the data does not grow.
