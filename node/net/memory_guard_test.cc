@@ -219,7 +219,7 @@ TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadInPlace) {
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_FALSE(NeedsLimit(10'000));
   EXPECT_TRUE(NeedsLimit(10'500));
-  EXPECT_NEAR(guard_.capacity(), 12'800 * 16 / 19, 2) << "gaps and old values need the rest";
+  EXPECT_NEAR(guard_.capacity(), 12'800.0 * 16 / 19, 2) << "gaps and old values need the rest";
   all_load_in_place_ = false;
   NeedsLimit(10'500);
   EXPECT_EQ(guard_.capacity(), 6'400u);

@@ -106,7 +106,7 @@ absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
   }
   absl::StatusOr<std::shared_ptr<kv::StateMachine>> machine =
       is_stored ? store_->Install(decision.snapshot) : absl::DataLossError("its file is gone");
-  const absl::Status status = machine.status();
+  absl::Status status = machine.status();
   if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsResourceExhausted(status))
     return status;
   news->emplace_back(server::SnapshotReceived{
