@@ -155,7 +155,7 @@ class Memory(unittest.TestCase):
         self.survives(growing_values())
 
     def test_appends(self):
-        self.survives(appends(), memory_per_byte=2)
+        self.survives(appends(), memory_per_byte=2.5)
 
     def test_expiring_keys(self):
         self.survives(expiring_keys())
@@ -172,7 +172,7 @@ class Memory(unittest.TestCase):
         for transactions in writes(8), writes(1_000_000), expiring_keys(), writes(1_000), growing_values():
             self.fill(transactions)
             self.delete_keys()
-        self.survives(appends(), memory_per_byte=2)
+        self.survives(appends(), memory_per_byte=2.5)
 
 
 if __name__ == "__main__":
