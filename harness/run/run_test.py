@@ -152,8 +152,13 @@ class Case(unittest.TestCase):
     def convicted(self, node: str, *flags: str) -> str:
         """The verdict must name a write, and a later read of its client that carried its index."""
         said = self.verdict(1, node, *flags)
-        write, acknowledgement, read, _ = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
-        self.assertEqual((write["type"], read["type"], read["key"]), ("write", "ryw_read", write["key"]))
+        write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
+        self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
+        # A run ends at its first violation. An answer that admits an older index is one, whatever key it is about.
+        if "says that it had not applied the client's last write" in " ".join(said.split()):
+            self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
+        else:
+            self.assertEqual(read["key"], write["key"])
         self.assertGreaterEqual(read["last_write_index"], acknowledgement["commit_index"])
         self.assertIn("read-your-writes", self.harness(1, "check", "harness-run/ryw.history"))
         self.assertIn(write["key"], (self.folder / "harness-run/ryw.html").read_text())
