@@ -18,6 +18,7 @@ class Lag {
     std::optional<Duration> age;      // of the copy, if that is known
     std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
     bool upstream_lags = false;       // the upstream's own data is too old
+    bool is_fallback = false;         // the upstream is not the first choice
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
@@ -63,11 +64,19 @@ class Lag {
   static constexpr size_t kSeconds = 10;
   static constexpr size_t kSecondsForFallback = 3;
 
+  // A feed must gain a hundredth in each second, because feeds that only just fit into a link would
+  // stay behind for many minutes. A fallback may be keeping the hub from catching up, so a fallback
+  // must also gain three hundredths or a quarter of a second, whichever is less.
+  static int64_t PercentToGain(const Sample& now) {
+    if (now.upstream_lags) return 0;
+    if (!now.is_fallback || !now.age) return 1;
+    return std::clamp<int64_t>(25'000 / (now.age->ToMillis() + 1), 1, 3);
+  }
+
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time. A link must gain a hundredth in each second, because feeds that
-  // only just fit into it would stay behind for many minutes.
+  // large entry may take any time.
   bool Gains(const Sample& now) const {
-    const int64_t percent = now.upstream_lags ? 100 : 100 - (std::ssize(behind_) - 1);
+    const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
     if (now.age && age && *now.age * 100 < *age * percent) return true;
     if (now.upstream_lags || !now.entries) return false;

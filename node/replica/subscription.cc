@@ -294,7 +294,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
       lag_.AddBehind({.upstream_lags = too_old_});
     return;
   }
-  Lag::Sample sample{.upstream_lags = too_old_};
+  Lag::Sample sample{.upstream_lags = too_old_, .is_fallback = upstreams_.feeder()->entry() > 0};
   // A new feeder's first pages come before its first word on how many entries it has.
   if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
