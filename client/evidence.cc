@@ -7,8 +7,8 @@ namespace tidemark::client {
 void Backoff::Begin(Time now) {
   constexpr Duration kMaxBackoff = Duration::Millis(32'000);
   constexpr Duration kForgiveAfter = Duration::Millis(60'000);
-  length_ = now < until_ + kForgiveAfter ? std::min(length_ * 2, kMaxBackoff) : least_;
-  until_ = now + length_;
+  repeats_ = now < until_ + kForgiveAfter ? repeats_ + 1 : 0;
+  until_ = now + ExponentialBackoff(least_, kMaxBackoff, repeats_);
 }
 
 void Evidence::Probed(const ProbeAnswer& answer, Time now) {

@@ -52,7 +52,7 @@ class Backoff {
 
  private:
   Duration least_;
-  Duration length_;
+  uint64_t repeats_ = 0;
   Time until_ = kLongAgo;
 };
 

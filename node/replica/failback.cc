@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kProbation = Duration::Millis(9'000);
 constexpr Duration kProbationJitter = Duration::Millis(3'000);
-constexpr uint32_t kMaxDoublingsOfProbation = 2;
+constexpr Duration kLongestProbation = Duration::Millis(36'000);
 // An upstream flaps if it needs another probation so soon after the last one.
 constexpr Duration kFlapsWithin = Duration::Millis(30'000);
 constexpr Duration kBetweenQuestions = Duration::Millis(1'000);
@@ -208,10 +208,10 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   if (now >= probation->renewed_until) {
     if (const std::optional<Time> tried_at = std::exchange(probation->tried_at, {})) {
       const bool flaps = now < *tried_at + kFlapsWithin;
-      probation->doublings =
-          flaps ? std::min(probation->doublings + 1, kMaxDoublingsOfProbation) : 0;
+      probation->doublings = flaps ? probation->doublings + 1 : 0;
     }
-    probation->ends = now + kProbation * (int64_t{1} << probation->doublings) +
+    probation->ends = now +
+                      ExponentialBackoff(kProbation, kLongestProbation, probation->doublings) +
                       Duration{random_.Between(0, kProbationJitter.us)};
   }
   probation->renewed_until = now + kAnswerHoldsFor;

@@ -21,6 +21,7 @@ namespace {
 constexpr uint64_t kMaxHops = 16;
 constexpr uint32_t kMaxRepeats = 4;
 constexpr Duration kFirstRepeatAfter = Duration::Millis(50);
+constexpr Duration kLongestRepeatAfter = Duration::Millis(400);
 constexpr size_t kLargeWriteBytes = size_t{16} << 10;
 // Beside two round trips, for the upstream's refusal of a write to arrive.
 constexpr Duration kReplyMargin = Duration::Millis(200);
@@ -297,7 +298,8 @@ void Forwards::Handle(UpstreamReply&& input) {
   if (forward.poll && polls_.GoesOn(&forward, &reply))
     return returned_.push_back(std::move(forward));
   if (IsWorthRepeating(forward, reply.body)) {
-    const Time at = store_.now() + kFirstRepeatAfter * (int64_t{1} << forward.repeats++);
+    const Time at = store_.now() +
+                    ExponentialBackoff(kFirstRepeatAfter, kLongestRepeatAfter, forward.repeats++);
     OpenRequest& open = forward;
     if (at < open.expires) return Enter({std::move(open)}, at);
   }

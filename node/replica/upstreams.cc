@@ -25,7 +25,7 @@ constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
 // Added while a hub loads. It serves the reads meanwhile, and each try of a fallback delays it.
 constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
-constexpr uint32_t kMaxDoublingsOfBackoff = 3;
+constexpr Duration kLongestBackoff = Duration::Millis(240'000);
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);
 
 std::string ClusterText(ClusterId cluster) {
@@ -124,10 +124,10 @@ void Upstreams::Choose() {
 // The jitter keeps the replicas of a region from all trying the link at once.
 void Upstreams::MarkFeederAsSlow() {
   if (store_.now() >= at_->backoff_ends + kForgetsBackoffAfter) at_->backoff_doublings = 0;
-  const Duration longest = kFirstBackoff * (int64_t{1} << at_->backoff_doublings);
+  const Duration longest =
+      ExponentialBackoff(kFirstBackoff, kLongestBackoff, at_->backoff_doublings++);
   at_->slow = true;
   at_->backoff_ends = store_.now() + Duration{random_.Between(longest.us / 2, longest.us)};
-  at_->backoff_doublings = std::min(at_->backoff_doublings + 1, kMaxDoublingsOfBackoff);
 }
 
 bool Upstreams::OnlyOthersAreSlow() const {

@@ -2,7 +2,6 @@
 #ifndef TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
 #define TIDEMARK_NODE_NET_PEERS_LINKS_CONTEXT_H_
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -67,8 +66,7 @@ struct LinkContext {
 class Backoff {
  public:
   Duration Next(Random* random) {
-    const uint64_t doublings = std::min<uint64_t>(failures_++, 10);
-    const int64_t longest = std::min(kShortest.us << doublings, kMax.us);
+    const int64_t longest = ExponentialBackoff(kShortest, kMax, failures_++).us;
     return Duration{random->Between(longest / 2, longest)};
   }
   // A connection that breaks at once is another failure, although the peer has said hello.
