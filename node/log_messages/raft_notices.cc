@@ -73,8 +73,7 @@ const char* Text(raft::RefusedTerm::Why why) {
 constexpr char kOlderCopy[] = "Its directory or volume was replaced by an older copy";
 constexpr char kUntilAdmitted[] =
     "counts in no majority until the leader makes it a member. With --readmit=ask, remove it and "
-    "add "
-    "it again (operations.md, An empty node)";
+    "add it again (recover.md, An empty node)";
 
 // One for each event; `me` is the node to which it happened.
 struct RaftNotices {
