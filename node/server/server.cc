@@ -1,6 +1,7 @@
 #include "node/server/server.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -10,12 +11,29 @@
 #include "common/base/assert.h"
 #include "common/base/short_text.h"
 #include "node/server/apply.h"
+#include "node/server/reads/demand.h"
 
 namespace tidemark::server {
 namespace {
 
 // No chain of changes is nearly as long. Beyond this, two parts cause work for each other for ever.
 constexpr int kMaxRounds = 1'000;
+
+// Fetches the values that the reads among `inputs` ask for into the processor's cache, all at once.
+// A small state is in the cache already.
+void PrefetchReads(const kv::Data& data, absl::Span<const Input> inputs) {
+  constexpr size_t kCachedKeys = 2'000;
+  if (inputs.size() < 2 || data.size() <= kCachedKeys) return;
+  std::array<std::string_view, kPrefetchedEntries> keys;
+  size_t count = 0;
+  for (const Input& input : inputs) {
+    const auto* const request = std::get_if<protocol::ClientRequest>(&input);
+    const std::optional<Read> read = request != nullptr ? ReadIn(request->body) : std::nullopt;
+    const auto* const get = read ? std::get_if<KeyRead>(&read->query) : nullptr;
+    if (get != nullptr) keys[count++] = *get->key;
+  }
+  data.Prefetch({keys.data(), count});
+}
 
 // Empties a vector. Its memory is used again unless that is much.
 template <typename T>
@@ -123,8 +141,10 @@ Output& Server::Step(Time now, absl::Span<Input> inputs) {
     AnswerPostponed();
     budget_.Refill(RequestClass::kRead);
   }
-  for (Input& input : inputs) {
-    std::visit([this](auto& one) { Handle(one); }, input);
+  for (size_t i = 0; i < inputs.size(); ++i) {
+    if (i % kPrefetchedEntries == 0)
+      PrefetchReads(state_->data(), inputs.subspan(i, kPrefetchedEntries));
+    std::visit([this](auto& one) { Handle(one); }, inputs[i]);
   }
   RunUntilQuiet();
   UpdateBootstrapDeadline();

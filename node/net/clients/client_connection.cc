@@ -219,7 +219,7 @@ std::optional<int64_t> ClientConnection::TakeMsgId(bool bare) {
   return bare ? std::nullopt : std::optional(next_msg_id_++);
 }
 
-void ClientConnection::AddReply(protocol::Reply reply) {
+void ClientConnection::AddReply(protocol::Reply&& reply) {
   RequestTable::Request request = requests_.Remove(static_cast<size_t>(reply.to.request));
   if (request.ended) return;
   if (request.hides_value) HideValue(&reply.body);

@@ -26,7 +26,7 @@ class ClientConnection final : public ServedConnection {
  public:
   explicit ClientConnection(NewConnection accepted);
 
-  void AddReply(protocol::Reply reply) override;
+  void AddReply(protocol::Reply&& reply) override;
   void Continue() override;
   void CheckTimeouts(Time now) override;
   void RecheckAccess() override;

@@ -128,7 +128,7 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
 }
 
 void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t bytes,
-                                   protocol::ClientRequest request) {
+                                   protocol::ClientRequest&& request) {
   request.from = RefOf(connection, number, request.from.in_session);
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
   if (changes != nullptr && changes->max_wait > Duration() && connections_.contains(connection))
@@ -138,7 +138,10 @@ void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t by
 }
 
 void ClientConnections::SubmitRequests() {
+  // The mailbox may keep the vector, and a growing one would move each request twice more.
+  const size_t usual = std::min<size_t>(requests_.size(), 64);
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
+  requests_.reserve(usual);
 }
 
 void ClientConnections::ClientLeft(uint64_t connection, bool may_read) {

@@ -83,7 +83,7 @@ class ClientConnections {
   // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
   // request's in the connection's RequestTable, and `bytes` the length of its line.
   void AddRequest(uint64_t connection, size_t number, size_t bytes,
-                  protocol::ClientRequest request);
+                  protocol::ClientRequest&& request);
   void SubmitRequests();
   // Tells the core, if the connection has ever waited for changes. See server::ClientLeft.
   void ClientLeft(uint64_t connection, bool may_read);

@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -91,7 +92,7 @@ void ClientPort::RefuseConnection(int fd, const Acceptor& acceptor) {
   close(fd);
 }
 
-void ClientPort::Send(protocol::Reply reply) {
+void ClientPort::Send(protocol::Reply&& reply) {
   Outbox& outbox = outboxes_[ClientConnections::ThreadOf(reply.to, threads_.size())];
   outbox.bytes += server::AnswerBytes(reply.body);
   outbox.replies.push_back(std::move(reply));
@@ -101,6 +102,7 @@ void ClientPort::HandOver() {
   for (size_t i = 0; i < outboxes_.size(); ++i) {
     if (outboxes_[i].replies.empty()) continue;
     Outbox outbox = std::exchange(outboxes_[i], {});
+    outboxes_[i].replies.reserve(std::min<size_t>(outbox.replies.size(), 64));
     unencoded_bytes_ += outbox.bytes;
     threads_[i]->loop()->Post([this, i, outbox = std::move(outbox)]() mutable {
       connections_[i]->SendReplies(std::move(outbox.replies));

@@ -36,7 +36,7 @@ class ClientPort {
   void ListenOn(int listening_fd, TransportFactory new_transport, Protocol protocol);
 
   // Send collects replies, and HandOver gives them to the I/O threads.
-  void Send(protocol::Reply reply);
+  void Send(protocol::Reply&& reply);
   void HandOver();
   // Whether these have too many replies to encode. AwaitEncoding waits while that is so, but never
   // for clients.

@@ -33,6 +33,7 @@ class RequestQueue {
 
   // Appends the requests for the next step to `*inputs`.
   void TakeNext(std::vector<server::Input>* inputs) {
+    if (inputs->empty()) inputs->reserve(std::min(limit_, requests_.size() - next_));
     size_t bytes = 0;
     for (taken_ = 0; taken_ < limit_ && bytes < kMaxBytes && !empty(); ++taken_) {
       server::Input& input = requests_[next_++];

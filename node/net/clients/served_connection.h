@@ -34,7 +34,7 @@ class ServedConnection : public Connection {
   bool is_spare() const { return is_spare_; }
 
   // Adds the reply to what is to be sent. After one or more calls the caller must call Continue.
-  virtual void AddReply(protocol::Reply reply) = 0;
+  virtual void AddReply(protocol::Reply&& reply) = 0;
   // Sends the replies, and handles the requests that had to wait for them.
   virtual void Continue() = 0;
   // Closes the connection if the client is too slow. To be called once a second.

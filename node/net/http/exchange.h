@@ -40,7 +40,7 @@ class Channel {
   // Returns what a request with this Authorization may do; nullopt if that is not valid.
   virtual std::optional<net::Rights> RightsWith(std::optional<std::string_view> authorization) = 0;
   // `bytes` is about what the request holds. The reply goes to Conversation::Answer.
-  virtual void Submit(protocol::ClientRequest request, size_t bytes) = 0;
+  virtual void Submit(protocol::ClientRequest&& request, size_t bytes) = 0;
   // Its step goes to Conversation::Run.
   virtual Resume NewResume() = 0;
   // A client was refused, and the operator should know why.

@@ -69,7 +69,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     if (is_spare()) conversation_.ServeOnlyMonitoring(ProblemOf(owner()->TooManyConnections()));
   }
 
-  void AddReply(protocol::Reply reply) override {
+  void AddReply(protocol::Reply&& reply) override {
     owner()->CountReply(asked_type_, reply.body, asked_at_);
     conversation_.Answer(std::move(reply));
   }
@@ -195,7 +195,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     return holder_->rights;
   }
 
-  void Submit(protocol::ClientRequest request, size_t bytes) override {
+  void Submit(protocol::ClientRequest&& request, size_t bytes) override {
     asked_type_ = net::CountedTypeOf(request.body);
     asked_at_ = net::Now();
     // Otherwise a token whose stream of events stays open for days would look unused.

@@ -1,7 +1,6 @@
 #include "node/net/http/translation.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <variant>
 #include <vector>
@@ -82,21 +81,42 @@ bool FitsIntoALine(Exchange* exchange) {
   return false;
 }
 
-// Takes a token that is certainly valid, in a twentieth of the time of ParseSessionText.
+// Takes the digits at the start of `text`, but no more than would overflow. Returns their count.
+template <uint64_t kBase>
+size_t TakeDigits(std::string_view* text, uint64_t* number) {
+  constexpr size_t kMaxDigits = 15;
+  const size_t most = std::min(text->size(), kMaxDigits);
+  uint64_t value = 0;
+  size_t count = 0;
+  for (; count < most; ++count) {
+    const uint64_t c = static_cast<uint8_t>((*text)[count]);
+    const bool is_letter = kBase == 16 && c - 'a' < 6;
+    if (c - '0' >= 10 && !is_letter) break;
+    value = value * kBase + (is_letter ? c - 'a' + 10 : c - '0');
+  }
+  text->remove_prefix(count);
+  *number = value;
+  return count;
+}
+
+// Takes a token that is certainly valid, in a fraction of the time of ParseSessionText.
 std::optional<protocol::Session> PlainToken(std::string_view text) {
-  const auto take = [&text](auto* number, int base) {
-    const std::string_view part = TakeUntil(':', &text);
-    const bool spelled =
-        base == 16 ? part.size() == 8 &&
-                         std::ranges::none_of(part, [](char c) { return c >= 'A' && c <= 'F'; })
-                   : !part.empty() && part.size() < 16 && part[0] != '0';
-    const char* const end = part.data() + part.size();
-    return spelled && std::from_chars(part.data(), end, *number, base).ptr == end;
+  const auto colon = [&text] {
+    const bool found = text.starts_with(':');
+    text.remove_prefix(found ? 1 : 0);
+    return found;
   };
-  protocol::Session token;
-  const bool valid = !text.ends_with(':') && take(&token.cluster, 16) && take(&token.index, 10) &&
-                     take(&token.term, 10) && take(&token.stamp, 16);
-  return valid && text.empty() && token.cluster != 0 ? std::optional(token) : std::nullopt;
+  const auto decimal = [&](uint64_t* number) {
+    return colon() && !text.starts_with('0') && TakeDigits<10>(&text, number) > 0;
+  };
+  uint64_t cluster = 0, index = 0, term = 0, stamp = 0;
+  const bool valid = TakeDigits<16>(&text, &cluster) == 8 && decimal(&index) && decimal(&term) &&
+                     colon() && TakeDigits<16>(&text, &stamp) == 8;
+  if (!valid || !text.empty() || cluster == 0) return std::nullopt;
+  return protocol::Session{.cluster = static_cast<uint32_t>(cluster),
+                           .index = index,
+                           .term = term,
+                           .stamp = static_cast<uint32_t>(stamp)};
 }
 
 struct Seen {
@@ -183,8 +203,8 @@ bool IsPrintable(std::string_view text) {
 
 std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string_view type,
                                                  std::initializer_list<Field> fields) {
-  const auto refuse = [exchange](std::string text) {
-    exchange->Fail(Malformed(std::move(text)));
+  const auto refuse = [exchange](std::string_view text) {
+    exchange->Fail(Malformed(std::string(text)));
     return std::nullopt;
   };
   if (!FitsIntoALine(exchange)) return std::nullopt;
@@ -223,7 +243,7 @@ std::optional<protocol::ClientRequest> Translate(Exchange* exchange, std::string
   protocol::ClientRequest request = protocol::DecodeClientRequest(*known, body, "", 0);
   const bool linearizable = body.Field("linearizable").BoolOr(false);
   if (problem.text.starts_with("once")) problem.text.replace(0, 4, NameOf(Header::kOnce));
-  if (problem.found()) return refuse(std::move(problem.text));
+  if (problem.found()) return refuse(problem.text);
   LimitWait(&request);
   if (request.from.in_session) {
     SetSession(seen, linearizable, exchange->site(), &request);

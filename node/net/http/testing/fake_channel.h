@@ -44,7 +44,7 @@ class FakeChannel final : public Channel {
     const absl::StatusOr<net::Rights> rights = net::Rights::Parse(authorization.value_or("admin"));
     return rights.ok() ? std::optional(*rights) : std::nullopt;
   }
-  void Submit(protocol::ClientRequest request, size_t /*bytes*/) override {
+  void Submit(protocol::ClientRequest&& request, size_t /*bytes*/) override {
     asked.push_back(std::move(request));
   }
   Resume NewResume() override {
