@@ -19,6 +19,7 @@ class Lag {
     std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
     bool upstream_lags = false;       // the upstream's own data is too old
     bool is_fallback = false;         // the upstream is not the first choice
+    bool outpaces_writes = false;     // the feed brings clearly more bytes than the usual writes
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
@@ -32,6 +33,7 @@ class Lag {
   // The copy is fresh.
   void AddFresh() {
     behind_.clear();
+    behind_seconds_ = 0;
     gains_ = false;
     lasting_seconds_ = 0;
     ++fresh_seconds_;
@@ -41,6 +43,8 @@ class Lag {
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
+    ++behind_seconds_;
+    if (now.is_fallback) seconds_ = std::min(seconds_, kSecondsForProvenFallback);
     if (behind_.size() <= seconds_) return;
     gains_ = !is_test() && Gains(now);
     lasting_seconds_ = gains_ ? 0 : lasting_seconds_ + 1;
@@ -62,7 +66,9 @@ class Lag {
 
  private:
   static constexpr size_t kSeconds = 10;
+  static constexpr size_t kSecondsForImport = 30;
   static constexpr size_t kSecondsForFallback = 3;
+  static constexpr size_t kSecondsForProvenFallback = 6;  // that has gained or been fresh
 
   // A feed must gain a hundredth in each second, because feeds that only just fit into a link would
   // stay behind for many minutes. A fallback may be keeping the hub from catching up, so a fallback
@@ -74,8 +80,11 @@ class Lag {
   }
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time.
+  // large entry may take any time. While a hub works through an import, only the bytes show a gain.
+  // They count for a limited time, because the writes may have increased for good.
   bool Gains(const Sample& now) const {
+    if (now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport)
+      return true;
     const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
     if (now.age && age && *now.age * 100 < *age * percent) return true;
@@ -90,6 +99,7 @@ class Lag {
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
+  size_t behind_seconds_ = 0;
 };
 
 }  // namespace tidemark::replica

@@ -161,7 +161,9 @@ void Parser::Reset() {
   clear(&request_.method);
   clear(&request_.target);
   clear(&request_.body);
-  for (std::string& header : request_.headers) clear(&header);
+  for (size_t i = 0; i < request_.headers.size(); ++i) {
+    if (request_.has[i]) clear(&request_.headers[i]);
+  }
   request_.has.reset();
   request_.is_1_0 = request_.keep_alive = false;
 }

@@ -26,7 +26,7 @@ constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
 
 constexpr int64_t kSmallestWindow = 256 << 10;
-constexpr int64_t kFirstWindow = 512 << 10;
+constexpr int64_t kFirstWindow = kSmallestWindow;
 constexpr int64_t kLargestWindow = 8 << 20;
 // A window grows while its answers take at most so much longer than the idle round trip.
 constexpr Duration kTargetDelay = Duration::Millis(500);
@@ -38,8 +38,8 @@ constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
 // Answers get a third of the spare bytes, which makes a catch-up half as long again.
 constexpr double kShareOfSpare = 1.0 / 3;
-// If a smaller part of the link is spare, the share shrinks in proportion. Such a catch-up is slow
-// already, and the share would serve only a few of the reads that wait for the catch-up.
+// If a smaller part of the link is spare, the share shrinks with the square of that part. Such a
+// catch-up is slow already, and the share would serve only a few of the waiting reads.
 constexpr double kSpareForFullShare = 0.6;
 // A backlog begins as if so many spare bytes had arrived, so that the first page decides nothing.
 constexpr int64_t kAssumedSpareBytes = 256 << 10;
@@ -52,6 +52,8 @@ constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // When a backlog ends, the copy is about to serve the reads that wait. If they were all forwarded
 // at once, their answers would make the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
+// A backlog that returns sooner grants no new burst.
+constexpr Duration kDebtsForgottenAfter = Duration::Millis(20'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr double kKeptPerPeriod = 0.75;  // of the recent bytes
 constexpr Duration kBetweenTicks = Duration::Millis(100);
@@ -74,7 +76,7 @@ LinkShare::Flow::Flow() : window(kFirstWindow) {}
 LinkShare::LinkShare(const StoreView* store)
     : store_(*store),
       bytes_per_change_(kFirstGuessForChange),
-      backlog_at_(Time() - kDebtsOutlastBacklog) {}
+      backlog_at_(Time() - kDebtsForgottenAfter) {}
 LinkShare::~LinkShare() = default;
 
 LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
@@ -252,8 +254,8 @@ void LinkShare::Earn(int64_t bytes) {
   if (!backlog_.exists(now())) return;
   recent_bytes_ += static_cast<double>(bytes);
   recent_spare_ += static_cast<double>(spare);
-  const double share =
-      kShareOfSpare * std::min(1.0, recent_spare_ / (recent_bytes_ + 1) / kSpareForFullShare);
+  const double room = std::min(1.0, recent_spare_ / (recent_bytes_ + 1) / kSpareForFullShare);
+  const double share = kShareOfSpare * room * room;
   const int64_t earned = std::max(static_cast<int64_t>(static_cast<double>(spare) * share),
                                   bytes / kBytesPerEarnedAtLeast);
   earned_now_ += earned;
@@ -281,7 +283,7 @@ void LinkShare::Advance() {
   if (backlog_.exists(now())) backlog_at_ = now();
   if (now() < advanced_at_ + kBetweenTicks) return;
   PayDebts((now() - std::exchange(advanced_at_, now())).ToMillis() * kEarnedPerMs);
-  if (now() >= backlog_at_ + kDebtsOutlastBacklog) {
+  if (now() >= backlog_at_ + kDebtsForgottenAfter) {
     bypassed_ = 0;
     recent_bytes_ = recent_spare_ = kAssumedSpareBytes;
     for (auto& [id, flow] : flows_) flow.debt = 0;

@@ -102,7 +102,7 @@ TEST_P(SharedLinkBesideWrites, AnswersGetAThirdOfWhatTheWritesLeaveFree) {
 
 TEST_F(SharedLink, AnswersGetLessThanAThirdOfTheRestIfTheWritesTakeMostOfTheLink) {
   ImportAfterWritesOf(60);
-  EXPECT_NEAR(static_cast<double>(Run(20, 60)), 40 * 0.22, 1.5);
+  EXPECT_NEAR(static_cast<double>(Run(20, 60)), 40 * 0.15, 1.5);
 }
 
 TEST_F(SharedLink, AnswersKeepASmallFloorIfTheWritesFillTheLink) {
