@@ -77,7 +77,8 @@ class Cluster(TidemarkWithHttp):
                                                 "batch": 500, "write_port": self.ports[LEADER]} | flags)
 
     def take_snapshot(self, node: int) -> None:
-        self.until(lambda: self.ask(node, type="backup")["type"] == "backup_ok", "a snapshot", TIMEOUT_S)
+        """Asks patiently, because each further request would wait for a newer snapshot."""
+        self.until(lambda: self.ask(node, TIMEOUT_S, type="backup")["type"] == "backup_ok", "a snapshot", TIMEOUT_S)
 
     def add_voter(self) -> None:
         node = self.add_node()

@@ -141,8 +141,9 @@ class Tidemark(Store):
                 "--peer-listen", f"{HOST}:{self.peer_ports[node]}", *([] if self.order else ["--bootstrap"]),
                 *self.settings.node_flags]
 
-    def ask(self, node: int, /, **body: object) -> Json:
+    def ask(self, node: int, timeout_s: float = 30, /, **body: object) -> Json:
         with self.connect(node) as link, link.makefile("rb") as replies:
+            link.settimeout(timeout_s)
             link.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
             return json.loads(replies.readline())["body"]
 
