@@ -87,7 +87,7 @@ Time Attempts::NextTime() const {
   const bool awaits_witnesses = follows_router_ && denial_ && !plan_.is_write && !asked_.empty() &&
                                 asked_.front().at >= denied_at_;
   if (awaits_witnesses && (held_refusal_ || candidates_.empty())) {
-    return std::min(next_turn_, plan_.deadline);  // FollowRouter has set the end of that wait
+    return std::min(next_turn_, plan_.deadline);  // FollowRouter has set when the wait ends
   }
   if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();

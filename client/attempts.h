@@ -40,8 +40,8 @@ struct AttemptsPlan {
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
   Duration history_timeout = {};
-  // The request is rare and must not wait behind a queue, as the renewal of a lock. So it goes to
-  // further endpoints even in an overload.
+  // The request is rare and must not wait behind a queue, like the renewal of a lock. So the
+  // request goes to further endpoints even in an overload.
   bool is_urgent = false;
 };
 
@@ -84,7 +84,7 @@ class Attempts {
   // which names the endpoints after the first.
   Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
-  // One more endpoint may be asked. REQUIRES: it is a new one.
+  // One more endpoint may be asked. REQUIRES: `endpoint` is new.
   void Add(size_t endpoint, Time now);
   // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
   // called until it returns nullopt, after each of the following functions and at NextTime().
@@ -131,7 +131,7 @@ class Attempts {
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
 
-  // attempts_routing.cc: these need a router.
+  // attempts_routing.cc: these functions need a router.
   void FollowRouter(Time now);
   // Sets the next turn. Returns whether an endpoint may be asked now.
   bool TakeRoutedTurn(Time now);
@@ -139,7 +139,7 @@ class Attempts {
   Time OverdueAt(const Asked& asked) const;
   void NoteReply(const Asked& asked, const protocol::Reply& reply, Time now);
   void NoteFailure(const Asked& asked, Problem::Kind kind, Time now);
-  // Returns whether another endpoint is asked before this refusal of access decides.
+  // Returns whether another endpoint is asked before this refusal of access becomes final.
   bool DoubtDenial(const Reply& reply, Time now);
   bool AsksWitnesses() const;
   bool GivesUpOn(size_t unreachable, Time now) const;
@@ -159,13 +159,13 @@ class Attempts {
   const CallKind kind_;
   // Most calls end at their first endpoint, so the router's order is taken only when it is needed.
   bool follows_router_ = false;
-  std::optional<Reply> denial_;      // decides, unless another endpoint does
+  std::optional<Reply> denial_;      // the result, unless another endpoint decides
   Time denied_at_;                   // first
-  std::optional<Reply> refusal_;     // decides if the earlier attempts turn out to have no effect
-  std::map<size_t, Time> suspects_;  // have answered with an error; when each was first asked
+  std::optional<Reply> refusal_;     // the result if earlier attempts prove to have no effect
+  std::map<size_t, Time> suspects_;  // endpoints that gave an error; when first asked
   std::vector<size_t> to_renew_;
   bool has_blamed_ = false;
-  bool is_revoked_ = false;  // an endpoint no longer lets this client in, so no other one is asked
+  bool is_revoked_ = false;  // an endpoint has revoked access, so no other endpoint is asked
   int errors_ = 0;
   Time paused_until_;
 };

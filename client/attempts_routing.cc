@@ -1,4 +1,5 @@
-// Attempts: takes the endpoints of a routed call from the router, and tells it which have failed.
+// Attempts: takes the endpoints of a routed call from the router, and reports failed endpoints to
+// the router.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -34,7 +35,8 @@ void Attempts::FollowRouter(Time now) {
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  // Without an effect to wait for, a refusal of access stands once the last witnesses are overdue.
+  // If no attempt can have an effect, a refusal of access is final once the last witnesses are
+  // overdue.
   const auto limit_wait_for_witnesses = [&] {
     if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
     if (!held_refusal_ && !candidates_.empty()) return;
@@ -71,7 +73,8 @@ void Attempts::FollowRouter(Time now) {
 
 // In an overload, each further attempt makes the queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  // A call is charged only once. Otherwise the call would fail at two endpoints that hang.
+  // A call is charged to the router's hedge budget only once. Otherwise the call would fail at two
+  // endpoints that hang.
   const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
   const bool is_first_hedge =
       asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
@@ -123,8 +126,8 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
   const bool is_second = denial_.has_value();
-  // A replica's own access token may cover only a prefix. That the replica has served other keys
-  // does not make this a revocation.
+  // A replica's own access token may cover only a prefix. So this refusal need not be a revocation,
+  // even if the replica has served other keys.
   const bool is_outside =
       ErrorIn(reply.typed)->text.find(protocol::phrases::kOutsidePrefixes) != std::string::npos;
   const bool needs_witness =
@@ -135,16 +138,17 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// A write that may have had an effect goes on at all endpoints, until one tells its outcome.
+// A write that may have had an effect is retried at all endpoints, until an endpoint reports the
+// write's outcome.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
-// A witness that has served such calls may only be restarting.
+// A witness that has served this kind of call may just be restarting.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// The newest attempt goes first, so that the home stays where it is if all are silent.
+// The newest attempt is blamed first, so that the home does not change if all endpoints are silent.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

@@ -282,7 +282,8 @@ class Client {
   // thread, and must not block.
   void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
   // From now on, warnings go to this function instead of stderr. The client warns of an endpoint
-  // that belongs to another cluster. The function runs as that of OnRouteChange does.
+  // that belongs to another cluster. The function runs in the same way as the callback of
+  // OnRouteChange.
   void OnWarning(std::function<void(const std::string&)> on_warning);
 
  private:

@@ -9,14 +9,14 @@ namespace tidemark::client {
 namespace {
 
 constexpr int kGoneAfterProbes = 2;
-// 30 s of calls. Seconds would also pass while the client is idle, and learns nothing.
+// 30 s of calls. A timer would also run while the client is idle and learns nothing.
 constexpr int kLeaderlessRounds = 15;
 constexpr int kFounderVotes = 1'000'000;
 
 struct Tally {
   ClusterId cluster = {};
   int votes = 0;
-  size_t rank = SIZE_MAX;  // the first that names the cluster
+  size_t rank = SIZE_MAX;  // of the first endpoint that names the cluster
 };
 
 }  // namespace
@@ -71,7 +71,7 @@ void ClusterChoice::Decide() {
     if (!MustLetGo()) return;
     for (auto& [at, voice] : voices_) voice.votes = 1;
   }
-  std::vector<Tally> tallies(2);  // so that there is a first and a second
+  std::vector<Tally> tallies(2);  // so that there are always at least two tallies
   int unheard = 0;
   int nameless = 0;
   for (const auto& [at, voice] : voices_) {

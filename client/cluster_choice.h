@@ -13,15 +13,15 @@ namespace tidemark::client {
 class ClusterChoice {
  public:
   ClusterId cluster() const { return cluster_; }  // zero if there is no choice yet
-  // Until then, the choice follows the majority, and writes wait.
+  // While false, the choice follows the majority, and writes wait.
   bool is_agreed() const { return is_agreed_; }
-  // Returns the endpoint's cluster if that is not the chosen one, and otherwise zero.
+  // Returns the endpoint's cluster if it is not the chosen cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const;
 
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // The client has used this endpoint while it was the only one, so later ones cannot outvote it.
+  // The client has used this endpoint as its only endpoint, so later endpoints cannot outvote it.
   void MakeFounder(size_t at);
   // A round of probes begins.
   void Round();
@@ -32,10 +32,10 @@ class ClusterChoice {
     size_t rank = 0;
     int votes = 1;
     bool is_heard = false;
-    ClusterId cluster = {};  // the last that the endpoint has named
+    ClusterId cluster = {};  // the cluster that the endpoint named last
     bool has_leader = false;
     bool is_nameless = false;  // the endpoint is ready and names no cluster
-    int misses = 0;            // the probes in a row that have brought no name
+    int misses = 0;            // consecutive probes without an answer
   };
 
   bool MustLetGo() const;

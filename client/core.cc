@@ -215,7 +215,7 @@ void ClientCore::Send(uint64_t number, Time now) {
   Running& call = calls_.at(request.call);
   if (KeepsToCluster(call, request.endpoint)) {
     if (MustIdentify(call, request.endpoint, now)) return Hold(number, request.endpoint);
-    // Behind a balancer, the node of this connection may differ from that of the probes.
+    // Behind a balancer, this connection and the probes may reach different nodes.
     const Endpoint& to = endpoints_.at(request.endpoint);
     if (!to.knows_level && to.asks_level == 0) AskStatus(request.endpoint);
   }

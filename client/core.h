@@ -63,7 +63,7 @@ struct Found {
   std::string name;  // for EndpointWords
   size_t rank = 0;   // the first endpoint of that host
 };
-// The endpoint's host no longer has its address, and has another one.
+// The host no longer resolves to this endpoint's address, and has another address.
 struct Lost {
   size_t endpoint = 0;
 };
@@ -104,7 +104,7 @@ struct Call {
   // It is a read that a node serves by itself if it has what the session needs.
   bool is_token_read = false;
   bool awaits_history = false;  // the plan's timeout is also its history_timeout
-  // If it is routed, it waits for the choice of a cluster, as a write does.
+  // If the call is routed, it waits for the choice of a cluster, as a write does.
   bool awaits_cluster = false;
 };
 struct CallResult {
@@ -212,11 +212,11 @@ class ClientCore {
     std::optional<uint32_t> knows_level = {};
     std::set<uint64_t> held = {};  // requests that wait until that is known
     uint64_t asks_level = 0;       // the number of the `status` that is to tell it
-    ClusterId cluster = {};        // as that `status` has told
+    ClusterId cluster = {};        // from the reply to that `status`
     std::string node = {};
     Time used_at = {};
     bool has_failed = false;  // behind a balancer, a new connection may lead to a better node
-    bool is_closing = false;  // it was idle, so the requests since then wait for a new connection
+    bool is_closing = false;  // the link was idle; later requests wait for a new connection
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {

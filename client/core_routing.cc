@@ -28,7 +28,7 @@ void ClientCore::Route(Running* call, Time now) {
   const bool awaits_cluster = AwaitsCluster(call->call);
   routing_->OnCall(call->call.plan.deadline - call->call.wait - now, awaits_cluster, now, &output_);
   if (now >= closes_idle_at_) CloseIdleConnections(now);
-  ContinueRouted(now);  // so that this call overtakes none
+  ContinueRouted(now);  // so that this call overtakes no held call
   if (!routing_->Holds(awaits_cluster)) return Launch(call, now);
   if (routing_->awaits_lookup()) Connect(0);
   call->stage = Stage::kAwaitsRoute;
@@ -68,7 +68,8 @@ void ClientCore::CloseIdleConnections(Time now) {
   }
 }
 
-// A call that is not routed goes to its first endpoint in any case, because a user has named it.
+// A call that is not routed goes to its first endpoint in any case, because a user has named that
+// endpoint.
 bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
   if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
   return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();

@@ -26,7 +26,7 @@ struct ConnectionOptions {
   std::string token_file = {};  // may have a newer token when `token` is refused
 };
 
-// Whether the line is an error with this reason. It is cheap for other lines.
+// Whether the line is an error with this reason. The check is cheap for other lines.
 bool IsErrorWith(std::string_view line, std::string_view reason);
 
 class EndpointConnection final : public net::Connection {

@@ -149,7 +149,8 @@ void Host::LookUp() {
   });
 }
 
-// A client that is in use renews its addresses between the two steps, so no request waits.
+// A client that is in use renews its addresses between the two steps of expiry, so no request
+// waits.
 void Host::ExpireLater() {
   context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
     if (lookup != lookups_) return;

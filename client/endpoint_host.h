@@ -33,7 +33,8 @@ struct HostContext {
   std::vector<Host*> hosts = {};  // by endpoint
   // A name is looked up again at the first request after this time.
   Duration max_age_of_addresses = Duration::Millis(50'000);
-  // How long requests wait for the name server if their connection may lead to a stranger.
+  // How long requests wait for the name server if their connection may lead to another cluster or
+  // service.
   Duration max_hold = Duration::Millis(250);
 };
 
@@ -44,8 +45,8 @@ class Host {
   Host(HostContext* context, net::Address address);
   ~Host();
 
-  // These require one of its endpoints, or its ProbeLinkOf. Connect looks the name up again,
-  // except for a probe of an endpoint that has not failed.
+  // `link` must be an endpoint of this host, or the ProbeLinkOf such an endpoint. Connect looks the
+  // name up again, except for a probe of an endpoint that has not failed.
   void Connect(size_t link);
   void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
   void Send(size_t link, const std::string& body);
@@ -71,7 +72,7 @@ class Host {
   std::map<size_t, std::unique_ptr<EndpointLink>> links_;
   std::map<size_t, uint64_t>
       waiting_;             // by link: the number of the Connect that awaits the look-up
-  std::set<size_t> lost_;   // endpoints whose Lost event is the last
+  std::set<size_t> lost_;   // endpoints whose latest event is Lost
   std::set<size_t> sound_;  // links whose last Connect has succeeded
   // The links and bodies of the requests that wait while `confirms_`.
   std::vector<std::pair<size_t, std::string>> held_;
@@ -83,7 +84,7 @@ class Host {
   bool confirms_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;
-  bool has_doubt_ = false;  // a refusal since the last look-up may have been a stranger's
+  bool has_doubt_ = false;  // a refusal since the last look-up may be from another cluster
 };
 
 }  // namespace tidemark::client

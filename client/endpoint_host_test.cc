@@ -171,7 +171,7 @@ TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDeniesTheName) {
   EXPECT_EQ(Told(2), (Lines{"0: ", "0 connected"}));
 }
 
-TEST_F(HostTest, AnAddressThatTheNameHasLostIsNotUsedIfTheNameServerThenFails) {
+TEST_F(HostTest, AnAddressRemovedFromDnsIsNotUsedIfTheNameServerThenFails) {
   ConnectToFirstAndStay();
   host_->Send(0, "{}");
   Answer(std::vector{At(2)});
@@ -182,7 +182,7 @@ TEST_F(HostTest, AnAddressThatTheNameHasLostIsNotUsedIfTheNameServerThenFails) {
   EXPECT_EQ(Told(1), Lines{"0: try again"});
 }
 
-TEST_F(HostTest, AClientThatWasIdleForLongSendsNothingToAnAddressThatTheNameHasLost) {
+TEST_F(HostTest, ALongIdleClientSendsNothingToAnAddressRemovedFromDns) {
   context_.max_hold = Duration::Millis(60'000);
   StayIdleForLong();
   host_->Send(0, "{}");

@@ -1,4 +1,4 @@
-// What a client knows of one endpoint, which is one address of an entry in its list.
+// What a client knows about one endpoint: a single address of an entry in the client's list.
 #ifndef TIDEMARK_CLIENT_EVIDENCE_H_
 #define TIDEMARK_CLIENT_EVIDENCE_H_
 
@@ -17,19 +17,19 @@ inline constexpr Duration kEndless{INT64_MAX / 4};
 inline constexpr Time kLongAgo{INT64_MIN / 4};
 // Endpoints whose round trips differ by no more are equally near.
 inline constexpr Duration kMargin = Duration::Millis(15);
-// Any endpoint with fresh data is better than a stale one.
+// Any endpoint with fresh data is better than a stale endpoint.
 inline constexpr Duration kStaleHandicap = Duration::Millis(60'000);
 
 inline Duration Plus(Duration a, Duration b) { return std::min(Duration{a.us + b.us}, kEndless); }
 inline Duration WithMargin(Duration time) { return Plus(time, kMargin); }
 
-// An endpoint may accept an access token for one kind and refuse it for another.
+// An endpoint may accept an access token for one kind of call and refuse it for another kind.
 enum class CallKind { kRead, kWrite, kOpen };
 
 struct ProbeAnswer {
   enum class Health {
     kReady,
-    kStale,  // it is ready only thanks to stale-if-error
+    kStale,  // the endpoint is ready only thanks to stale-if-error
     kUnready,
     kSilent,
   };
@@ -40,7 +40,7 @@ struct ProbeAnswer {
   bool is_replica = false;
 };
 
-// A time that doubles whenever it is begun again soon.
+// A waiting period that doubles whenever it is restarted soon.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -58,8 +58,8 @@ class Backoff {
 
 struct Evidence {
   size_t at = 0;
-  size_t rank = 0;  // the place of its entry in the list
-  double lot = 0;   // is drawn once, so that each client watches other endpoints
+  size_t rank = 0;  // the index of the endpoint's list entry
+  double lot = 0;   // random, drawn once, so that clients watch different endpoints
   // The round trips of the last two probes; kEndless unless the endpoint was ready.
   Duration older = kEndless;
   Duration newer = kEndless;
@@ -73,7 +73,8 @@ struct Evidence {
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};
-  // What reads have shown, and probes miss. It is added to the round trips during `handicapped`.
+  // A delay that reads have shown and probes miss. The delay is added to the round trips during
+  // `handicapped`.
   Duration handicap_of_reads = {};
   Backoff handicapped{Duration::Millis(16'000)};
   std::set<CallKind> accepted = {};

@@ -60,8 +60,8 @@ std::vector<size_t> ProbePlan::Probed(const Evidence& one, ProbeAnswer::Health h
   return closed;
 }
 
-// Another node behind a balancer may be well. But a handshake costs a node many times what a probe
-// does.
+// Another node behind a balancer may be healthy. But a handshake costs a node many times more than
+// a probe.
 bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
   if (health == ProbeAnswer::Health::kReady) renewals_.erase(at);
   if (health == ProbeAnswer::Health::kReady || health == ProbeAnswer::Health::kSilent) return false;

@@ -1,8 +1,8 @@
 // Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
 //
-// The watched endpoints are those to which a connection for probes is open. They get a probe in
-// each round. Now and then the client visits one of the others, and then stops watching the least
-// useful.
+// An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in
+// each round. Now and then the client visits an unwatched endpoint, and then stops watching the
+// least useful endpoint.
 #ifndef TIDEMARK_CLIENT_PROBE_PLAN_H_
 #define TIDEMARK_CLIENT_PROBE_PLAN_H_
 
@@ -26,7 +26,7 @@ class ProbePlan {
 
   bool Watches(size_t at) const { return watched_.contains(at); }
   void Remove(size_t at);
-  // Returns those of the candidates that get a probe.
+  // Returns the candidates that get a probe.
   std::vector<size_t> Round(const Endpoints& candidates, const Evidence& home, Time now);
   // Returns the endpoints whose connections are to be closed.
   std::vector<size_t> Probed(const Evidence& one, ProbeAnswer::Health health, const Evidence& home,
@@ -40,9 +40,9 @@ class ProbePlan {
   const bool is_nearest_;
   std::map<size_t, const Evidence*> watched_;
   Time connect_at_ = kLongAgo;
-  bool wants_better_ = false;  // of the last visit
+  bool wants_better_ = false;  // whether the last visit sought an endpoint better than the home
   std::map<size_t, Time> probed_at_;
-  std::map<size_t, Backoff> renewals_;  // of the connections to endpoints that are not ready
+  std::map<size_t, Backoff> renewals_;  // for reconnecting to endpoints that are not ready
 };
 
 }  // namespace tidemark::client

@@ -195,7 +195,7 @@ void Router::Measured(size_t at, Duration round_trip) {
 
 std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time now) {
   Evidence* const one = Find(at);
-  // The probe may have been sent before the client returned.
+  // The probe may have been sent before the client returned to an earlier endpoint of its list.
   if (one == nullptr || (!is_nearest_ && one->rank >= Home().rank)) return {at};
   one->Probed(answer, now);
   if (is_nearest_) {
@@ -242,12 +242,13 @@ void Router::Compare(const Evidence& probed, Time now) {
   }
 }
 
-// All clients see the same queue, so each leaves only by chance. The queue's growth shows which
-// share of them is too much for the node, and a queue that shrinks needs nobody else to leave.
+// All clients see the same queue, so each client leaves only at random. The queue's growth shows
+// which share of the clients is too much for the node, and a queue that shrinks needs nobody else
+// to leave.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
-  // Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is
-  // long.
+  // Random choices may overload a node. The node's few new clients then leave at once, before the
+  // queue is long.
   if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
     Endpoints better = Watched(now);
     std::erase_if(better, [&home](const Evidence* one) {
@@ -269,7 +270,8 @@ void Router::ConsiderFleeing(Time now) {
   has_fled_ = true;
 }
 
-// Two homes in a row rarely hang. More likely, a crowd runs from queue to queue.
+// Two homes in a row rarely hang. More likely, many clients are moving together from queue to
+// queue.
 void Router::LeftSilence(Time now) {
   if (now < left_silence_at_ + kOverloadLasts) FoundQueue(now);
   left_silence_at_ = now;
@@ -343,7 +345,7 @@ void Router::Handicap(Duration handicap, Time now) {
   if (HasBetter(now)) Choose(Reason::kUnready, Watched(now), now);
 }
 
-// The client goes only where it loses nothing.
+// The client leaves only if another endpoint is about as fast as the forwarded reads.
 void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Endpoints others = Usable(now);
   std::erase(others, &Home());

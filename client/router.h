@@ -35,11 +35,11 @@ class Router {
   enum class Failure {
     kBroken,  // the connection has ended, or could not be made
     kSlow,    // a later attempt or the timeout has ended the call
-    kError,   // the endpoint has answered with an error that another one did not have
+    kError,   // the endpoint has answered with an error that another endpoint did not give
   };
 
-  // Each of the list's `count` entries begins as one endpoint. Without `is_nearest`, they are in
-  // the order of priority. `random` returns a number from 0 to below 1.
+  // Each of the list's `count` entries begins as one endpoint. Without `is_nearest`, the entries
+  // are in the order of priority. `random` returns a number from 0 to below 1.
   Router(size_t count, bool is_nearest, std::function<double()> random);
   ~Router();
   Router(const Router&) = delete;
@@ -49,9 +49,9 @@ class Router {
   size_t home() const { return home_; }
   size_t rank_of_home() const { return Home().rank; }
   Reason reason() const { return reason_; }
-  // Until then, calls wait for probes.
+  // While false, calls wait for probes.
   bool is_settled() const { return is_settled_; }
-  // Until then, writes wait for probes.
+  // While false, writes wait for probes.
   bool is_agreed() const { return !probes_all() || clusters_.is_agreed(); }
   bool WantsSample(Time now) const { return now >= sample_at_; }
 
@@ -59,7 +59,7 @@ class Router {
 
   // `at` stands for a new address of the entry at this place in the list.
   void Add(size_t at, size_t rank, Time now);
-  // The last endpoint stays.
+  // The last remaining endpoint is never removed.
   void Remove(size_t at, Time now);
   // Returns the endpoints that a call may try, in that order.
   std::vector<size_t> Order(Time now) const;
@@ -68,7 +68,7 @@ class Router {
 
   bool keeps_to_cluster() const { return probes_all() && clusters_.cluster(); }
   ClusterId cluster() const { return clusters_.cluster(); }
-  // Returns the endpoint's cluster if that is not the client's, and otherwise zero.
+  // Returns the endpoint's cluster if it is not the client's cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
   // Whether an attempt must first ask for the endpoint's cluster, and tell Checked.
   bool NeedsCheck(size_t at, Time now) const;
@@ -78,7 +78,7 @@ class Router {
 
   // --- Probes ---
 
-  // Returns the endpoints to probe now. A call asks before it takes the home.
+  // Returns the endpoints to probe now. A call invokes Due before it reads the home.
   std::vector<size_t> Due(Time now);
   // How long to wait for the answer to a probe that is sent now.
   Duration SilentAfter(Time now) const;
@@ -95,7 +95,7 @@ class Router {
   bool IsOverloaded(Time now) const { return now < overloaded_until_ && probes_all(); }
   // A read was served, but only after its attempt was overdue.
   void FoundQueue(Time now);
-  // Whether a call may add an attempt to its slow one at this endpoint.
+  // Whether a call may start another attempt beside its slow attempt at this endpoint.
   bool AllowHedge(size_t at, Time now);
   void Failed(size_t at, Time asked_at, Failure failure, Time now);
   // This endpoint has served a call that another one had failed.
@@ -103,15 +103,15 @@ class Router {
   void Wrote(Time now) { wrote_at_ = now; }
   // A reply was marked as stale.
   void FoundStale(size_t at, Time now);
-  // A token read has got a fresh answer in so long, of which the node has `waited`.
+  // A token read got a fresh answer after `took`. The node spent `waited` of that time waiting.
   void Sampled(size_t at, Duration took, Duration waited, bool is_forwarded, Time now);
 
   // --- Access ---
 
   void Accepted(size_t at, CallKind kind);
   bool HasAccepted(size_t at, CallKind kind) const;
-  // The endpoint has refused access, perhaps as the second in its call. Returns whether that is
-  // final.
+  // The endpoint has refused access, perhaps as the second to do so in a call. Returns whether the
+  // refusal is final.
   bool Denied(size_t at, CallKind kind, bool is_second, Time now);
   // Returns the endpoints to ask after a refusal of access, in that order.
   std::vector<size_t> Witnesses(CallKind kind, Time now) const;
@@ -151,7 +151,7 @@ class Router {
   void PlanDraw(Time now);
   // Takes a new home even if no endpoint is usable.
   void Leave(Time now);
-  // Draws among the best of these endpoints. Stays if there is none.
+  // Picks at random among the best of these endpoints. Keeps the home if `among` is empty.
   void Choose(Reason reason, Endpoints among, Time now);
   void Move(const Evidence& to, Reason reason, Time now);
 
@@ -171,12 +171,12 @@ class Router {
   Time left_silence_at_ = kLongAgo;
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
-  double chance_;          // of leaving a slow home at its next probe
-  bool has_fled_ = false;  // the client has left its last home because that was slow
+  double chance_;          // probability of leaving a slow home at the next probe
+  bool has_fled_ = false;  // the client left its last home because that home was slow
   // At a near endpoint, because the way to the others is congested.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
-  std::vector<Duration> waits_;  // of the last sampled reads, if all were long
+  std::vector<Duration> waits_;  // waits of the last sampled reads, if all were long
   std::map<CallKind, Time> denied_twice_at_;
 };
 

@@ -156,7 +156,8 @@ void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members
       {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
-// A connection that comes too late gets its probe too, so that the router keeps count of it.
+// A connection that comes too late gets its probe too, so that the router keeps track of the
+// connection.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   probes_.at(endpoint).link = LinkState::kConnected;

@@ -43,11 +43,11 @@ class Routing {
   void OnFound(const Found& found, Time now, ClientCore::Output* out);
   // A call with this timeout begins.
   void OnCall(Duration timeout, bool awaits_cluster, Time now, ClientCore::Output* out);
-  // Starts those that are due.
+  // Starts the probes that are due.
   void StartProbes(Time now, ClientCore::Output* out);
   // A connection for calls was made or has failed, so its host has been looked up.
   void OnLookedUp(Time now);
-  // A request that was sent at this time has been answered. `node` got it; empty if not known.
+  // A request sent at `sent_at` has been answered. `node` got the request, and is empty if unknown.
   void OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
                Time now);
   void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
@@ -70,10 +70,10 @@ class Routing {
     LinkState link = LinkState::kDisconnected;
     Time since;  // of the step
     Time deadline;
-    uint64_t request = 0;  // the id of the last one
+    uint64_t request = 0;  // the id of the last request
     ProbeAnswer answer;    // as far as it is known
     std::string node;
-    Backoff denied{Duration::Millis(4'000)};  // of new connections, which cost a handshake each
+    Backoff denied{Duration::Millis(4'000)};  // delays reconnects, which cost a handshake each
     ClusterId warned_of;
   };
 

@@ -34,11 +34,11 @@ struct ModelNode {
   int64_t probe_waits_ms = 0;  // the read of a probe takes so much longer
   int64_t forwards_ms = 0;     // if not zero, another node serves reads, in so much more time
   int applied_index = 7;
-  std::string cluster = {};      // empty: it names none
-  bool denies = false;           // the access token, so no connection is made
-  std::string write_error = {};  // its answer to `open` and `write`
-  int64_t lags_ms = 0;           // each read waits so long
-  std::string calls_reach = {};  // the node behind the connection for calls, if that is another one
+  std::string cluster = {};      // empty: the node names no cluster
+  bool denies = false;           // refuses the access token, so no connection is made
+  std::string write_error = {};  // the node's answer to `open` and `write`
+  int64_t lags_ms = 0;           // each read waits this long
+  std::string calls_reach = {};  // the node that calls reach, if probes reach another node
   int calls = 0;
   int probes = 0;
   int writes = 0;
@@ -322,7 +322,7 @@ TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
   EXPECT_EQ(nodes_[0].calls, 0);
 }
 
-TEST_F(RoutedCalls, AnAddressThatItsNameHasLostIsLeftAndDisconnected) {
+TEST_F(RoutedCalls, AnAddressRemovedFromDnsIsLeftAndDisconnected) {
   for (const Client::Route route : {kOrdered, kNearest}) {
     Begin(route, {{1}});
     Get();
@@ -388,7 +388,7 @@ TEST_F(RoutedCalls, AFullDiskDoesNotMoveTheReads) {
   EXPECT_EQ(KeepReading(5'000), 1);
 }
 
-TEST_F(RoutedCalls, ANearReplicaThatMayOnlyReadFailsNoWrite) {
+TEST_F(RoutedCalls, WritesSucceedDespiteANearReplicaWithReadOnlyAccess) {
   Begin(kNearest, {{60}, {.round_trip_ms = 1, .write_error = kAccessRefused}});
   for (int i = 0; i < 20; ++i) {
     ASSERT_TRUE(IsOk(Put()));
@@ -405,7 +405,7 @@ TEST_F(RoutedCalls, OldTokenFilesArePassedOverButARevocationIsFinal) {
   EXPECT_EQ(nodes_[3].calls, 0);
 }
 
-TEST_F(RoutedCalls, AFollowerAtWhichEachReadWaitsIsLeft) {
+TEST_F(RoutedCalls, TheClientLeavesAFollowerThatDelaysEveryRead) {
   Begin(kNearest, {{1}, {40}});
   KeepReading(1'000);
   nodes_[0].lags_ms = 1'200;

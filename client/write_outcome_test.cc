@@ -73,7 +73,7 @@ class ErraticEndpoints {
   struct WriteRecord {
     uint64_t call = 0;
     std::string once;
-    int live_copies = 0;  // were sent, and no reply has ruled out their effect
+    int live_copies = 0;  // sent copies whose effect no reply has ruled out
     bool is_applied = false;
     bool is_never_applied = false;
     bool has_ended = false;
@@ -185,7 +185,7 @@ class ErraticEndpoints {
   const bool is_routed_;
   ClientCore core_;
   Time now_;
-  std::map<size_t, bool> links_;  // whether each is connected yet
+  std::map<size_t, bool> links_;  // whether each link is connected yet
   std::vector<Unanswered> unanswered_;
   std::vector<WriteRecord> writes_;
   size_t ended_ = 0;

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kOnlyMessages = "a node may print only messages, and logs on stderr";
 
-// A quotation of a long line's beginning would look right.
+// Quoting only the beginning of a long line could miss the fault.
 std::string TextAround(std::string_view line, size_t offset) {
   constexpr size_t kBytes = 40;
   size_t begin = offset - std::min(offset, kBytes);
@@ -34,7 +34,7 @@ std::string WhyNoMessage(std::string_view line) {
     return Concat("a message is a JSON object with the strings src and dest and the object body: ",
                   kOnlyMessages);
   }
-  // A line of a log may quote messages, and a message may contain another one.
+  // A line of a log may quote messages, and a message may contain another message.
   const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
   return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",
                 TextAround(line, error.offset), "`): ",

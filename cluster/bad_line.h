@@ -1,4 +1,4 @@
-// Explains why a line that a node has printed is no message.
+// Explains why a line that a node has printed is not a message.
 #ifndef TIDEMARK_CLUSTER_BAD_LINE_H_
 #define TIDEMARK_CLUSTER_BAD_LINE_H_
 

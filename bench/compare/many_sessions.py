@@ -1,4 +1,4 @@
-"""The scenario in which three voters and a replica with many sessions go through all that takes long at that size."""
+"""Puts three voters and a replica with many sessions through every operation that is slow at that size."""
 import contextlib
 import functools
 import re
@@ -16,17 +16,17 @@ LEADER, UPSTREAM, RESTARTED, REPLICA = range(4)
 LONGEST_STEP_MS = 50
 SMALL_SESSIONS = SESSIONS | {"session_bytes": 100}
 STEADY_LOAD: Json = {"work": "session", "reading": "token", "connections": 16, "rate": 1_000, "reads": 4}
-# The processes share one machine, so each is told its memory. It holds a second copy too.
+# The processes share one machine, so each is told its memory. That memory has room for a second copy too.
 GUARD_BYTES, GUARD_BYTES_PER_KEY = 256 << 20, 700
 
 
 class Cluster(TidemarkWithHttp):
-    """It begins with one voter, because to write the sessions at each node takes much longer than a snapshot."""
+    """Begins with one voter, because writing the sessions at each node takes much longer than a snapshot."""
 
     def __init__(self, settings: Settings, keys: int) -> None:
         super().__init__(settings, size=1)
         self.keys = keys
-        self.lasting = keys - keys // 5  # the others expire
+        self.lasting = keys - keys // 5  # the other keys expire
         self.phases: list[Json] = []
 
     def command(self, node: int) -> list[object]:

@@ -62,7 +62,7 @@ struct Node {
   }
 };
 
-// The clock, the chance and the measurement.
+// The clock, the random numbers and the measurement.
 class World {
  public:
   explicit World(uint64_t seed) : random_(seed) {}
@@ -75,7 +75,7 @@ class World {
     if (began >= measured_from_ && began < measured_from_ + kMeasured) times_.push_back(took);
   }
 
-  // Returns the sorted times of the measured reads; kEndless for one that has failed.
+  // Returns the sorted times of the measured reads; kEndless for a failed read.
   std::vector<Duration> Run(Time measured_from) {
     measured_from_ = measured_from;
     while (events_.begin()->first <= measured_from + kMeasured + kTimeout) {
@@ -226,7 +226,7 @@ class Crowd {
   }
 
  private:
-  // Returns what happens.
+  // Returns a description of the disturbance.
   std::string Disturb() {
     const std::pair<std::string, Node::State> kinds[] = {
         {"hiccup", Node::State::kWell},     {"hiccup", Node::State::kWell},

@@ -1,5 +1,5 @@
-// Lets clients/testing/router_world.py play the world of a Router and of a call's Attempts. That
-// file has the format.
+// Lets clients/testing/router_world.py drive a Router and a call's Attempts. That file describes
+// the format.
 #include <cstddef>
 #include <cstdint>
 #include <iostream>
@@ -53,7 +53,7 @@ protocol::ReplyBody BodyFor(const std::string& outcome) {
   const std::map<std::string, protocol::ReplyBody> bodies = {
       {"served", protocol::WriteOk{}},
       {"busy", Error{.code = ErrorCode::kUnavailable}},
-      {"unsent", Error{.code = ErrorCode::kUnavailable}},  // it has turned out to have no effect
+      {"unsent", Error{.code = ErrorCode::kUnavailable}},  // the attempt had no effect
       {"unknown", Error{.code = ErrorCode::kIndefinite}},
       {"lacks", Error{.code = ErrorCode::kUnavailable, .reason = Reason::kCompacted}},
       {"denied", Error{.code = ErrorCode::kNotSupported, .reason = Reason::kAccessDenied}},
@@ -77,7 +77,7 @@ class User {
     std::istringstream words(line);
     now_ = Time{} + TakeDuration(words);
     const auto verb = Take<std::string>(words);
-    // An attempt counts as sent unless this line says at once that it was not.
+    // An attempt counts as sent unless the very next line reports the attempt as unsent.
     if (just_asked_ && !line.ends_with(Concat("ended ", *just_asked_, " unsent"))) {
       attempts_->OnSent(*std::exchange(just_asked_, std::nullopt));
     }

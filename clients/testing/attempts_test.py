@@ -1,8 +1,8 @@
 """The tries of a call, as one table for all languages. router_world.py has the verbs.
 
-A case is a script. `0:busy` means that endpoint 0 is asked next, and answers so. `0?` means that it is asked, and stays
-silent until `0=busy`. `=unknown` is the verdict, `@1` the home, and `+31` lets so many seconds pass. `read` and `write`
-begin a call. The lengths of pauses differ between the languages, so the table leaves them out.
+A case is a script. `0:busy` means that endpoint 0 is asked next, and answers busy. `0?` means that endpoint 0 is asked,
+and stays silent until `0=busy`. `=unknown` is the verdict, `@1` the home, and `+31` lets 31 seconds pass. `read` and
+`write` begin a call. The lengths of pauses differ between the languages, so the table leaves them out.
 """
 
 import contextlib
@@ -89,7 +89,7 @@ def play(world, script):
 
 
 def random_write(world, draw):
-    """Returns the verdict, and those that would be true."""
+    """Returns the verdict, and the verdicts that would be correct."""
     world("call", "write", 10_000)
     waiting, ends = [], []
     while True:

@@ -9,7 +9,7 @@ from checking import SERVER, check_client
 
 HERE = pathlib.Path(__file__).absolute().parent
 PAGE = (HERE.parents[1] / "docs/any-language.md").read_text()
-# The scenario that catches each mistake, and what its line says.
+# The scenario that catches each mistake, and what the scenario's line of output says.
 MISTAKES = {
     "drops the token": ("own-write", "carried no token"),
     "lets the token go back": ("late-reply", "but its `get` carried"),
@@ -48,7 +48,7 @@ class CheckClient(unittest.TestCase):
                 self.assertRegex(said, rf"^FAILED  {scenario}: .*{words}.* See docs/any-language\.md#[\w-]+\n")
                 self.assertEqual((status, said.splitlines()[-1]), (1, "0 passed, 1 failed, 0 skipped"))
 
-    def test_the_faulty_client_passes_those_scenarios_without_its_mistake(self):
+    def test_the_faulty_client_passes_the_same_scenarios_without_a_mistake(self):
         scenarios = ",".join(scenario for scenario, _ in MISTAKES.values())
         self.assert_passes("--only", scenarios, sys.executable, HERE / "faulty_driver.py", "none")
 

@@ -50,7 +50,7 @@ class Node {
     Object.assign(this, { region, cost });
   }
 
-  /** Returns the outcome of a request, and after how long it comes. */
+  /** Returns the outcome of a request, and the delay until that outcome. */
   ask(client, share, now) {
     const way = (client.region === this.region ? 1 : FAR) + this.late;
     if (this.state === "hung") return ["broken", Infinity];
@@ -141,7 +141,7 @@ class World {
     this.crowd = Array.from({ length: count * each }, (_, i) => new Client(this, i % regions, true, this.nodes));
     const perMs = this.crowd.reduce((sum, client) => sum + 1 / client.gap, 0);
     for (const node of this.nodes) node.cost = load * count / perMs;
-    // They are too few, and too slow, to add load.
+    // These clients are too few, and too slow, to add load.
     this.plain = [this.nodes, [...this.nodes].reverse()].map((nodes) => new Client(this, 0, false, nodes));
     for (const client of this.plain) client.gap = 2000;
     for (const client of [...this.crowd, ...this.plain]) this.events.at(random() * 5000, client.tick);
@@ -151,7 +151,7 @@ class World {
     if (began >= this.measuredFrom && began < this.measuredFrom + MEASURED) this.times.push(ms);
   }
 
-  /** Returns what happens, and sets when the measurement begins. */
+  /** Returns a description of the disturbance, and sets when the measurement begins. */
   disturb() {
     const { events, nodes, random } = this;
     const kind = ["hiccup", "hiccup", "down", "hung", "unready", "added"][Math.floor(random() * 6)];

@@ -30,7 +30,7 @@ class Node:
         self.state, self.late, self.busy_until = "well", 0, 0
 
     def ask(self, client, share, now):
-        """Returns the outcome of a request, and after how long it comes."""
+        """Returns the outcome of a request, and the delay until that outcome."""
         way = (NEAR if client.region == self.region else FAR) + self.late
         if self.state != "well":
             return "busy" if self.state == "unready" else "broken", math.inf if self.state == "hung" else way
@@ -132,7 +132,7 @@ class World:
             node.cost = load * count / per_second
         self.plain = [Client(self, 0, False, nodes) for nodes in (self.nodes, self.nodes[::-1])]
         for client in self.plain:
-            client.gap = 2  # so that they add little load
+            client.gap = 2  # so that these clients add little load
         for client in self.crowd + self.plain:
             self.at(draw() * 5, client.tick)
 
@@ -148,7 +148,7 @@ class World:
             self.times.append(seconds)
 
     def disturb(self):
-        """Returns what happens, and sets when the measurement begins."""
+        """Returns a description of the disturbance, and sets when the measurement begins."""
         def change(_, node, state, late):
             node.state, node.late = state, late
 

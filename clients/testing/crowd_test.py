@@ -1,4 +1,4 @@
-"""A crowd of each language's clients settles after a disturbance. crowd.py has the model. $SEEDS sets their number."""
+"""A crowd of each language's clients settles after a disturbance. crowd.py has the model. $SEEDS: number of seeds."""
 
 import json
 import os

@@ -1,6 +1,6 @@
 """A small client and its driver for tidemark_server.check_client, with one mistake: faulty_driver.py MISTAKE
 
-It implements only what the scenarios in check_client_test.py need.
+The client implements only what the scenarios in check_client_test.py need.
 """
 
 import collections

@@ -1,7 +1,7 @@
-"""Plays the world of a router, and of a call's attempts, on a virtual clock.
+"""Simulates the environment of a router, and of a call's attempts, on a virtual clock.
 
-Each language has a program around these classes. It reads lines of the form `NOW_MS VERB ARGUMENTS`, and answers each
-with `HOME REASON`, followed by the verb's result. AT is an endpoint, and a truth value is 0 or 1.
+Each language has a program around these classes. The program reads lines of the form `NOW_MS VERB ARGUMENTS`, and
+answers each with `HOME REASON`, followed by the verb's result. AT is an endpoint, and a truth value is 0 or 1.
 
     new ordered|nearest COUNT    random PERCENT    settle    agree    wrote    lazy AT    stale AT    rescued AT
     add RANK -> AT               remove AT         due -> AT...       order -> AT...
@@ -29,7 +29,7 @@ ROUND_MS = 2010  # a little more than the time between probes
 
 
 def programs(name):
-    """$LANGUAGES selects among them, as in "python,javascript"."""
+    """$LANGUAGES selects among the programs, as in "python,javascript"."""
     known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
              "c++": [f"client/testing/{name}"]}
     return {language: known[language] for language in os.environ.get("LANGUAGES", ",".join(known)).split(",")}
@@ -49,7 +49,8 @@ def started(stack, words, **options):
 
 
 class World(unittest.TestCase):
-    """`answers` has each endpoint's answer to a probe: its time if it is ready, and otherwise a tuple of words."""
+    """`answers` has each endpoint's answer to a probe: the round trip if the endpoint is ready, and otherwise a tuple
+    of words."""
 
     def __init__(self, ask, language):
         super().__init__()

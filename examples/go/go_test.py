@@ -70,12 +70,12 @@ class Go(unittest.TestCase):
         self.addCleanup(site.kill)
         return site.stdout.readline().strip()
 
-    def test_its_own_tests_pass(self):
+    def test_the_go_client_passes_its_own_tests(self):
         endpoint, ca, token = nodes.guarded(STACK)
         go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.lazy(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
            TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
 
-    def test_it_passes_the_check_for_clients(self):
+    def test_the_go_client_passes_check_client(self):
         status, said = check_client(STACK.dir / "driver")
         self.assertEqual(status, 0, said)
         self.assertRegex(said, r"\n\d\d passed, 0 failed, 0 skipped\n$")

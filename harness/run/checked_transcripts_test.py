@@ -125,12 +125,12 @@ class Transcripts(unittest.TestCase):
             start = {"start": [f"n{number + 1}" for number in range(size)]}
             self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
 
-    def test_a_schedule_that_did_not_happen_is_not_carried_out(self):
+    def test_a_schedule_that_did_not_happen_is_reported_as_not_carried_out(self):
         begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
             self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
-        patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}  # it does not miss its followers
+        patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}  # n1 does not notice silent followers
         self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
     def test_a_split_vote_is_not_carried_out_if_a_candidate_gives_up_waiting(self):

@@ -138,7 +138,7 @@ HARMLESS_WITH = {
     "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
     "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
-    # The first message that a follower accepts then always ends what is left of its own entries.
+    # The first message that a follower accepts then always removes what is left of the follower's own entries.
     "acknowledges_its_log_length": {"no_op"},
     # A follower then gets stuck at its first conflict, and never wins an election. Of the two entries at that index, the
     # newer is a no-op, and the client of the older gets no reply. So the cluster stops, but no client misses a write.
@@ -146,7 +146,7 @@ HARMLESS_WITH = {
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
-# These bring the no-op themselves, so the combinations would only repeat other rows.
+# These mistakes include the no-op, so the combinations would only repeat other rows.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
 # The scenarios that are meant for each mistake.
@@ -179,7 +179,7 @@ SCENARIOS = {
     "leader_ignores_the_index": "leader_paused",
     "compares_before_appending": "rival_updates",
 }
-# The others are tried with lin-kv first, where they hide more easily, because followers forward every read.
+# The other mistakes are tried with lin-kv first, where they hide more easily, because followers forward every read.
 ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
 TRIES = 4  # of a scenario that is not carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")

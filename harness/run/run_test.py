@@ -154,7 +154,7 @@ class Case(unittest.TestCase):
         said = self.verdict(1, node, *flags)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # A run ends at its first violation. An answer that admits an older index is one, whatever key it is about.
+        # A run ends at its first violation. An answer that admits an older index is a violation, whatever the key.
         if "says that it had not applied the client's last write" in " ".join(said.split()):
             self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
         else:
@@ -387,7 +387,7 @@ class Scenarios(Case):
         self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
 
-    def test_a_node_is_said_to_need_all_others_only_if_it_acknowledged_no_write_without_one(self) -> None:
+    def test_a_node_is_said_to_need_all_nodes_only_if_it_acknowledged_no_write_while_a_node_was_away(self) -> None:
         advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
         self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))

@@ -80,7 +80,7 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    // A condition with an `else` is one that every node should meet.
+    // A condition with an `else` should be met by every node.
     const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
     conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);

@@ -123,8 +123,8 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   return play;
 }
 
-// A schedule often fails by chance. But in a design without elections it fails each time, and only
-// after a long wait.
+// A schedule often fails by chance. But in a design without elections the schedule fails each time,
+// and only after a long wait.
 bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
   constexpr int kMaxTries = 4;
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;

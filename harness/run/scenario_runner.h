@@ -65,7 +65,7 @@ class ScenarioRunner {
   const std::function<std::string()> new_folder_;
   StatusLine& status_;
   Time deadline_ = Time::Never();
-  bool replaces_leaders_ = false;  // as some scenario has shown
+  bool replaces_leaders_ = false;  // a scenario has shown a change of leader
 };
 
 }  // namespace tidemark::run

@@ -14,7 +14,8 @@ namespace tidemark::run {
 
 // Errors: InvalidArgument if the run reads a file that it would remove or write.
 absl::Status CheckOutputsSpareInputs(const Options& options);
-// They would be taken for this run's. REQUIRES: CheckOutputsSpareInputs has passed.
+// Old results would be mistaken for this run's results. REQUIRES: CheckOutputsSpareInputs has
+// passed.
 void RemoveOldResults(const Options& options);
 
 // Prints the scenario's title, and the command that plays it alone.

@@ -34,7 +34,8 @@ size_t Count(const std::vector<Result>& results, bool errors) {
   }));
 }
 
-// Returns the attributes that name each case. CI systems would merge cases with the same ones.
+// Returns the attributes that name each case. CI systems would merge cases with the same
+// attributes.
 std::vector<std::string> CaseNames(const std::vector<Result>& results) {
   const auto attributes = [](const std::filesystem::path& path, const std::string& name) {
     return Concat("classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
@@ -100,7 +101,7 @@ std::string JunitXml(const std::vector<Result>& results, std::string_view suite)
 absl::Status BeginJunit(const std::string& path, std::string_view suite) {
   if (path.empty()) return absl::OkStatus();
   if (!IsJunitStream(path)) return WriteJunitError(path, suite, "The tests did not finish.");
-  // To open a named pipe would end its reader's input.
+  // Opening a named pipe would end its reader's input.
   if (!DescriptorNamed(path, STDOUT_FILENO) && access(path.c_str(), W_OK) == 0)
     return absl::OkStatus();
   return AtomicFile(path, 0644).status();

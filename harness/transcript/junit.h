@@ -20,16 +20,17 @@ struct Result {
 };
 
 // Returns a file with a test case for each result. Its class is the folder, its name the file's. A
-// mismatch is a failure; what could not be read or run is an error. No two cases have one name.
+// mismatch is a failure; what could not be read or run is an error. No two cases have the same
+// name.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
-// To be called before the tests begin, so that an earlier report does not stay if they never end.
-// Writes a report whose only case is an error. A stream can get only one report, so it gets none
-// here. Does nothing if `path` is empty. Errors: the file cannot be written.
+// To be called before the tests begin, so that an earlier report does not stay if the tests never
+// end. Writes a report whose only case is an error. A stream can get only one report, so nothing is
+// written to a stream here. Does nothing if `path` is empty. Errors: the file cannot be written.
 absl::Status BeginJunit(const std::string& path, std::string_view suite);
 
-// For a command that cannot start: replaces an earlier report by one with this error. Any other
-// file is left alone, because it may be an input of the command.
+// For a command that cannot start: replaces an earlier report by a report with this error. Any
+// other file is left alone, because it may be an input of the command.
 void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view why);
 
 }  // namespace tidemark::transcript

@@ -26,7 +26,7 @@ TEST(Junit, HasACaseForEachTranscript) {
 )");
 }
 
-TEST(Junit, NoTwoCasesHaveOneName) {
+TEST(Junit, NoTwoCasesHaveTheSameName) {
   const std::string xml =
       JunitXml({{"ryw/verdict.jsonl"}, {"ryw/verdict"}, {"ryw/a.jsonl"}, {"ryw/a.jsonl"}});
   for (const std::string name : {"verdict.jsonl", "verdict", "a", "a (2)"})

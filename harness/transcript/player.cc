@@ -145,8 +145,8 @@ class Player {
     if (!play_.stopped()) golden_.End();
   }
 
-  // Returns whether the directive is to be carried out. It is not recorded, because how time passes
-  // shows in the times of what happens.
+  // Returns whether the directive is to be carried out. The directive is not recorded, because how
+  // time passes shows in the times of what happens.
   bool BeginDirective() {
     play_.Anchor();
     golden_.set_after_request(false);

@@ -36,7 +36,7 @@ struct PlayOptions {
   Duration start_wait = Duration::Millis(30'000);
   bool strict = false;  // a step that cannot be carried out is a mismatch
   // Whether an election between the first `roles` and the first fault counts as a step that was not
-  // carried out. A user's transcript may cause one on purpose.
+  // carried out. A user's transcript may cause an election on purpose.
   bool checks_first_roles = false;
   // Whether the nodes of a checked transcript in real time run in an empty folder. By default they
   // do, unless one ends there before it has answered init.

@@ -192,7 +192,8 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
 }
 
 // Returns an update among `conflicting` that was acknowledged before `call` began, and that `call`
-// has missed: it found nothing, or a value that was written before that update began. May be null.
+// has missed: `call` found nothing, or a value that was written before that update began. May be
+// null.
 const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicting,
                          const Call& call) {
   const auto precedes = [&](const Call& update) {

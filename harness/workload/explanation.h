@@ -20,7 +20,7 @@ struct Explanation {
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;
-  // Says what is wrong with these very answers, also if the headline is a general one.
+  // Says what is wrong with these particular answers, even if the headline is general.
   std::string sentence = {};
 };
 

@@ -31,7 +31,7 @@ struct Traffic {
 
 }  // namespace
 
-// A longer number that contains a mark, such as a time, is none.
+// A longer number that contains a mark, such as a time, is not a mark.
 std::vector<std::string> MarksIn(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789";
   const std::string first = Concat(kFirstProbeValue);

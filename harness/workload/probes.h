@@ -30,7 +30,7 @@ class Probes {
 
   // Returns the text by which the next write can be recognized in a message between nodes.
   std::string NextMark() const;
-  // Returns those of the writes that were acknowledged, oldest first.
+  // Returns the marks of the writes that were acknowledged, oldest first.
   std::vector<std::string> AcknowledgedMarks() const;
   // When the harness last began to follow a write to find the leader.
   Time last_search() const { return last_search_; }

@@ -83,7 +83,7 @@ class Credentials(unittest.TestCase):
                     self.assertNotIn("until", self.run_here(*command, "c", "n1"))
                     self.verify(untouched, ca)
 
-    def test_a_ca_that_expires_within_a_year_is_named_with_its_end(self):
+    def test_a_ca_that_expires_within_a_year_is_reported_with_its_expiry_date(self):
         for command, form in zip(CERTS_COMMANDS, ("%Y-%m-%d %H:%M:%S", "%H:%M:%S %Y"), strict=True):
             self.certify_with_a_ca_that_ends(command, "client-ca", days=300)
             end = self.run_here("openssl", "x509", "-noout", "-enddate", "-in", "c/client-ca.pem")

@@ -1,5 +1,5 @@
-// The options that `serve` gives to the core. The simulators take them from here too, so that they
-// run what users run.
+// The options that `serve` gives to the core. The simulators take the options from here too, in
+// order to run what users run.
 #ifndef TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
 #define TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
 
@@ -17,7 +17,7 @@ NodeFlags DefaultServeFlags();
 // and decides whether the node may bootstrap.
 server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness);
 
-// The same for a node with --data-dir and no other flag.
+// The options of a node with --data-dir and no other flag.
 server::Options DefaultServeOptions();
 
 }  // namespace tidemark::flags

@@ -171,7 +171,7 @@ class Addresses(InAFolder):
                 for typed in "[::1]", "[::1]:7500":
                     self.assertEqual(list(self.printed(command, name, typed)), [typed] * 5, name)
 
-    def test_a_list_keeps_the_brackets_of_its_addresses_and_loses_its_own(self):
+    def test_brackets_around_addresses_are_kept_and_brackets_around_a_list_are_removed(self):
         for typed, meant in [("[::1],[::2]", ["[::1]", "[::2]"]), ("[::1]:1,[fe80::2%lo]", ["[::1]:1", "[fe80::2%lo]"]),
                              ("[[::1],[::2]]", ["[::1]", "[::2]"]), ("[a:1,b:2]", ["a:1", "b:2"]), ("[a:1]", "a:1")]:
             self.assertEqual(list(self.printed("replica", "from", typed)), [meant] * 5)

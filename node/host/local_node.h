@@ -59,8 +59,8 @@ class LocalNode final : private Ports {
   // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
   // the cluster which it is to join has removed it while it was down, it begins with an empty
   // directory. If it wins a bootstrap with a restored backup, it begins again with the first
-  // snapshot of that cluster. If it fails to load a snapshot in place, it begins again with its
-  // own data. server() then refers to another object.
+  // snapshot of that cluster. If the node fails to load a snapshot in place, it begins again with
+  // its own data. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
   // Whether the next step may begin again like that, which ends the threads of the disk. The step
   // that finds a rollback or removal, or drops the keys, never does: it first waits for the disk.

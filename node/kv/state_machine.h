@@ -123,7 +123,7 @@ class StateMachine : public Keyspace {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Moves the keys into the result, which is only good for freeing them. This state goes on
+  // Moves the keys into the result, which is only good for freeing the keys. This state goes on
   // answering about its history, members and writers, but must not apply or be copied any more.
   std::shared_ptr<StateMachine> TakeKeys();
 

@@ -1,5 +1,5 @@
-// Finds the most CPU time that one step has taken. Unlike a step's duration, that does not depend
-// on what else the machine runs.
+// Finds the most CPU time that one step has taken. Unlike a step's duration, CPU time does not
+// depend on what else the machine runs.
 #ifndef TIDEMARK_NODE_NET_LONGEST_STEP_H_
 #define TIDEMARK_NODE_NET_LONGEST_STEP_H_
 
@@ -11,7 +11,7 @@
 
 namespace tidemark::net {
 
-// To read a thread's CPU time takes a system call, so most steps start from an earlier reading. The
+// Reading a thread's CPU time takes a system call, so most steps start from an earlier reading. The
 // result may therefore be too high by kPrecision.
 class LongestStep {
  public:

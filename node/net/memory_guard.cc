@@ -11,11 +11,11 @@ constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 // Without room, outcomes are dropped whenever they take this much, and not after each write.
 constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
 constexpr uint64_t kDataBytesPerHistoryByte = 8;
-// The history's size changes in such steps, and falls by only a few of them at a time, because
-// freeing changes takes time.
+// The history's size changes in steps of this size, and falls by only a few steps at a time,
+// because freeing changes takes time.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
-// A snapshot may always keep one byte of old values for so many bytes of data.
+// A snapshot may always keep one byte of old values per kBytesPerAside bytes of data.
 constexpr uint64_t kBytesPerAside = 16;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
@@ -26,7 +26,8 @@ uint64_t WithGapsAndAside(uint64_t bytes) {
   return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
 }
 
-// Returns how much memory is added to the data's, so that the first few keys do not decide.
+// Returns how much memory is added to the data's memory, so that the first few keys do not decide
+// the capacity.
 uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
   return best / 8 - std::min(best / 8, data_bytes);
 }
@@ -51,8 +52,8 @@ uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse&
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
 
-// One state has the memory of both. A state that is being loaded has neither gaps nor old values,
-// but its keys are sorted.
+// A single state gets the memory that `best` assumes for two states. A state that is being loaded
+// has neither gaps nor old values, but its keys are sorted.
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t counted = data_bytes + assumed;
@@ -90,8 +91,8 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
-  // A member that has not said hello may be of a release that needs two copies. But if the data is
-  // well beyond that, an earlier leader has known better.
+  // A member that has not said hello may run a release that needs two copies. But if the data is
+  // well beyond the capacity for two copies, an earlier leader knew that all members load in place.
   in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
   if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
@@ -144,8 +145,9 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   return usage.surplus_outcome_bytes - room_ / 2;
 }
 
-// What is beyond `least` gets half of the room that outcomes and kept reads leave. Short changes
-// take several times the memory that is counted for them, but a second state has no history.
+// The history beyond `least` gets half of the room that outcomes and kept reads leave. Short
+// changes take several times the memory that is counted for them, but a second state has no
+// history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

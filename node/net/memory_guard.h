@@ -18,11 +18,11 @@ namespace tidemark::net {
 // Returns how much data a node can hold at best in `memory` bytes, if it has to build a second copy
 // when it receives a snapshot.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
-// The same for a read replica, which drops its old copy if a new one needs the room.
+// Like DataCapacity for a read replica, which drops its old copy if a new copy needs the room.
 uint64_t DataCapacityOfReplica(uint64_t memory);
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
-// The same for a node that loads a snapshot in place of its data.
+// Like ActualCapacity for a node that loads a snapshot in place of its data.
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
 // Returns how many bytes of kept reads a cluster has however little memory is left, so that a
@@ -43,7 +43,7 @@ class MemoryGuard {
     std::optional<uint64_t> kept_read_floor = {};
     // The part of outcome_bytes, without kept reads, that the guard may drop.
     uint64_t surplus_outcome_bytes = 0;
-    std::optional<bool> all_load_in_place = false;  // nullopt: a member has not said
+    std::optional<bool> all_load_in_place = false;  // nullopt: unknown for some member
     uint64_t extra_history_bytes = 0;               // beyond the least size of the history
   };
 
@@ -62,13 +62,13 @@ class MemoryGuard {
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
   // How many bytes of the surplus outcomes have to be dropped now. Call NeedsLimit first.
   uint64_t OutcomeBytesToDrop(const Usage& usage) const;
-  // The size that the history of changes is to get now, if that is not its `present` one. It is
+  // The size that the history of changes should have now, if different from `present`. The size is
   // never below `least`. Call NeedsLimit first.
   std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
   // The memory that a second state may take beside the present one. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
   // Whether writes have to wait for the snapshot that is being taken, because the old values that
-  // it keeps have used up the memory. Call NeedsLimit first.
+  // the snapshot keeps have used up the memory. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }

@@ -175,7 +175,7 @@ class GuardedHistory : public GuardedMemory {
     NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
   }
 
-  // Returns the history's MiB once the guard leaves it alone.
+  // Returns the history's MiB once the guard stops resizing the history.
   uint64_t SettleAt(uint64_t data_mib) {
     NeedsLimit(data_mib * kMiB);
     while (const std::optional<uint64_t> next = guard_.HistoryBytes(usage_, 16 * kMiB, history_)) {

@@ -27,7 +27,7 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr std::string_view kOutcomesClient = "old outcomes";
-// To drop so many takes a step a few milliseconds.
+// Dropping this many outcomes takes a few milliseconds of a step.
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 // What a remembered client takes beside its outcomes, with its node in a map.

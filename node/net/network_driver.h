@@ -73,7 +73,8 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void UpdateLinks();
   // Puts a request for a limit before the `inputs`, if the MemoryGuard wants one.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
-  // The same for requests that drop about `bytes` of the clients' surplus outcomes, or a part.
+  // Like GuardMemory, for requests that drop about `bytes` of the clients' surplus outcomes, or a
+  // part of that amount.
   void DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.
@@ -107,7 +108,7 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   std::optional<MemoryGuard> memory_guard_;
   Time guard_again_at_;  // of a leader: it has asked for a limit
   Time warn_again_at_;   // of a follower
-  Time drop_again_at_;   // of a leader: it has asked to drop outcomes
+  Time drop_again_at_;   // when a leader may next ask to drop outcomes
   Time report_drops_at_;
 };
 

@@ -70,7 +70,7 @@ class DriverTest : public ::testing::Test {
   std::thread thread_;
 };
 
-// The mailbox is full whenever something is in it.
+// The mailbox is full whenever it is not empty.
 class FullMailboxTest : public DriverTest {
  protected:
   FullMailboxTest() : DriverTest(WithTinyMailbox(OptionsOfN1())) {}

@@ -18,7 +18,8 @@ constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
 // To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
 constexpr int64_t kTimeoutsPerSnapshot = 4;
-// A peer that loads a snapshot shows no progress. The log on disk waits so long for it.
+// A peer that loads a snapshot shows no progress. The log on disk is kept this long for such a
+// peer.
 constexpr Duration kLongestLoad = Duration::Millis(600'000);
 // Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
 constexpr uint64_t kPortions = 64;

@@ -169,7 +169,8 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
 }
 
 // Only the newest transfer is still on the disk. A node without a state must not lead, because it
-// could apply nothing. It takes no entries either, since they would pile up in memory.
+// could apply nothing. Such a node takes no entries either, since the entries would pile up in
+// memory.
 bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
   const bool is_on_disk =
       incoming_ && incoming_->snapshot == snapshot && incoming_->received == snapshot.bytes;

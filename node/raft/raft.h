@@ -127,8 +127,8 @@ class Raft {
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
   // The owner wants to drop its state in order to load `snapshot`, which is complete on disk.
-  // Returns false, and refuses the snapshot, if this node does not need it any more. Otherwise the
-  // node is one without room until EndLoad.
+  // Returns false, and refuses the snapshot, if this node does not need the snapshot any more.
+  // Otherwise the node acts as if it had no room until EndLoad.
   bool BeginLoad(Time now, const Snapshot& snapshot);
   void EndLoad() { loading_ = false; }
   // While there is backpressure, this node appends no commands, whether it leads or follows.

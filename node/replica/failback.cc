@@ -21,7 +21,7 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
-// Both are strings as canonical JSON. The replica's rights cover any longer prefix.
+// `own` and the result are strings in canonical JSON. The replica's rights cover any longer prefix.
 std::string PrefixOfTrial(const std::string& own) {
   return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
 }
@@ -128,7 +128,8 @@ bool Failback::Outruns(const Candidate& hub) const {
 }
 
 // The trial is a subscription without further credits, which shows that the upstream has the
-// changes. Its prefix selects no keys, because a page of data would take the link from the feed.
+// changes. The trial's prefix selects no keys, because a page of data would take the link from the
+// feed.
 void Failback::BeginTrial(Candidate* better) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;

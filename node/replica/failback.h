@@ -27,7 +27,7 @@ class Failback {
   // The first upstream before the feeder that reaches a leader, if the feeder's link is too slow.
   Candidate* FindPreferred();
   void ReturnTo(Candidate* preferred);
-  // `is_preferred`: it comes before the feeder.
+  // `is_preferred`: `better` comes before the feeder.
   void Observe(Candidate* better, bool is_preferred);
   // Whether this hub gains on the copy, although the copy follows a fallback and is behind.
   bool Outruns(const Candidate& hub) const;

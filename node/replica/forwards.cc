@@ -39,7 +39,7 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// A poll that waits at the upstream has no cost, and its page no limit.
+// A poll that waits at the upstream has no cost, and the poll's page has no limit.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
@@ -150,8 +150,8 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // A poll gets its position first. Otherwise "now" would be later at the next upstream. Nor does
-  // it wait while it has a place in the LinkShare's window.
+  // A poll gets its position first. Otherwise "now" would be later at the next upstream. Nor does a
+  // poll wait while it has a place in the LinkShare's window.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -195,8 +195,8 @@ void Forwards::LoseAllReads() {
 }
 
 // The similar reads behind that answer may be large too, and cannot be overtaken. So their
-// connection becomes that of the large reads, unless more wait there, and the small reads are sent
-// again.
+// connection becomes the connection for large reads, unless more reads wait there, and the small
+// reads are sent again.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;

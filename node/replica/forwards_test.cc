@@ -132,19 +132,19 @@ class ReplicaForwardsABurst : public ReplicaForwards {
   int64_t last_ = 0;
 };
 
-TEST_F(ReplicaForwardsABurst, OfUnknownSizeBesideSmallReads) {
+TEST_F(ReplicaForwardsABurst, ReadsOfUnknownSizeDoNotDelaySmallReads) {
   Await(SendRead("x"));
   SendBurst();
   EXPECT_EQ(Listed(Await(SendRead("x"), 20).body), "0");
 }
 
-TEST_F(ReplicaForwardsABurst, OfUnknownSizeBesideReadsOfMissingKeys) {
+TEST_F(ReplicaForwardsABurst, ReadsOfUnknownSizeDoNotDelayReadsOfMissingKeys) {
   Await(SendRead("user/1"));
   SendBurst();
   EXPECT_EQ(AsError(Await(SendRead("user/2"), 20).body).code, ErrorCode::kKeyMissing);
 }
 
-TEST_F(ReplicaForwardsABurst, ThatSeemedSmallAndASmallReadWaitsForOnlyOneAnswer) {
+TEST_F(ReplicaForwardsABurst, ReadsWronglyGuessedSmallDelayASmallReadByOnlyOneAnswer) {
   Set("doc/small", "1");
   Await(SendRead("doc/small"));
   SendBurst();

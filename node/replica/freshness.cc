@@ -127,7 +127,7 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first answer of a feed may have waited for pages, which the upstream's status has not.
+  // The first answer of a feed may have waited for pages, unlike the upstream's status.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);

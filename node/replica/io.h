@@ -26,7 +26,7 @@ using ConnectionId = uint64_t;
 struct UpstreamReply {
   ConnectionId connection = 0;
   protocol::Reply reply;
-  size_t compressed_bytes = 0;  // that it took on the link; zero if it was not compressed
+  size_t compressed_bytes = 0;  // the size on the link; zero if not compressed
 };
 
 // The connection could not be opened, has ended, or has brought something that is no reply.

@@ -40,7 +40,7 @@ struct OpenRequest {
   bool was_forwarded = false;
   bool copy_may_catch_up = false;               // with the read, while that is forwarded
   uint32_t repeats = 0;                         // how often it has come back without an answer
-  std::optional<server::LinkShare::Cost> cost;  // if the LinkShare has admitted it
+  std::optional<server::LinkShare::Cost> cost;  // if LinkShare has admitted the request
   std::optional<protocol::Explanation> explanation;
   std::unique_ptr<Poll> poll;  // if it asks for changes
 

@@ -65,7 +65,7 @@ class Reads {
   void AwaitLaterWrites(OpenRequest* open);
   void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
   void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
-  // Returns false if the LinkShare makes the read wait, which Hold then arranges.
+  // Returns false if the LinkShare makes the read wait. Hold then arranges the wait.
   bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
   void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
   void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,

@@ -69,12 +69,13 @@ class Replica final : private Subscription::Listener {
     changes_.Trim();
   }
   size_t max_history_bytes() const { return changes_.max_bytes(); }
-  // What the served copy and one that loads may take together. At first there is no limit.
+  // The memory that the served copy and a loading copy may take together. At first there is no
+  // limit.
   void set_memory_for_copies(uint64_t bytes) { subscription_.set_memory_for_copies(bytes); }
 
   // The copy that it serves, or null.
   const Copy* copy() const { return subscription_.copy(); }
-  // The copy that it loads, or null.
+  // The copy that is being loaded, or null.
   const Copy* loading() const { return subscription_.loading(); }
   // Returns why a read with these bounds could not be answered from the copy at `now`, or nullopt
   // if it could. A max_staleness of zero asks whether an upstream renews the freshness. Without

@@ -23,7 +23,7 @@ constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
 constexpr Duration kShortestLag = Duration::Millis(1'000);
 constexpr int64_t kSecondsOfFeedRate = 4;
-// Of a backlog.
+// The usual size of a page during a backlog.
 constexpr int64_t kUsualPageBytes = 256 << 10;
 
 bool IsVerdict(const protocol::Error& error) {
@@ -194,8 +194,8 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// The old copy stays as long as possible, because it serves in an outage. Its gaps count with their
-// bound, and the new copy has hardly any.
+// The old copy stays as long as possible, because it serves in an outage. The old copy's gaps count
+// at their upper bound, and the new copy has hardly any gaps.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -292,7 +292,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     return;
   }
   if (!receives()) {
-    // Once the first page is overdue, all the seconds without it count as lost ground.
+    // Once the first page is overdue, all the seconds without it count as falling behind.
     ++seconds_without_page_;
     for (; seconds_without_page_ > 0 && IsFirstPageOverdue(); --seconds_without_page_)
       lag_.AddBehind({.upstream_lags = too_old_});
@@ -300,7 +300,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
   }
   Lag::Sample sample{.upstream_lags = too_old_, .is_fallback = upstreams_.feeder()->entry() > 0};
   sample.outpaces_writes = share_.write_rate() > 0 && feed_rate * 4 > share_.write_rate() * 5;
-  // A new feeder's first pages come before its first word on how many entries it has.
+  // A new feeder's first pages come before the feeder first reports how many entries it has.
   if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
@@ -318,7 +318,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
 }
 
-// A fallback that has not brought one page while more than that was written is slower than the
+// A fallback that has not brought one page while more than a page was written is slower than the
 // writes, as when all sidecars of a hub have come to one link.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;

@@ -47,7 +47,7 @@ class Subscription {
   // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
   void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
-  // The copy is dropped when it and the one that loads would take more than this together.
+  // The served copy is dropped when it and the loading copy would together take more than `bytes`.
   void set_memory_for_copies(uint64_t bytes) { memory_for_copies_ = bytes; }
   // Call it once a second, with the highest index that the upstream is known to have.
   void SampleLag(protocol::LogIndex upstream_index);
@@ -70,7 +70,7 @@ class Subscription {
   bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
-  // That of the copy which the feed is for. REQUIRES: receives() or follows().
+  // The position of the copy that the feed updates. REQUIRES: receives() or follows().
   const protocol::Session& position() const { return *Target()->position(); }
   uint64_t loads_completed() const { return loads_completed_; }
   Time deadline() const;
@@ -88,7 +88,7 @@ class Subscription {
   void Take(const protocol::Error& error);
   void FinishLoad();
   void MakeRoomForLoad();
-  // Leaves a load as it is.
+  // Does not affect a load in progress.
   void DropServedCopy(const std::string& why);
   bool IsFirstPageOverdue() const;
   void SendCredits();
@@ -123,7 +123,7 @@ class Subscription {
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time subscribed_at_;
-  size_t seconds_without_page_ = 0;  // that lag_ has not been told of
+  size_t seconds_without_page_ = 0;  // not yet reported to lag_
   Time progress_at_;
   Time advanced_at_;          // the position
   bool gains_keys_ = false;   // since the last sample

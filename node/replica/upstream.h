@@ -25,12 +25,12 @@ enum class Lane {
   kControl,  // the replica's own requests, probes, and small writes
   kFeed,
   kReads,
-  kLargeReads,   // also those whose size is not known
+  kLargeReads,   // also reads whose size is not known
   kLargeWrites,  // also those whose replies may be large
 };
 inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads, Lane::kLargeReads,
                                       Lane::kLargeWrites};
-// Whether the lane has only forwarded requests, which can also take another one.
+// Whether the lane has only forwarded requests, which can also take another lane.
 inline bool IsOptional(Lane lane) { return lane != Lane::kControl && lane != Lane::kFeed; }
 
 // Any access token may read this key.
@@ -55,7 +55,7 @@ class Upstream {
   void SwapLanesOfReads() { std::swap(At(Lane::kReads), At(Lane::kLargeReads)); }
 
   // The upstream has refused a further connection. For a while, Usable returns another lane in
-  // place of one that is not open.
+  // place of a lane that is not open.
   void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
   Lane Usable(Lane lane) const;
 

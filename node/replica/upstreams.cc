@@ -23,7 +23,8 @@ constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
 constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
-// Added while a hub loads. It serves the reads meanwhile, and each try of a fallback delays it.
+// Added while a hub loads. The hub serves the reads meanwhile, and each try of a fallback delays
+// the load.
 constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
 constexpr Duration kLongestBackoff = Duration::Millis(240'000);
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);

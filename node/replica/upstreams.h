@@ -30,9 +30,9 @@ struct Probation {
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
   uint32_t bad_answers = 0;            // in a row
-  protocol::LogIndex first_index = 0;  // of its position in its first answer
-  bool is_ahead = false;  // by its latest answer, it has advanced since, and is not behind the copy
-  bool outruns = false;   // that is the reason for the trial
+  protocol::LogIndex first_index = 0;  // of the candidate's position in its first answer
+  bool is_ahead = false;  // the latest answer is past first_index, and not behind the copy
+  bool outruns = false;   // the trial began because the candidate gains on the copy
 };
 
 struct Candidate : Upstream {
@@ -105,7 +105,8 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
-  // Whether there are others than the feeder, and all of them are slow while the feeder is not.
+  // Whether there are upstreams besides the feeder, and all these upstreams are slow while the
+  // feeder is not.
   bool OnlyOthersAreSlow() const;
 
   // For Failback. The best one is first.

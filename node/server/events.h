@@ -34,13 +34,14 @@ struct SnapshotDamaged {
   bool operator==(const SnapshotDamaged&) const = default;
 };
 
-// This node drops its keys, because the state of a snapshot does not fit into memory beside them.
+// This node drops its keys, because the state of a snapshot does not fit into memory beside the
+// keys.
 struct LoadsInPlace {
   Index last_included;
   bool operator==(const LoadsInPlace&) const = default;
 };
 
-// That snapshot could not be loaded, so the node has to start again from its disk.
+// The snapshot could not be loaded in place, so the node has to start again from its disk.
 struct LoadInPlaceFailed {
   Index last_included;
   std::string problem;

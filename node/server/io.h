@@ -32,8 +32,7 @@ namespace tidemark::server {
 //   records                      Persisted, then Room
 //   slice                        SliceAccepted; after the last slice also SnapshotTaken
 //   snapshot_pieces              PieceWritten for each; SnapshotReceived or SnapshotStored after
-//   the
-//                                last one
+//                                the last piece
 //   load_decisions               SnapshotReceived for each decision to load
 //   snapshot_reads               SnapshotBytes for each
 //   log_reads                    LogEntries for each
@@ -89,8 +88,8 @@ struct SnapshotReceived {
   std::shared_ptr<kv::StateMachine> machine;
   std::string problem;
 };
-// A snapshot was received completely, but its state does not fit into memory beside the node's. The
-// disk waits for a LoadDecision.
+// A snapshot was received completely, but its state does not fit into memory beside the node's
+// state. The disk waits for a LoadDecision.
 struct SnapshotStored {
   raft::Snapshot snapshot;
 };
@@ -122,7 +121,7 @@ struct Stopping {};
 // This node will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 
-// The history of changes may take so many bytes from now on, instead of change_history_bytes.
+// The history of changes may take this many bytes from now on, instead of change_history_bytes.
 struct HistorySize {
   uint64_t bytes = 0;
 };

@@ -114,7 +114,7 @@ TEST_F(LoadInPlace, HoldsALinearizableReadUntilTheKeysAreBack) {
   EXPECT_EQ(ValueOf(Await(asked)), "1");
 }
 
-TEST_F(LoadInPlace, PassesOnThatTheLeaderLacksChangesWhichTheOldKeysHad) {
+TEST_F(LoadInPlace, RelaysTheLeadersCompactedErrorForChangesThatTheOldKeysHad) {
   BeginLoad();
   Question question;
   cluster_.lose = [&](const PeerMessage& message) {
@@ -137,7 +137,7 @@ TEST_F(LoadInPlace, ForwardsWrites) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
-TEST_F(LoadInPlace, VotesButNeitherStandsNorTakesEntries) {
+TEST_F(LoadInPlace, VotesButNeitherCampaignsNorTakesEntries) {
   BeginLoad();
   const Index last = Loader().raft().log().last_index();
   cluster_.on_send = [](const PeerMessage& message) {
@@ -189,7 +189,7 @@ TEST_F(LoadInPlace, AsksForARestartWithTheOldDataIfTheFileIsDamaged) {
   EXPECT_TRUE(CatchesUp());
 }
 
-TEST_F(LoadInPlace, KeepsTheKeysIfTheStoredSnapshotIsNotTheOneBeingReceived) {
+TEST_F(LoadInPlace, KeepsTheKeysIfTheStoredSnapshotIsNotTheSnapshotBeingReceived) {
   bool load = true;
   cluster_.on_output = [&](const Output& out) {
     if (!out.load_decisions.empty()) load = out.load_decisions.front().load;

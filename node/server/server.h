@@ -112,7 +112,7 @@ class Server {
   bool ready() const { return applied() > Index() && has_keys() && writes_.has_writer(); }
   // False while this node loads a snapshot in place of its keys. machine() has no keys then.
   bool has_keys() const { return node_.has_keys(); }
-  // Whether that load has failed. The caller must then start the node again from its disk.
+  // Whether a load in place has failed. The caller must then start the node again from its disk.
   bool must_restart() const { return !has_keys() && !loading_; }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {

@@ -1,4 +1,4 @@
-// How Server applies committed entries, and tells its parts of them.
+// How Server applies committed entries, and tells its components about the entries.
 #include <algorithm>
 #include <cstdint>
 #include <optional>

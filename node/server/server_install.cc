@@ -1,4 +1,4 @@
-// How Server replaces its state by that of a snapshot which it has received
+// How Server replaces its state with the state of a received snapshot
 // (docs/internals/durability.md, loading in place).
 #include <memory>
 #include <utility>

@@ -22,7 +22,8 @@ class StoreView {
   bool has_versions() const { return keyspace_->has_versions(); }
   // False while a node loads a snapshot in place of its keys. The rest of keyspace() stays valid.
   bool has_keys() const { return !least_need_; }
-  // The index that each read needs then: the snapshot's last one. Otherwise zero.
+  // During a load in place, the index that each read needs: the snapshot's last index. Otherwise
+  // zero.
   Index least_need() const { return least_need_; }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied

@@ -204,7 +204,7 @@ bool IsShared(const std::filesystem::path& dir) {
 }
 
 // Returns the directories that the operator may have meant by `data_dir`, the nearest first. Hidden
-// ones are left out, because file systems keep their snapshots there.
+// directories are left out, because file systems keep their snapshots there.
 std::vector<std::filesystem::path> DirectoriesNear(const std::string& data_dir) {
   std::vector<std::filesystem::path> near = {data_dir};
   size_t listed = 0;

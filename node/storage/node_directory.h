@@ -52,7 +52,8 @@ absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
 
 // Looks for data where `node` would have it if `data_dir` had the id too often or too seldom.
 // Changes nothing. If the node has data of its own, returns a warning or an empty string. Otherwise
-// it would begin empty, so the other data is a FailedPrecondition that names the right --data-dir.
+// the node would begin empty, so the other data is a FailedPrecondition that names the right
+// --data-dir.
 absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
                                               const NodeId& node);
 

@@ -94,7 +94,7 @@ TEST_F(LargeSnapshot, IsLoadedWhileItsFileGrows) {
   ExpectSame(loader.Finish(Sorting::kNow));
 }
 
-TEST_F(LargeSnapshot, StopsLoadingAtTheSpareMemoryAndGoesOnLater) {
+TEST_F(LargeSnapshot, PausesLoadingAtTheMemoryLimitAndResumesLater) {
   const uint64_t bytes = Write();
   EXPECT_TRUE(SnapshotLoader(&files_, "file").FitsInto(uint64_t{64} << 20));
   SnapshotLoader loader(&files_, "file");

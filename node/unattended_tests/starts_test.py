@@ -101,7 +101,7 @@ class DataDirAtTheWrongLevel(Case):
                 self.assertIn(f"give --data-dir {self.dir}/var/lib/tidemark/data. ", done.stderr)
             self.assertEqual(sorted(self.dir.rglob("*")), before)
 
-    def test_data_nearby_stops_neither_a_node_that_would_join_nor_one_that_has_data(self):
+    def test_data_nearby_stops_neither_a_joining_node_nor_a_node_that_has_data(self):
         self.restore("a/old")
         self.serve(self.node, [self.node], until(-1), volume="a")
         await_log(self.node, "waits for the leader")

@@ -1,6 +1,6 @@
 // For LD_PRELOAD: stops a node in the middle of loading a snapshot in place, for as long as a test
 // holds an exclusive flock on the file HOLD_LOCK. Such a load is the only time at which a node
-// reads a received snapshot after fsync; an incomplete one gets only fdatasync.
+// reads a received snapshot after fsync; an incomplete snapshot gets only fdatasync.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/syscall.h>

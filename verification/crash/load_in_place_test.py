@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three full voters under a memory cap. One of them loads a snapshot in place, and is disturbed in the middle of that.
+"""Three full voters under a memory cap. One voter loads a snapshot in place, and is disturbed during the load.
 
 The cap is RLIMIT_DATA, which needs no privileges.
 """

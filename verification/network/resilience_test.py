@@ -82,7 +82,7 @@ class Resilience(unittest.TestCase):
             once = {"client": opened["client"], "key": opened["key"], "seq": seq}
             return {"type": "write", "key": "last", "value": seq, "once": once}
 
-        # Their outcomes take 3 MB of the 5 MB that such a node has for data.
+        # The outcomes of these writes take 3 MB of the 5 MB that such a node has for data.
         with socket.create_connection((nodes[0].host, nodes[0].client_port)) as link, link.makefile() as replies:
             for first in range(0, 20_000, 500):
                 link.sendall("".join(json.dumps({"msg_id": 1, **write(first + i)}) + "\n" for i in range(500)).encode())

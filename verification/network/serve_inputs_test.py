@@ -49,8 +49,8 @@ class PreferredLeader(Case):
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
-        # Only the boot id tells a restart from a broken connection, which must not end the transfer. A recording has the
-        # core's options and inputs, and spells out the names of those that may be absent.
+        # Only the boot id tells a restart from a broken connection, which must not end the transfer. A recording has
+        # the core's options and inputs, and spells out the names of the fields that may be absent.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()

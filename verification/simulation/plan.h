@@ -158,7 +158,7 @@ struct Plan {
   std::vector<ReplicaPlan> replicas;
   int replica_percent = 0;         // of the clients' requests go to one
   bool feeds_as_json = false;      // their messages are also converted to JSON and back
-  bool as_serve = false;           // the options are those of `serve` (serve_plan.h)
+  bool as_serve = false;           // nodes get the options of `serve` (serve_plan.h)
   bool short_of_memory = false;    // nodes load snapshots in place, and writes wait for snapshots
   bool limits_kept_reads = false;  // leaders have a memory guard
 

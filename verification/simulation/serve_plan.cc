@@ -12,7 +12,7 @@
 namespace tidemark::simulation {
 namespace {
 
-// This stream leaves the options of the seeds that tests and mutants name as they are drawn.
+// With this stream, the seeds that tests and mutants name keep their drawn options.
 constexpr uint64_t kServeStream = 134;
 
 // Simulated states are tiny. With the sizes of `serve`, no run would take a snapshot, and no greedy

@@ -8,7 +8,8 @@
 namespace tidemark::simulation {
 
 // In a third of the seeds, or as Settings::serve_options says, replaces the options that `plan`
-// has drawn with those of `serve`. Some of these seeds get a preferred leader or a memory guard.
+// has drawn with the options of `serve`. Some of these seeds get a preferred leader or a memory
+// guard.
 void DrawServe(const Settings& settings, Plan* plan);
 
 }  // namespace tidemark::simulation

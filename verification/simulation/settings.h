@@ -89,7 +89,8 @@ struct Settings {
   // Ordered by time. They turn a run into a future of its seed (futures.h).
   std::vector<Reseed> reseeds;
   Workload workload = Workload::kDrawn;
-  // Whether the nodes have the options of `serve`. If this is unset, a third of the seeds have.
+  // Whether the nodes have the options of `serve`. If this is unset, a third of the seeds have
+  // these options.
   std::optional<bool> serve_options;
 };
 

@@ -32,7 +32,7 @@ struct Request {
   Verb verb = Verb::kRead;
   Reading reading = Reading::kLocal;
   std::vector<Pair> pairs;  // more than one only in kWrite and kSetTtl, as a transaction
-  uint64_t ttl_ms = 0;      // of these two; zero: the keys do not expire
+  uint64_t ttl_ms = 0;      // of kWrite and kSetTtl; zero: the keys do not expire
   std::string token;        // with kToken: that of the last reply, kept by the dialect
   int64_t index = 0;        // that of the last write, likewise
 };
@@ -88,7 +88,7 @@ inline void AppendValue(std::string_view value, std::string& out) {
   out.append(quote).append(value).append(quote);
 }
 
-// The reverse, for a text that may go on after the value.
+// The reverse of AppendValue. `text` may continue after the value.
 inline std::string_view ValueAtStart(std::string_view text) {
   if (text.starts_with('"')) return Before(text.substr(1), '"');
   const size_t end = text.find(kEndOfObject);

@@ -33,7 +33,7 @@ struct Plan {
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
   uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
-  uint64_t session_bytes = 0;  // if not 0, the data are sessions of `bytes` up to so many bytes
+  uint64_t session_bytes = 0;  // if not 0, the data are sessions of `bytes` to this many bytes
   uint64_t ttl_ms = 0;         // of each key that is written; 0: none
   uint64_t batch = 1;          // keys in a write of kFill or kExpire
   uint64_t reads = 1;          // after each write of kSession

@@ -13,7 +13,7 @@ constexpr size_t kSkuAt = kItem.find('-') + 1;
 constexpr size_t kSkuDigits = 5;
 constexpr size_t kLeastTextBytes = 32;
 
-// The finalizer of SplitMix64, which maps no two numbers to the same one.
+// The finalizer of SplitMix64, which maps different inputs to different outputs.
 uint64_t Mix(uint64_t bits) {
   bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
   bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;

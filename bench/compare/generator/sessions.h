@@ -1,4 +1,4 @@
-// Keys and values like those of a store for web sessions.
+// Keys and values that resemble web sessions.
 #ifndef TIDEMARK_BENCH_COMPARE_GENERATOR_SESSIONS_H_
 #define TIDEMARK_BENCH_COMPARE_GENERATOR_SESSIONS_H_
 
@@ -11,7 +11,7 @@ namespace tidemark::generator {
 
 inline constexpr uint64_t kLeastSessionBytes = 100;
 
-// Has 40 bytes. The keys of consecutive numbers are far apart.
+// The key has 40 bytes. The keys of consecutive numbers are far apart.
 void SetSessionKey(uint32_t number, std::string& key);
 
 // Makes JSON objects with a random text and a list, which follow from a key's number and a version.

@@ -4,12 +4,12 @@
 /**
  * How a try has ended:
  * - "served": with a success, or an error from the log, which is the outcome of all tries.
- * - "again": it has taught something, so the same endpoint is asked once more.
+ * - "again": the client has learned something from the try, so the same endpoint is asked once more.
  * - "broken": without an answer. "untrusted": the endpoint's certificate was refused.
  * - "busy": with an error that another endpoint, or a later try, may not have.
  * - "lacks": the endpoint no longer has the changes that were asked for.
  * - "denied": the endpoint refuses access. "refused": with any other error.
- * - "outside": it refuses access to these keys, perhaps because its own access token covers only a prefix.
+ * - "outside": the endpoint refuses access to these keys, perhaps because its own access token covers only a prefix.
  * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
  * Only "unknown" says that a write which was not served may have taken effect.
@@ -18,16 +18,16 @@
  * @typedef {{at: number, began: number, overdueAt: number}} Attempt
  *
  * @typedef {object} Plan
- * @property {"read" | "write" | "open"} kind the last asks for an id for writes, and may be repeated at will
+ * @property {"read" | "write" | "open"} kind "open" asks for an id for writes, and may be repeated at will
  * @property {number} deadline
  * @property {number} patienceMs after which the next endpoint is asked as well
  * @property {number} waitsMs how long a node may hold the request
- * @property {boolean} [hasFallback] its sender has another way, and needs time for that
- * @property {boolean} [isUrgent] it is rare and must not wait behind a queue, as a lock's renewal
+ * @property {boolean} [hasFallback] the sender has a fallback, and needs time for the fallback
+ * @property {boolean} [isUrgent] the request is rare and must not wait behind a queue, like a lock's renewal
  */
 
 const LONG_PATIENCE = 2.5; // half of the timeout
-const AWAIT_WITNESS_MS = 5000; // that has served such calls, and may only be restarting
+const AWAIT_WITNESS_MS = 5000; // a witness that has served this kind of call may just be restarting
 const ERRORS_BEFORE_PAUSE = 5; // otherwise a long list would multiply the load of a cluster that is in trouble
 
 class Attempts {
@@ -58,7 +58,7 @@ class Attempts {
   /** The endpoints that have refused access. @type {Set<number> | undefined} */
   #denying;
   #deniedAt = Infinity;
-  /** Since then. @type {Set<number> | undefined} */
+  /** The unreachable endpoints that were given up since access was refused. @type {Set<number> | undefined} */
   #unreachable;
   /** @type {Set<number> | undefined} */
   #lacking;
@@ -85,14 +85,14 @@ class Attempts {
     return this.#isOver || now >= this.#plan.deadline;
   }
 
-  /** Whether an endpoint may have the changes that others lack. @param {number} now */
+  /** Whether an endpoint may have the changes that other endpoints lack. @param {number} now */
   mayFindChanges(now) {
     return this.#router.order(now).some((at) => !this.#lacking?.has(at));
   }
 
   /**
-   * Is called once `nextAt` has come. Returns the endpoint to ask, for which `begin` or `skip` follows. If there is
-   * none, the call is over, or waits for its open tries.
+   * Is called once `nextAt` has come. Returns the endpoint to ask, for which `begin` or `skip` follows. If no endpoint
+   * is returned, the call is over, or waits for its open tries.
    * @param {number} now
    */
   choose(now) {
@@ -125,7 +125,7 @@ class Attempts {
   begin(at, now) {
     const { kind, patienceMs, waitsMs, hasFallback, isUrgent } = this.#plan;
     if (hasFallback) {
-      // The other way costs more. But only a reply shows which requests an endpoint serves by itself.
+      // The fallback costs more. But only a reply shows which requests an endpoint serves by itself.
       const stretch = this.#router.hasAccepted(at, kind) ? LONG_PATIENCE : 1;
       this.#fallBackAt = Math.min(this.#fallBackAt, now + stretch * patienceMs);
     }
@@ -139,7 +139,7 @@ class Attempts {
   }
 
   /**
-   * The endpoint is not asked in this round, and the next one not before `until`.
+   * The endpoint is not asked in this round, and the next endpoint not before `until`.
    * @param {number} at @param {number} until
    */
   skip(at, until) {
@@ -184,12 +184,12 @@ class Attempts {
     this.#mayHaveEffect ||= wasSent;
     // The newest first, so that the home stays where it is if all are silent.
     const overdue = this.open.splice(0).reverse().filter((one) => one.overdueAt <= now);
-    if (this.#plan.hasFallback) return []; // the other way will show whether an endpoint is to blame
+    if (this.#plan.hasFallback) return []; // the fallback will show whether an endpoint is to blame
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
   }
 
-  /** When the open tries are given up, if all follow a refusal of access and none can have an effect. */
+  /** When the open tries are given up, if all tries follow a refusal of access and none can have an effect. */
   #witnessesUntil() {
     const { kind } = this.#plan;
     if (kind === "write" || !this.open.length || this.open[0].began < this.#deniedAt) return Infinity;
@@ -197,7 +197,9 @@ class Attempts {
     return Math.max(this.#deniedAt + (isAwaited ? AWAIT_WITNESS_MS : 0), ...this.open.map((one) => one.overdueAt));
   }
 
-  /** Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang. */
+  /**
+   * Only the first hedge is charged to the router's budget. Otherwise a call would fail at two endpoints that hang.
+   */
   #isFirstHedge() {
     return this.open.length === 1 && !this.#hasFailure &&
       [...(this.#suspects?.values() ?? [])].every((one) => one.began <= this.open[0].began);
@@ -219,7 +221,7 @@ class Attempts {
     if (outcome === "refused") this.#isRefused = true;
     if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      // That the endpoint has served other keys does not make this a revocation.
+      // This refusal need not be a revocation, even if the endpoint has served other keys.
       const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
       if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
@@ -258,7 +260,7 @@ class Attempts {
   }
 
   /**
-   * If the pause ends after the deadline, no try follows, which would leave only doubt.
+   * If the pause ends after the deadline, no try follows, because a late try could only leave the outcome unknown.
    * @param {Outcome} outcome @param {number} retryAfterMs @param {number} now
    */
   #pauseMs(outcome, retryAfterMs, now) {

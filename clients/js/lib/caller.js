@@ -29,12 +29,12 @@ const { Trust } = require("./trust.js");
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
- * @property {boolean} [hasFallback] it ends early after a failure or a slow try, because its sender has another way
+ * @property {boolean} [hasFallback] the call ends early after a failure or a slow try, as the sender has a fallback
  * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
  * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
- * @property {boolean} [opens] it asks for an id for writes
- * @property {boolean} [reopens] because an endpoint did not know the last id
+ * @property {boolean} [opens] the request asks for an id for writes
+ * @property {boolean} [reopens] asks for a new id, because an endpoint did not know the last id
  * @property {Writer} [writer] in place of the present one
  *
  * `judged` are the session's tokens, which `token` proves.
@@ -362,13 +362,13 @@ class Caller {
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
-    // An endpoint that does not know the id may have become another cluster's since its last probe.
+    // An endpoint that does not know the id may have joined another cluster since its last probe.
     const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
 
   /**
-   * Tells the attempts and the router how the try has ended. Returns the reply if it has succeeded.
+   * Tells the attempts and the router how the try has ended. Returns the reply if the try has succeeded.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Tries} tries @param {Findings} found
    */
   #conclude(request, headers, ended, tries, found) {
@@ -376,7 +376,7 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // Any user's old cookie has this effect, so the connections stay.
+    // Any user's old cookie can cause this error, so the connections stay open.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
@@ -460,7 +460,7 @@ class Caller {
    */
   #assessProblem(request, headers, status, problem, found) {
     if (request.writes && UNUSABLE_ID.includes(problem.reason)) {
-      found.mayHaveEffect = false; // its doubt is about earlier tries
+      found.mayHaveEffect = false; // only earlier tries are in doubt
       return found.refuse(new UnusableId(found.why, problem));
     }
     if (problem.reason === "access_denied" && this.#access.renew(headers)) {

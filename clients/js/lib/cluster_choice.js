@@ -4,7 +4,7 @@
 const { sortedBy } = require("./evidence.js");
 
 const GONE_AFTER_PROBES = 2;
-const LEADERLESS_ROUNDS = 15; // 30 s of calls. Seconds would also pass while the client is idle, and learns nothing
+const LEADERLESS_ROUNDS = 15; // 30 s of calls. A timer would also run while the client is idle and learns nothing
 const FOUNDER_VOTES = 1_000_000;
 
 /**
@@ -12,7 +12,7 @@ const FOUNDER_VOTES = 1_000_000;
  * @property {number} rank
  * @property {number} votes
  * @property {boolean} [isHeard] a probe has ended
- * @property {string} [cluster] the last that the endpoint has named
+ * @property {string} [cluster] the cluster that the endpoint named last
  * @property {boolean} [hasLeader]
  * @property {boolean} [isNameless] the endpoint is ready and names no cluster, as in release 0.7
  * @property {number} misses the probes in a row without an answer
@@ -21,7 +21,7 @@ const FOUNDER_VOTES = 1_000_000;
 class ClusterChoice {
   /** @type {string | undefined} */
   cluster;
-  /** Until then, the choice follows the majority, and writes wait. */
+  /** While false, the choice follows the majority, and writes wait. */
   isAgreed = false;
   /** @type {Map<number, Voice>} */
   #voices = new Map();
@@ -38,12 +38,12 @@ class ClusterChoice {
     this.#decide();
   }
 
-  /** The client has used this endpoint alone, so later ones cannot outvote it. @param {number} at */
+  /** The client has used only this endpoint, so later endpoints cannot outvote it. @param {number} at */
   found(at) {
     if (!this.cluster) /** @type {Voice} */ (this.#voices.get(at)).votes = FOUNDER_VOTES;
   }
 
-  /** Returns the endpoint's cluster if that is not the chosen one. @param {number} at */
+  /** Returns the endpoint's cluster if it is not the chosen cluster. @param {number} at */
   foreign(at) {
     const cluster = this.#voices.get(at)?.cluster;
     return this.cluster && cluster !== this.cluster ? cluster : undefined;

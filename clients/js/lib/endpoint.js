@@ -20,9 +20,9 @@ class Endpoint {
   #isRetired = false;
   /** @type {Connection[]} */
   #idle = [];
-  /** Without one, it is the name's first. @type {import("./resolver.js").Address | undefined} */
+  /** If unset, the name's first address is used. @type {import("./resolver.js").Address | undefined} */
   address;
-  /** Of reads, and of writes. */
+  /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
   /** Until this time, it is taken to lack the route /v1/key. */
   usesPathsUntil = 0;
@@ -94,7 +94,7 @@ class Endpoint {
     text += `\r\n${body ?? ""}`;
     const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
-    // With new certificates, a refusal is like a kept connection that has broken: a new one may work.
+    // With new certificates, a refusal is like a kept connection that has broken: a new connection may work.
     return this.#connect(!request.isProbe, timeoutMs, tls).exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }

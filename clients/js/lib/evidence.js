@@ -1,5 +1,5 @@
 "use strict";
-// What a client knows of one endpoint, which is one address of an entry in its list.
+// What a client knows about one endpoint: a single address of an entry in the client's list.
 
 const MARGIN_MS = 15; // endpoints whose round trips differ by no more are equally near
 const STALE_HANDICAP_MS = 60_000; // any endpoint with fresh data is better
@@ -8,7 +8,7 @@ const [MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [32_000, 60_000];
 /**
  * The result of a probe.
  * @typedef {object} Answer
- * @property {"ready" | "stale" | "unready" | "silent"} health it is "stale" if only stale-if-error keeps it ready
+ * @property {"ready" | "stale" | "unready" | "silent"} health "stale" if only stale-if-error keeps it ready
  * @property {number} ms is infinite if the endpoint is silent
  * @property {string} [cluster]
  * @property {boolean} [hasLeader]
@@ -46,7 +46,10 @@ class Evidence {
   silentAt = -Infinity;
   forwardsUntil = -Infinity;
   failing = new Backoff(2000);
-  /** What reads have shown, and probes miss. It is added to the times of probes while `handicapped` lasts. */
+  /**
+   * A delay that reads have shown and probes miss. The delay is added to the times of probes while `handicapped`
+   * lasts.
+   */
   handicapMs = 0;
   handicapped = new Backoff(16_000);
   /** The kinds of call for which the endpoint has accepted the access token. @type {Set<string>} */
@@ -54,8 +57,8 @@ class Evidence {
   deniedAt = -Infinity;
 
   /**
-   * @param {number} at @param {number} rank the place of its entry in the list
-   * @param {number} lot is drawn once, so that each client watches other endpoints @param {number} time
+   * @param {number} at @param {number} rank the index of the endpoint's list entry
+   * @param {number} lot random, drawn once, so that clients watch different endpoints @param {number} time
    */
   constructor(at, rank, lot, time) {
     this.at = at;
@@ -103,7 +106,7 @@ class Evidence {
 }
 
 /**
- * Returns the items in the order of their keys, whose parts may be infinite. Equal ones keep their order.
+ * Returns the items in the order of their keys, whose parts may be infinite. Equal items keep their order.
  * @template T @param {Iterable<T>} items @param {(item: T) => (number | boolean | string)[]} keyOf
  */
 function sortedBy(items, keyOf) {

@@ -13,9 +13,9 @@ class Findings {
   mayHaveEffect = true;
   /** That of all tries. @type {TidemarkError | undefined} */
   outcome;
-  /** That of one try. @type {TidemarkError | undefined} */
+  /** The error of a single try. @type {TidemarkError | undefined} */
   refusal;
-  /** Of access. @type {TidemarkError | undefined} */
+  /** A refusal of access. @type {TidemarkError | undefined} */
   denial;
   /** @type {TidemarkError | undefined} */
   compacted;

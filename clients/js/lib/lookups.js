@@ -1,6 +1,6 @@
 "use strict";
-// Node.js runs only two lookups at a time, and one that gets no answer keeps its place for ten seconds or more. So the
-// lookups that no call waits for take turns, in the whole process, and leave a place to the application.
+// Node.js runs only two lookups at a time, and a lookup that gets no answer keeps its slot for ten seconds or more. So
+// the lookups that no call waits for take turns, in the whole process, and leave a slot to the application.
 
 const dns = require("node:dns");
 
@@ -9,12 +9,12 @@ const SLOW_MS = 50;
 /** @typedef {{result: Promise<dns.LookupAddress[]>, start: () => void}} Lookup */
 
 let running = 0;
-/** Each starts a lookup that waits for its turn. @type {Set<() => void>} */
+/** Each function starts a lookup that waits for its turn. @type {Set<() => void>} */
 const waiting = new Set();
 
 /**
- * A name that the name server answers need not wait behind one that it does not. This kind of question takes no place,
- * but cannot replace the lookup, because it ignores /etc/hosts and the search domains.
+ * A name that the name server answers need not wait behind an unanswered name. A direct DNS query takes no lookup
+ * slot, but cannot replace the lookup, because the query ignores /etc/hosts and the search domains.
  * @param {string} host @param {() => void} start
  */
 async function startIfAnswered(host, start) {
@@ -28,7 +28,7 @@ async function startIfAnswered(host, start) {
 }
 
 /**
- * Begins when its turn has come, or `start` is called.
+ * The lookup begins when its turn has come, or `start` is called.
  * @param {string} host @param {number} [family] @returns {Lookup}
  */
 function lookUp(host, family) {

@@ -44,7 +44,7 @@ const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), e
 function movingKeys(db, keys, move) {
   const { from, step, ...rest } = move ?? {};
   noOthers(rest);
-  // A client of Redis has the first three too, and its `destroy` closes the connection.
+  // A client of Redis has the first three methods too, and its `destroy` closes the connection.
   if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
     throw new TypeError("move.from must be a store of express-session");
   }
@@ -104,7 +104,10 @@ function movingKeys(db, keys, move) {
     }
   }
 
-  /** Returns false if it is too late. @param {string} sid @param {Marker} marker @param {Session} session */
+  /**
+   * Returns false if the session was already copied or has ended.
+   * @param {string} sid @param {Marker} marker @param {Session} session
+   */
   async function stopCopies(sid, marker, session) {
     for (; !marker?.value; marker = await markerOf(sid)) {
       const how = { ttlMs: IN_FLIGHT_MS, session };
@@ -114,7 +117,8 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Throws ConditionFailed if the session was copied or has ended meanwhile. The caller then merges its changes there.
+   * Throws ConditionFailed if the session was copied or has ended meanwhile. The caller then merges its changes in
+   * Tidemark.
    * @param {string} sid @param {Data} data @param {Marker} marker @param {Session | undefined} session of a change
    */
   async function saveOld(sid, data, marker, session) {

@@ -1,8 +1,8 @@
 "use strict";
 // Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
 //
-// The watched endpoints are those to which a connection for probes is open. They get a probe in each round. Now and
-// then the client visits one of the others, and then stops watching the least useful.
+// An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in each round. Now
+// and then the client visits an unwatched endpoint, and then stops watching the least useful endpoint.
 
 const { Backoff, MARGIN_MS, sortedBy } = require("./evidence.js");
 
@@ -20,7 +20,7 @@ class ProbePlan {
   #visits = 0;
   /** @type {Map<Evidence, number>} */
   #probedAt = new Map();
-  /** Of the connections to endpoints that are not ready. @type {Map<Evidence, Backoff>} */
+  /** Backoffs for reconnecting to endpoints that are not ready. @type {Map<Evidence, Backoff>} */
   #renewals = new Map();
 
   /** @param {boolean} isNearest */
@@ -39,7 +39,7 @@ class ProbePlan {
   }
 
   /**
-   * Returns those of the candidates that get a probe.
+   * Returns the candidates that get a probe.
    * @param {Evidence[]} candidates @param {Evidence} home @param {number} now
    */
   round(candidates, home, now) {
@@ -74,7 +74,7 @@ class ProbePlan {
   }
 
   /**
-   * Another node behind a balancer may be well. But a handshake costs a node many times what a probe does.
+   * Another node behind a balancer may be healthy. But a handshake costs a node many times more than a probe.
    * @param {Evidence} one @param {import("./evidence.js").Answer} answer @param {number} now
    */
   #isRenewalDue(one, { health }, now) {

@@ -11,7 +11,7 @@ const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
 const MAX_HOLD_MS = 250;
 
 class Resolver {
-  /** Those of one IP family. They survive a failed lookup. @type {Address[]} */
+  /** The addresses of one IP family, which survive a failed lookup. @type {Address[]} */
   addresses = [];
   /** A name is first looked up when a connection needs it. */
   dueAt = Infinity;
@@ -26,7 +26,7 @@ class Resolver {
   #pending;
   /** @type {unknown} */
   #error;
-  /** Until then, probes take the last error. So names without an answer leave the turn to others. */
+  /** Until this time, probes reuse the last error. So names without an answer leave the turn to other names. */
   #restsUntil = -Infinity;
 
   /** @param {string} host @param {number} [family] */
@@ -41,7 +41,10 @@ class Resolver {
     return this.#pending !== undefined;
   }
 
-  /** Whether the client has been idle for so long that the addresses may be another service's. @param {number} now */
+  /**
+   * Whether the client has been idle for so long that the addresses may belong to another service.
+   * @param {number} now
+   */
   isOutdated(now) {
     return now >= this.dueAt + LOOK_UP_EVERY_MS;
   }
@@ -52,7 +55,7 @@ class Resolver {
   }
 
   /**
-   * Precedes a call's new connection. The node may have gone, and its address be another cluster's by now.
+   * Precedes a call's new connection. The node may have gone, and another cluster may have its address by now.
    * @param {Address | undefined} own @param {number} patienceMs
    */
   async confirm(own, patienceMs) {
@@ -69,9 +72,10 @@ class Resolver {
   }
 
   /**
-   * Returns where to connect: to this address, or by default the first, and failing that to the other family.
+   * Returns where to connect: this address, or by default the first address, and then the other IP family.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call waits
-   * @param {number} failures each puts another fallback first, because one may accept connections and then hang
+   * @param {number} failures each failure puts another fallback first, as a fallback may accept connections and then
+   * hang
    */
   async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
@@ -80,7 +84,7 @@ class Resolver {
     return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place + failures) % all.length])];
   }
 
-  /** All callers share the lookup that is under way. It never rejects. @param {boolean} isUrgent */
+  /** All callers share the lookup that is under way. The promise never rejects. @param {boolean} isUrgent */
   lookUp(isUrgent) {
     const began = this.askedAt = performance.now();
     this.dueAt = began + LOOK_UP_EVERY_MS;

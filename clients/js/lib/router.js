@@ -44,15 +44,15 @@ class Router {
   #hedgeAt = -Infinity;
   #leftSilenceAt = -Infinity;
   #overloadedUntil = -Infinity;
-  /** Of leaving a slow home at its next probe. */
+  /** The probability of leaving a slow home at the next probe. */
   #chance = FIRST_CHANCE;
-  /** The client has left its last home because that was slow. */
+  /** The client left its last home because that home was slow. */
   #hasFled = false;
   /** At a near endpoint, because the way to the others is congested. */
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
-  /** Of the last sampled reads, if all were long. @type {number[]} */
+  /** The waits of the last sampled reads, if all were long. @type {number[]} */
   #waits = [];
   /** When two endpoints last refused the access token, by the kind of call. @type {Map<string, number>} */
   #deniedTwiceAt = new Map();
@@ -65,12 +65,12 @@ class Router {
     this.#isNearest = isNearest;
     this.#random = random;
     this.#plan = new ProbePlan(isNearest);
-    /** Until then, calls wait for probes. */
+    /** While false, calls wait for probes. */
     this.isSettled = !isNearest;
     for (let rank = 0; rank < count; ++rank) this.add(rank);
   }
 
-  /** Until then, writes wait for probes. */
+  /** While false, writes wait for probes. */
   get isAgreed() {
     return !this.#probesAll || this.#clusters.isAgreed;
   }
@@ -89,7 +89,7 @@ class Router {
   }
 
   /**
-   * The entry at this place in the list has one more address. Returns its id, which is never used again.
+   * The entry at this place in the list has one more address. Returns the new id, which is never used again.
    * @param {number} rank
    */
   add(rank) {
@@ -109,7 +109,7 @@ class Router {
     if (at === this.home || this.foreign(this.home)) this.#leave(now);
   }
 
-  /** Returns the endpoint's cluster if that is not the client's. @param {number} at */
+  /** Returns the endpoint's cluster if it is not the client's cluster. @param {number} at */
   foreign(at) {
     return this.#clusters.foreign(at);
   }
@@ -129,7 +129,10 @@ class Router {
     return this.isOverloaded(now) ? SILENT_IN_OVERLOAD_MS : SILENT_AFTER_MS;
   }
 
-  /** Whether a call may add a try to its slow one at this endpoint. @param {number} at @param {number} now */
+  /**
+   * Whether a call may start another try beside its slow try at this endpoint.
+   * @param {number} at @param {number} now
+   */
   allowHedge(at, now) {
     if (!this.isOverloaded(now) || this.#all.get(at)?.silentAt !== -Infinity) return true;
     if (now < this.#hedgeAt) return false;
@@ -187,7 +190,7 @@ class Router {
    */
   probed(at, answer, now) {
     const one = this.#all.get(at);
-    // The probe may have been sent before the client returned.
+    // The probe may have been sent before the client returned to an earlier endpoint of its list.
     if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
     one.probed(answer, now);
     if (this.#isNearest) {
@@ -254,8 +257,8 @@ class Router {
   }
 
   /**
-   * The endpoint has refused access. Returns whether that is final.
-   * @param {number} at @param {string} kind @param {boolean} isSecond in its call @param {number} now
+   * The endpoint has refused access. Returns whether the refusal is final.
+   * @param {number} at @param {string} kind @param {boolean} isSecond the call's second refusal @param {number} now
    */
   denied(at, kind, isSecond, now) {
     const one = this.#all.get(at);
@@ -289,7 +292,7 @@ class Router {
   }
 
   /**
-   * A token read has got a fresh answer in so long, of which the node has waited `waitedMs`.
+   * A token read got a fresh answer after `ms`. The node spent `waitedMs` of that time waiting.
    * @param {number} at @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
    */
   sampled(at, ms, waitedMs, isForwarded, now) {
@@ -347,7 +350,7 @@ class Router {
     } else if (!this.#hasBetter(now)) {
       this.#chance = FIRST_CHANCE;
     } else {
-      // All clients see the same queue. Its growth shows which share of them is too much for the node.
+      // All clients see the same queue. The queue's growth shows which share of the clients is too much for the node.
       const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
       const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
       this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
@@ -359,7 +362,7 @@ class Router {
   }
 
   /**
-   * Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is long.
+   * Random choices may overload a node. The node's few new clients then leave at once, before the queue is long.
    * @param {number} now
    */
   #betterThanDraw(now) {
@@ -369,7 +372,10 @@ class Router {
       .filter((one) => one.worst + MARGIN_MS < home.newer && one.unloaded <= home.unloaded + MARGIN_MS);
   }
 
-  /** Two homes in a row rarely hang. More likely, a crowd runs from queue to queue. @param {number} now */
+  /**
+   * Two homes in a row rarely hang. More likely, many clients are moving together from queue to queue.
+   * @param {number} now
+   */
   #leftSilence(now) {
     if (now < this.#leftSilenceAt + OVERLOAD_MS) this.#overloadedUntil = now + OVERLOAD_MS;
     this.#leftSilenceAt = now;
@@ -425,7 +431,7 @@ class Router {
   }
 
   /**
-   * Draws among the best of these endpoints. Stays if there is none.
+   * Picks at random among the best of these endpoints. Keeps the home if `among` is empty.
    * @param {Reason} reason @param {Evidence[]} among @param {number} now
    */
   #choose(reason, among, now) {

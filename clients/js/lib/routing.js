@@ -1,6 +1,6 @@
 "use strict";
-// A client's router, with its endpoints and the probes that inform it. Only calls start probes and lookups, so an idle
-// client sends nothing.
+// A client's router, with its endpoints and the probes that inform the router. Only calls start probes and lookups, so
+// an idle client sends nothing.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
@@ -43,7 +43,7 @@ function answerOf({ status, headers }, isNearest, ms) {
 class Routing {
   /** One for each address. @type {Map<number, Endpoint>} */
   endpoints;
-  /** From then on, a call has to `prepare` and `look`. */
+  /** From this time on, a call has to `prepare` and `look`. */
   lookAt = -Infinity;
   #entries;
   #isNearest;
@@ -52,16 +52,16 @@ class Routing {
   #forProbes = new Map();
   /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /** Who has answered the probe of an endpoint of release 0.7. @type {Map<number, string | undefined>} */
+  /** The node that answered the probe of an endpoint of release 0.7. @type {Map<number, string | undefined>} */
   #nodes = new Map();
-  /** Of these endpoints of other clusters. @type {Map<number, string>} */
+  /** The foreign cluster that was last warned of, by endpoint. @type {Map<number, string>} */
   #warned = new Map();
-  /** Each lets a call go on if its wait is over. @type {Set<() => void>} */
+  /** Each function resumes a call if the call's wait is over. @type {Set<() => void>} */
   #waiting = new Set();
   #heldUntil = -Infinity;
 
   /**
-   * @param {Endpoint[]} entries of the list, which are only patterns for the endpoints @param {boolean} isNearest
+   * @param {Endpoint[]} entries of the list, which are only templates for the endpoints @param {boolean} isNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
   constructor(entries, isNearest, onRoute) {
@@ -78,7 +78,7 @@ class Routing {
     return { endpoint: this.endpoint(this.router.home).name, reason: this.router.reason };
   }
 
-  /** @param {number} at must be the router's */
+  /** @param {number} at must be an endpoint that the router knows */
   endpoint(at) {
     return /** @type {Endpoint} */ (this.endpoints.get(at));
   }
@@ -124,7 +124,7 @@ class Routing {
   }
 
   /**
-   * After a failure: a balancer may have a node that is well, and the name may have new addresses.
+   * After a failure: a balancer may have a healthy node, and the name may have new addresses.
    * @param {number} at @param {boolean} writes
    */
   renew(at, writes) {
@@ -142,7 +142,7 @@ class Routing {
   }
 
   /**
-   * The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup.
+   * Another service may have taken over the address and answered. A new connection waits for the lookup.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
@@ -243,7 +243,7 @@ class Routing {
     this.#notify();
   }
 
-  /** Lets calls go on, and warns of other clusters. */
+  /** Resumes the calls whose wait is over, and warns of endpoints that belong to other clusters. */
   #notify() {
     for (const look of this.#waiting) look();
     if (!this.router.isAgreed) return;

@@ -39,7 +39,7 @@ class Tries {
     this.#request = request;
   }
 
-  /** Returns the endpoint to ask now, if there is one. @param {number} now */
+  /** Returns the endpoint to ask now, if any. @param {number} now */
   choose(now) {
     const slow = this.open.at(-1);
     if (slow && this.#routing.awaitsLookup(slow.endpoint, now - slow.attempt.began)) {

@@ -5,7 +5,7 @@ const { X509Certificate } = require("node:crypto");
 const { readFileSync, statSync } = require("node:fs");
 const { resolve } = require("node:path");
 
-/** Node.js would silently trust nothing, or the system's certificates. @param {string} file */
+/** Without this check, Node.js would silently trust nothing, or the system's certificates. @param {string} file */
 function readCertificates(file) {
   const text = readFileSync(file, "utf8");
   const certificates = text.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN [A-Z0-9 ]*CERTIFICATE/.test(part));
@@ -24,12 +24,12 @@ class Trust {
   constructor({ ca, caFile, tls }) {
     this.#file = caFile === undefined ? undefined : resolve(caFile);
     if (this.#file) ca ??= readCertificates(this.#file);
-    /** Of `tls.connect`, if any were given. @type {Record<string, any> | undefined} */
+    /** The options for `tls.connect`, if any were given. @type {Record<string, any> | undefined} */
     this.options = ca ? { ...tls, ca } : tls && { ...tls };
   }
 
   /**
-   * Reads the file again. Returns whether there are other options than those that refused a certificate.
+   * Reads the file again. Returns whether the options now differ from `refusing`, which refused a certificate.
    * @param {object | undefined} refusing
    */
   renew(refusing) {

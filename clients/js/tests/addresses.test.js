@@ -21,7 +21,7 @@ const served = ({ method }) => ({ status: 200, body: BODIES[method] });
 const naming = (cluster) => (request) => (request.url !== "/readyz" ? served(request)
   : { status: 200, headers: { "Tidemark-Cluster": cluster.repeat(8), "Tidemark-Leader": "n1" } });
 
-/** Made-up nodes at one port of several addresses. `found` has those of the name. */
+/** Made-up nodes at one port of several addresses. `found` has the addresses that the name resolves to. */
 async function world(t, count) {
   const [real, state] = [performance.now.bind(performance), { nodes: [], found: [], lookups: 0, skippedMs: 0 }];
   let port = 0;
@@ -94,7 +94,7 @@ for (const route of ["ordered", "nearest"]) {
   });
 }
 
-test("a failure has the name looked up again", async (t) => {
+test("a failure triggers a new lookup of the name", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -103,7 +103,7 @@ test("a failure has the name looked up again", async (t) => {
   await db.put("k", 2);
 });
 
-test("a silent address has the name looked up before the next try", async (t) => {
+test("a silent address triggers a lookup before the next try", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -123,7 +123,7 @@ test("a moved name is looked up before a closed connection is replaced", async (
   assert.equal(old.calls, 1);
 });
 
-test("a moved name is looked up after an answer of a stranger", async (t) => {
+test("a moved name is looked up after another service has answered", async (t) => {
   const all = await world(t, 2);
   const [old, added] = all.nodes;
   for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
@@ -145,7 +145,7 @@ test("a moved name is looked up after another cluster has refused a session", as
   [all.found, old.answer] = [[added], () => problem(409, 22, "token_other_cluster")];
   all.skippedMs += 2000;
   await assert.rejects(db.get("k"), { reason: "token_other_cluster" });
-  await db.get("k").catch(() => {}); // it starts the lookup
+  await db.get("k").catch(() => {}); // this call starts the lookup
   await db.get("k");
 });
 
@@ -158,7 +158,7 @@ test("the other IP family is only a fallback", async (t) => {
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
 });
 
-test("a fallback that hangs is left", async (t) => {
+test("the client leaves a fallback address that hangs", async (t) => {
   const all = await world(t, 2);
   const [hung, working] = all.nodes;
   [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
@@ -178,11 +178,11 @@ test("a stale reply moves the client", async (t) => {
   stale.answer = (one) => ({ ...served(one), headers: one.url === "/readyz" ? {} : { "Tidemark-Stale": 5000 } });
   const db = client("nearest");
   await readsUntil(db, () => stale.calls);
-  [fresh.calls, fresh.answer] = [0, (request) => sleep(30, served(request))]; // it is farther away
+  [fresh.calls, fresh.answer] = [0, (request) => sleep(30, served(request))]; // this node is farther away
   await readsUntil(db, () => fresh.calls);
 });
 
-test("no write goes to another cluster, even if that was down at first", async (t) => {
+test("no write goes to another cluster, even if that cluster was down at first", async (t) => {
   const { nodes: [foreign, ...ours], client, readsUntil } = await world(t, 3);
   const [db, { mock }] = [client("nearest"), t.mock.method(process, "emitWarning", () => {})];
   foreign.answer = () => CUT;
@@ -198,7 +198,7 @@ test("no write goes to another cluster, even if that was down at first", async (
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
 });
 
-test("an endpoint that may read only some keys fails no call", async (t) => {
+test("calls succeed despite an endpoint that may read only some keys", async (t) => {
   const all = await world(t, 2);
   const [narrow, wide] = all.nodes;
   all.found = [narrow];
@@ -209,7 +209,7 @@ test("an endpoint that may read only some keys fails no call", async (t) => {
   assert.equal(wide.calls, 1);
 });
 
-test("an endpoint that refuses the host name fails no call", async (t) => {
+test("calls succeed despite an endpoint that refuses the host name", async (t) => {
   const { nodes: [refusing], client } = await world(t, 2);
   refusing.answer = () => problem(421, 10);
   await client("ordered").put("k", 1);

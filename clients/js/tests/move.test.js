@@ -83,7 +83,7 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
     }
     await visit(at, `/login?user=${user}`);
     const cookie = `connect.sid=${cookies["connect.sid"]}`;
-    /** What the id of this login gives, whatever cookies the browser has got since. */
+    /** What a request with this login's id gets, whatever cookies the browser has got since. */
     const seenAt = async (at) => JSON.parse((await send(endpoints[at], { url: "/me", headers: { cookie } })).body);
     return { visit, seenAt, redisKey: prefix + /s:([^.]+)/.exec(decodeURIComponent(cookie))[1] };
   }
@@ -151,7 +151,7 @@ for (const [slow, url, fast] of [
 }
 
 for (const [slow, fast] of [[1, 2], [2, 1], [2, 2]]) {
-  test(`a change at step ${slow} and one at step ${fast} are both kept`, async (t) => {
+  test(`changes at step ${slow} and at step ${fast} are both kept`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);

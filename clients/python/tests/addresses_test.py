@@ -77,14 +77,14 @@ class Names(Case):
             self.found = [new]
             self.reads_until(db, lambda new=new: calls(new), step=20)
 
-    def test_a_failure_has_the_name_looked_up_again(self):
+    def test_a_failure_triggers_a_new_lookup_of_the_name(self):
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME, timeout=20)
         db.put(self.key, 1)
         self.found, old.meddle = [new], lambda _: CUT
         db.put(self.key, 2)
 
-    def test_a_silent_address_has_the_name_looked_up_before_the_next_try(self):
+    def test_a_silent_address_triggers_a_lookup_before_the_next_try(self):
         old, new, never = self.proxy(), self.proxy(), self.gate()
         self.found, db = [old], self.client(NAME, timeout=10)
         db.get(self.key)
@@ -102,7 +102,7 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((calls(old), calls(new)), (1, 1))
 
-    def test_a_moved_name_is_looked_up_after_an_answer_of_a_stranger(self):
+    def test_a_moved_name_is_looked_up_after_another_service_has_answered(self):
         self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
         for answer in problem(401, 10, "access_denied"), bare(400):
             old, new = self.proxy(), self.proxy()
@@ -143,7 +143,7 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
 
-    def test_a_fallback_that_hangs_is_left(self):
+    def test_the_client_leaves_a_fallback_address_that_hangs(self):
         hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
         never = self.gate()
         hung.meddle = lambda _: never.wait() and CUT
@@ -164,10 +164,10 @@ class Names(Case):
         stale.meddle = lambda one: (200, {} if one.path == "/readyz" else {"Tidemark-Stale": "5000"}, b"1")
         db = self.client(NAME, route="nearest")
         self.reads_until(db, lambda: calls(stale))
-        fresh.seen, fresh.meddle = [], lambda one: time.sleep(0.03) or one.forward()  # it is farther away
+        fresh.seen, fresh.meddle = [], lambda one: time.sleep(0.03) or one.forward()  # this node is farther away
         self.reads_until(db, lambda: calls(fresh))
 
-    def test_no_write_goes_to_another_cluster_even_if_that_was_down_at_first(self):
+    def test_no_write_goes_to_another_cluster_even_if_that_cluster_was_down_at_first(self):
         ours, foreign = [self.proxy(), self.proxy()], self.proxy(other_cluster().endpoints[0])
         self.found, foreign.meddle = [foreign, *ours], lambda _: CUT
         for one in ours:
@@ -184,7 +184,7 @@ class Names(Case):
         self.assertEqual(calls(foreign), 0)
         self.assertRegex(logs.output[0], "not using localhost:1 at 127.0.0.1, .* another cluster .bbbbbbbb")
 
-    def test_an_endpoint_that_may_read_only_some_keys_fails_no_call(self):
+    def test_calls_succeed_despite_an_endpoint_that_may_read_only_some_keys(self):
         narrow, wide = self.proxy(), self.proxy()
         db = self.client([narrow.endpoint, wide.endpoint])
         db.get(self.key)
@@ -193,7 +193,7 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual(calls(wide), 1)
 
-    def test_an_endpoint_that_refuses_the_host_name_fails_no_call(self):
+    def test_calls_succeed_despite_an_endpoint_that_refuses_the_host_name(self):
         self.found = refusing, _ = self.proxy(), self.proxy()
         refusing.meddle = lambda _: problem(421, 10)
         self.client(NAME).put(self.key, 1)
@@ -204,7 +204,7 @@ class AsyncNames(Names):
 
 
 class Certificates(Case):
-    def test_the_ca_is_read_again_and_an_unusable_file_leaves_the_old_one(self):
+    def test_the_ca_is_read_again_and_an_unusable_file_leaves_the_old_ca(self):
         folder = self.enterContext(type(STACK)()).dir
         contexts = {}
         for name in "old", "new":

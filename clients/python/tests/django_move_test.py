@@ -71,7 +71,7 @@ class User:
         return response.json() if response.status_code == 200 else response.status_code
 
     def seen_at(self, at):
-        """What the id of this login gives, whatever cookies the browser has got since."""
+        """What a request with this login's id gets, whatever cookies the browser has got since."""
         with server(at):
             return Client(HTTP_COOKIE=f"sessionid={self.id}").get("/me").json()
 
@@ -211,7 +211,7 @@ class Move(Case):
                 self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
         self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
 
-    def test_the_settings_of_the_manual_work_and_wrong_ones_are_refused(self):
+    def test_the_settings_of_the_manual_work_and_wrong_settings_are_refused(self):
         ada, names = User(0), {"MIDDLEWARE": [SESSIONS]}
         page = (pathlib.Path(__file__).absolute().parents[3] / "docs/redis.md").read_text()
         exec(re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], {}, names)  # noqa: S102

@@ -17,7 +17,7 @@ from tidemark._steps import Wait
 
 TIMEOUT = 0.1
 WRITTEN = 200, {"ETag": '"2"'}, b'{"commit_index": 2}'
-# Each with whether the write may have been applied. None is no answer.
+# The ways an exchange can end, each with whether the write may have been applied. None means no answer.
 ENDS = [(WRITTEN, True), (None, True), (None, True), ("cut", True), ("cut kept", True), (bare(502), True),
         (bare(403), True), (bare(404), True), (problem(504, 13, effect="unknown"), True),
         ("unreachable", False), ("unreachable", False), ("untrusted", False), (problem(503, 11), False),
@@ -35,7 +35,7 @@ class World:
         self.may_be_applied = self.is_acknowledged = False
 
     def pause(self, is_endless=False):
-        """Returns whether it has ended before the exchange was given up."""
+        """Returns whether the pause ended before the exchange was given up."""
         seconds = math.inf if is_endless else self.random.choice((0, 0.01, 0.1, 0.5)) * self.random.random() * TIMEOUT
         self.timers.append((self.now + seconds, future := concurrent.futures.Future()))
         return (yield Wait(future, math.inf))

@@ -7,23 +7,23 @@ from typing import Literal
 
 from ._router import Router
 
-Kind = Literal["read", "write", "open"]  # the last asks for an id for writes, and may be repeated at will
+Kind = Literal["read", "write", "open"]  # "open" asks for an id for writes, and may be repeated at will
 Outcome = Literal[
     "served",  # with a success, or an error from the log, which is the outcome of all tries
-    "again",  # the try has taught something, so the same endpoint is asked once more
+    "again",  # the client has learned something from the try, so the same endpoint is asked once more
     "broken",  # without an answer
     "untrusted",  # the endpoint's certificate was refused
     "busy",  # with an error that another endpoint, or a later try, may not have
     "lacks",  # the endpoint no longer has the changes that were asked for
     "denied",  # the endpoint refuses access
-    "outside",  # it refuses access to these keys, perhaps because its own access token covers only a prefix
+    "outside",  # the endpoint refuses access to these keys, perhaps because its own access token covers only a prefix
     "refused",  # with any other error
 ]
 # Only "unknown" says that a write which was not served may have taken effect.
 Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
 _OVERLOAD_STRETCH = 2.5
-_AWAIT_WITNESS = 5  # that has served such calls, and may only be restarting
+_AWAIT_WITNESS = 5  # a witness that has served this kind of call may just be restarting
 _ERRORS_BEFORE_PAUSE = 5  # otherwise a long list would multiply the load of a cluster that is in trouble
 
 
@@ -35,7 +35,7 @@ class Attempt:
 
 
 class Attempts:
-    # Most calls never set these, and so do not pay for them.
+    # Class-level defaults cost nothing in the many calls that never set these fields.
     next_at = -math.inf  # when the next endpoint is asked
     latest: Attempt | None = None
     _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
@@ -52,7 +52,7 @@ class Attempts:
                  random: Callable[[], float], is_urgent: bool = False) -> None:
         """A node may hold the request for `waits`. After `patience` more, the next endpoint is asked as well.
 
-        An urgent request is rare and must not wait behind a queue, as a lock's renewal.
+        An urgent request is rare and must not wait behind a queue, like a lock's renewal.
         """
         self._is_urgent = is_urgent
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
@@ -70,20 +70,20 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether one try is open and none has failed, so that its success cannot move the client."""
+        """Whether one try is open and none has failed, so that the try's success cannot move the client."""
         return len(self.open) == 1 and not self._suspects and not self._has_failure
 
     def is_over(self, now: float) -> bool:
         return self._is_over or now >= self._deadline
 
     def may_find_changes(self, now: float) -> bool:
-        """Whether an endpoint may have the changes that others lack."""
+        """Whether an endpoint may have the changes that other endpoints lack."""
         return not self._lacking.issuperset(self._router.order(now))
 
     def choose(self, now: float) -> int | None:
         """Is called once `next_at` has come. Returns the endpoint to ask, for which `begin` or `skip` follows.
 
-        If there is none, the call is over, or waits for its open tries.
+        If no endpoint is returned, the call is over, or waits for its open tries.
         """
         if not self._asked:
             return self._router.home
@@ -116,7 +116,7 @@ class Attempts:
         return self.latest
 
     def skip(self, at: int, until: float) -> None:
-        """The endpoint is not asked in this round, and the next one not before `until`."""
+        """The endpoint is not asked in this round, and the next endpoint not before `until`."""
         self._asked.append(at)
         self._again, self.next_at = None, until
 
@@ -141,7 +141,7 @@ class Attempts:
         return [one.at] if outcome in ("broken", "untrusted", "busy") else []
 
     def abandon(self, was_sent: bool, now: float) -> list[int]:
-        """The caller has closed all open tries, of which one may have been sent. Returns those that have failed."""
+        """The caller has closed all open tries, of which one may have been sent. Returns the failed endpoints."""
         self._may_have_effect |= was_sent
         # The newest first, so that the home stays where it is if all are silent.
         overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
@@ -150,14 +150,15 @@ class Attempts:
         return [one.at for one in overdue]
 
     def _witnesses_until(self) -> float:
-        """When the open tries are given up, if all follow a refusal of access and none can have an effect."""
+        """When the open tries are given up, if all tries follow a refusal of access and none can have an effect."""
         if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
             return math.inf
         is_awaited = any(self._router.has_accepted(one.at, self._kind) for one in self.open)
         return max(self._denied_at + (_AWAIT_WITNESS if is_awaited else 0), *(one.overdue_at for one in self.open))
 
     def _is_first_hedge(self) -> bool:
-        """Only that is charged to the router's budget. Otherwise a call would fail at two endpoints that hang."""
+        """Only the first hedge is charged to the router's budget. Otherwise a call would fail at two endpoints that
+        hang."""
         return (len(self.open) == 1 and not self._has_failure
                 and all(one.began <= self.open[0].began for one in self._suspects))
 
@@ -177,7 +178,7 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # That the endpoint has served other keys does not make this a revocation.
+            # This refusal need not be a revocation, even if the endpoint has served other keys.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
@@ -211,7 +212,8 @@ class Attempts:
         return [at for at in self._router.witnesses(self._kind, now) if at not in unwanted]
 
     def _pause(self, outcome: Outcome, retry_after: float, now: float) -> float:
-        """If the pause ends after the deadline, no try follows, which would leave only doubt."""
+        """If the pause ends after the deadline, no try follows, because a late try could only leave the outcome
+        unknown."""
         candidates = self._candidates(now)
         if all(at in self._asked for at in candidates):
             needs_pause = bool(candidates) and not self._lacking

@@ -65,8 +65,8 @@ class Request:
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
     has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
-    opens: bool = False  # it asks for an id for writes
-    reopens: bool = False  # because an endpoint did not know the last id
+    opens: bool = False  # the request asks for an id for writes
+    reopens: bool = False  # asks for a new id, because an endpoint did not know the last id
     writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:
@@ -111,7 +111,7 @@ class _Findings:
     refusal: Error | None = None  # of one try
     denial: Error | None = None  # of access
     compacted: Compacted | None = None
-    lacks_key_route: Endpoint | None = None  # it has just said so
+    lacks_key_route: Endpoint | None = None  # the endpoint that has just reported this
 
     def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
         if is_denial:
@@ -434,7 +434,7 @@ class Caller:
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
-            # An endpoint that does not know the id may have become another cluster's since its last probe.
+            # An endpoint that does not know the id may have joined another cluster since its last probe.
             if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, deadline, exchange)
             return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
@@ -445,14 +445,14 @@ class Caller:
 
     def _conclude(self, request: Request, headers: dict[str, str], ended: Try, tries: Tries, found: _Findings,
                   routing: Routing, now: float) -> Reply | None:
-        """Tells the attempts and the router how the try has ended. Returns the reply if it has succeeded."""
+        """Tells the attempts and the router how the try has ended. Returns the reply if the try has succeeded."""
         reply, may_have_effect = self._assess(request, headers, ended, found)
         if not isinstance(reply, Reply):
             is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
             elif found.problem and found.problem.get("reason") == "token_other_cluster":
-                routing.hurry(ended.endpoint)  # any user's old cookie has this effect, so the connections stay
+                routing.hurry(ended.endpoint)  # any user's old cookie can cause this, so connections stay open
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)
@@ -495,7 +495,7 @@ class Caller:
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
         found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
-            return found.refuse(_UnusableId(found.why, answer)), False  # its doubt is about earlier tries
+            return found.refuse(_UnusableId(found.why, answer)), False  # only earlier tries are in doubt
         return self._assess_problem(result.status, answer, headers, found), may_have_effect
 
     def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:

@@ -6,7 +6,7 @@ import dataclasses
 from ._evidence import Answer
 
 _GONE_AFTER_PROBES = 2
-_LEADERLESS_ROUNDS = 15  # 30 s of calls. Seconds would also pass while the client is idle, and learns nothing
+_LEADERLESS_ROUNDS = 15  # 30 s of calls. A timer would also run while the client is idle and learns nothing
 _FOUNDER_VOTES = 1_000_000
 
 
@@ -15,7 +15,7 @@ class _Voice:
     rank: int
     votes: int = 1
     is_heard: bool = False  # a probe has ended
-    cluster: str | None = None  # the last that the endpoint has named
+    cluster: str | None = None  # the cluster that the endpoint named last
     has_leader: bool = False
     is_nameless: bool = False  # the endpoint is ready and names no cluster, as in release 0.7
     misses: int = 0  # the probes in a row without an answer
@@ -24,7 +24,7 @@ class _Voice:
 class ClusterChoice:
     def __init__(self) -> None:
         self.cluster: str | None = None
-        self.is_agreed = False  # until then, the choice follows the majority, and writes wait
+        self.is_agreed = False  # while false, the choice follows the majority, and writes wait
         self._voices: dict[int, _Voice] = {}
         self._leaderless_rounds = 0
 
@@ -36,12 +36,12 @@ class ClusterChoice:
         self._decide()
 
     def found(self, at: int) -> None:
-        """The client has used this endpoint while it was the only one, so later ones cannot outvote it."""
+        """The client has used this endpoint as its only endpoint, so later endpoints cannot outvote it."""
         if not self.cluster:
             self._voices[at].votes = _FOUNDER_VOTES
 
     def foreign(self, at: int) -> str | None:
-        """Returns the endpoint's cluster if that is not the chosen one."""
+        """Returns the endpoint's cluster if it is not the chosen cluster."""
         voice = self._voices.get(at)
         return voice.cluster if voice and self.cluster and voice.cluster != self.cluster else None
 

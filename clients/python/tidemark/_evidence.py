@@ -1,4 +1,4 @@
-"""What a client knows of one endpoint, which is one address of an entry in its list."""
+"""What a client knows about one endpoint: a single address of an entry in the client's list."""
 
 import dataclasses
 import math
@@ -38,8 +38,8 @@ class Backoff:
 @dataclasses.dataclass(slots=True, eq=False)
 class Evidence:
     at: int
-    rank: int  # the place of its entry in the list
-    lot: float  # is drawn once, so that each client watches other endpoints
+    rank: int  # the index of the endpoint's list entry
+    lot: float  # random, drawn once, so that clients watch different endpoints
     older: float  # the times of the last two probes; infinite unless the endpoint was ready
     newer: float
     is_probed: bool = False
@@ -51,7 +51,8 @@ class Evidence:
     silent_at: float = -math.inf  # when a probe or a try last got no answer, unless a probe has been answered since
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # What reads have shown, and probes miss. It is added to the times of probes while `handicapped` lasts.
+    # A delay that reads have shown and probes miss. The delay is added to the times of probes while `handicapped`
+    # lasts.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     accepted: set[str] = dataclasses.field(default_factory=set)  # the kinds of call that the access token may make

@@ -220,10 +220,10 @@ class Endpoint:
         self._begin(None)
 
     def _begin(self, address: Address | None) -> None:
-        self.address = address  # without one, it is the name's first
+        self.address = address  # if None, the name's first address is used
         self._idle = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
         self.permits = Semaphore(self._max_connections)
-        self.failures = [0, 0]  # of reads, and of writes
+        self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.lacks_key_route_until = 0.0
         self._turn = 0  # among the address and its fallbacks
 
@@ -318,6 +318,6 @@ class Endpoint:
             if isinstance(connection, _TlsConnection):
                 yield from connection.handshake()
         except BaseException:
-            sock.close()  # the error's traceback would keep it open
+            sock.close()  # the error's traceback would keep the socket open
             raise
         return connection

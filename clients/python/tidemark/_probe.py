@@ -36,7 +36,7 @@ def node_of(response: Response) -> str | None:
 
 
 def _seconds_since_input(sock: socket.socket) -> float:
-    """Only Linux tells. No thread waits for a probe, so its answer may be found long after it came."""
+    """Only Linux reports this time. No thread waits for a probe, so an answer may be found long after arriving."""
     with contextlib.suppress(OSError, struct.error):
         if sys.platform == "linux":
             last_data_recv, = struct.unpack_from("I", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 56), 52)
@@ -67,7 +67,7 @@ class Probe:
             self.task.expire()
 
     def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
-        """The task must have ended. It `is_exact` if a call was waiting for it."""
+        """The task must have ended. `is_exact` says that a call was waiting for the task."""
         if not isinstance(self.task.result, Response):
             return Answer("silent")
         most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)

@@ -1,7 +1,7 @@
 """Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
 
-The watched endpoints are those to which a connection for probes is open. They get a probe in each round. Now and then
-the client visits one of the others, and then stops watching the least useful.
+An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in each round. Now and
+then the client visits an unwatched endpoint, and then stops watching the least useful endpoint.
 """
 
 import math
@@ -21,7 +21,7 @@ class ProbePlan:
         self._connect_at = -math.inf
         self._visits = 0
         self._probed_at: dict[Evidence, float] = {}
-        self._renewals: dict[Evidence, Backoff] = {}  # of the connections to endpoints that are not ready
+        self._renewals: dict[Evidence, Backoff] = {}  # for reconnecting to endpoints that are not ready
 
     def remove(self, one: Evidence) -> None:
         self.watched.discard(one)
@@ -33,7 +33,7 @@ class ProbePlan:
         return one in self.watched and one not in self._renewals
 
     def round(self, candidates: list[Evidence], home: Evidence, now: float) -> list[Evidence]:
-        """Returns those of the candidates that get a probe."""
+        """Returns the candidates that get a probe."""
         if len(candidates) <= _MAX_WATCHED:
             return candidates
         due = {one for one in candidates
@@ -65,7 +65,8 @@ class ProbePlan:
         return sorted(closed, key=lambda other: other.at)
 
     def _is_renewal_due(self, one: Evidence, answer: Answer, now: float) -> bool:
-        """Another node behind a balancer may be well. But a handshake costs a node many times what a probe does."""
+        """Another node behind a balancer may be healthy. But a handshake costs a node many times more than a
+        probe."""
         if answer.health == "ready":
             self._renewals.pop(one, None)
         renewal = self._renewals.get(one)

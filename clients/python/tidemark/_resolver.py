@@ -1,4 +1,4 @@
-"""The addresses of a host name. It is looked up in a thread, because getaddrinfo has no timeout."""
+"""The addresses of a host name. The name is looked up in a thread, because getaddrinfo has no timeout."""
 
 import concurrent.futures
 import contextlib
@@ -20,7 +20,7 @@ class Resolver:
         self._host, self._port = host, port
         # All calls share the lookup that is under way, so a name server that hangs takes only one thread.
         self._pending = PerProcess(dict[str, _Lookup])
-        self.addresses: list[Address] = []  # those of one IP family. They survive a failed lookup
+        self.addresses: list[Address] = []  # of one IP family; kept after a failed lookup
         self._fallbacks: list[Address] = []  # those of the other
         self.asked_at = -math.inf
         self.due_at = math.inf  # a name is first looked up when a connection needs it
@@ -33,7 +33,7 @@ class Resolver:
         return self._pending.get().get(self._host)
 
     def is_outdated(self, now: float) -> bool:
-        """Whether the client has been idle for so long that the addresses may be another service's by now."""
+        """Whether the client has been idle for so long that the addresses may belong to another service by now."""
         return now >= self.due_at + _LOOK_UP_EVERY
 
     def hurry(self) -> None:
@@ -42,7 +42,7 @@ class Resolver:
             self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
 
     def candidates(self, address: Address | None, failures: int) -> list[Address]:
-        """Returns where to connect: to this address, or by default the first, and failing that to the other family."""
+        """Returns where to connect: this address, or by default the first address, and then the other IP family."""
         addresses, fallbacks = self.addresses, self._fallbacks
         place = addresses.index(address) if address in addresses else 0
         first = (place + failures) % max(len(fallbacks), 1)  # a fallback may accept connections and then hang
@@ -60,7 +60,8 @@ class Resolver:
             raise error
 
     def confirm(self, address: Address | None, now: float, deadline: float) -> Steps[None]:
-        """Precedes a call's new connection. The node may have gone, and its address be another cluster's by now."""
+        """Precedes a call's new connection. The node may have gone, and another cluster may have its address by
+        now."""
         if self.is_literal or not self.addresses:
             return
         if now >= self.asked_at + _AFTER_FAILURE and not self.pending:

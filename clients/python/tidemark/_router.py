@@ -30,7 +30,7 @@ class Router:
         self._is_nearest, self._random = is_nearest, random
         self.home = 0
         self.reason: Reason = "first"
-        self.is_settled = not is_nearest  # until then, calls wait for probes
+        self.is_settled = not is_nearest  # while false, calls wait for probes
         self.probes_at = math.inf
         self.sample_at = math.inf  # from then on, `sampled` wants the next token read
         self.wrote_at = -math.inf
@@ -41,18 +41,18 @@ class Router:
         self._moved_at = self._left_silence_at = self._overloaded_until = self._hedge_at = -math.inf
         self._draw_at = math.inf
         self._is_lazy = False
-        self._chance = _FIRST_CHANCE  # of leaving a slow home at its next probe
-        self._has_fled = False  # the client has left its last home because that was slow
+        self._chance = _FIRST_CHANCE  # probability of leaving a slow home at the next probe
+        self._has_fled = False  # the client left its last home because that home was slow
         self._staying = Backoff(2)  # at a near endpoint, because the way to the others is congested
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
-        self._waits: list[float] = []  # of the last sampled reads, if all were long
+        self._waits: list[float] = []  # waits of the last sampled reads, if all were long
         self._denied_twice_at: dict[str, float] = {}  # by the kind of call
         for rank in range(count):
             self.add(rank)
 
     @property
     def is_agreed(self) -> bool:
-        """Until then, writes wait for probes."""
+        """While false, writes wait for probes."""
         return not self._probes_all or self._clusters.is_agreed
 
     @property
@@ -61,7 +61,7 @@ class Router:
         return self._probes_all and self._clusters.cluster is not None
 
     def add(self, rank: int) -> int:
-        """The entry at this place in the list has one more address. Returns its id, which is never used again."""
+        """The entry at this place in the list has one more address. Returns the new id, which is never used again."""
         if self._is_nearest and self.is_settled and len(self._all) == 1:
             self._clusters.found(self.home)
         at, time = next(self._ids), math.inf if self._is_nearest else 0
@@ -80,7 +80,7 @@ class Router:
             self._leave(now)
 
     def foreign(self, at: int) -> str | None:
-        """Returns the endpoint's cluster if that is not the client's."""
+        """Returns the endpoint's cluster if it is not the client's cluster."""
         return self._clusters.foreign(at)
 
     def order(self, now: float) -> list[int]:
@@ -105,7 +105,7 @@ class Router:
         return _SILENT_AFTER_IN_OVERLOAD if self.is_overloaded(now) else _SILENT_AFTER
 
     def allow_hedge(self, at: int, now: float) -> bool:
-        """Whether a call may add a try to its slow one at this endpoint."""
+        """Whether a call may start another try beside its slow try at this endpoint."""
         if not self.is_overloaded(now) or at not in self._all or self._all[at].silent_at > -math.inf:
             return True
         if now < self._hedge_at:
@@ -145,7 +145,7 @@ class Router:
         """Returns the endpoints whose connections for probes are to be closed."""
         one = self._all.get(at)
         if not one or (not self._is_nearest and one.rank >= self._all[self.home].rank):
-            return [at]  # the probe was sent before the address was removed, or the client returned
+            return [at]  # the probe was sent before the address was removed, or before the client failed back
         one.probed(answer, now)
         if self._is_nearest:
             if at == self.home and one.unloaded + _LONG_QUEUE < one.newer < math.inf:
@@ -207,7 +207,8 @@ class Router:
         return at in self._all and kind in self._all[at].accepted
 
     def denied(self, at: int, kind: str, is_second: bool, now: float) -> bool:
-        """The endpoint has refused access, perhaps as the second in its call. Returns whether that is final."""
+        """The endpoint has refused access, perhaps as the second to do so in a call. Returns whether the refusal is
+        final."""
         if one := self._all.get(at):
             one.denied_at = now
         if is_second:
@@ -238,7 +239,7 @@ class Router:
             self._handicap(STALE_HANDICAP, now)
 
     def sampled(self, at: int, seconds: float, waited: float, is_forwarded: bool, now: float) -> None:
-        """A token read has got a fresh answer in so long, of which the node has `waited`."""
+        """A token read got a fresh answer after `seconds`. The node spent `waited` of that time waiting."""
         if at != self.home or now < self.sample_at:
             return
         home, self.sample_at = self._all[at], now + _SAMPLE_EVERY
@@ -301,7 +302,8 @@ class Router:
         elif not self._has_better(home, now):
             self._chance = _FIRST_CHANCE
         else:
-            # All clients see the same queue. Its growth shows which share of them is too much for the node.
+            # All clients see the same queue. The queue's growth shows which share of the clients is too much for the
+            # node.
             growth = max(home.newer - home.older, 0) if home.is_ready else 0
             chance = self._chance + growth / (growth + _PROBE_EVERY)
             self._chance = min(self._chance * _CHANCE_GROWTH, 1)
@@ -311,14 +313,15 @@ class Router:
                 self._has_fled = True
 
     def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
-        """Draws may overload a node by chance. Its few newcomers then leave at once, before the queue is long."""
+        """Random choices may overload a node. The node's few new clients then leave at once, before the queue is
+        long."""
         if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
             return []
         return [one for one in self._watched(now)
                 if one.worst + MARGIN < home.newer and one.unloaded <= home.unloaded + MARGIN]
 
     def _left_silence(self, now: float) -> None:
-        """Two homes in a row rarely hang. More likely, a crowd runs from queue to queue."""
+        """Two homes in a row rarely hang. More likely, many clients are moving together from queue to queue."""
         if now < self._left_silence_at + _OVERLOAD_LASTS:
             self._overloaded_until = now + _OVERLOAD_LASTS
         self._left_silence_at = now
@@ -361,7 +364,7 @@ class Router:
             self._move(min(self._own(), key=lambda one: one.unloaded if self._is_nearest else one.rank), "unready", now)
 
     def _choose(self, reason: Reason, among: list[Evidence], now: float) -> None:
-        """Draws among the best of these endpoints. Stays if there is none."""
+        """Picks at random among the best of these endpoints. Keeps the home if `among` is empty."""
         if not among:
             return
         distances = [one.best if self._is_nearest else one.rank for one in among]

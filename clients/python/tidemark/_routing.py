@@ -1,4 +1,4 @@
-"""A process's router, with its endpoints and the probes that inform it. Calls start and watch the probes."""
+"""A process's router, with its endpoints and the probes that inform the router. Calls start and watch the probes."""
 
 import contextlib
 import logging
@@ -30,20 +30,20 @@ class Route(NamedTuple):
 
 class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """The entries of the list are only patterns for the endpoints, of which there is one for each address."""
+        """The entries of the list are only templates for the endpoints. Each address gets one endpoint."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
         self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
-        self.look_at = -math.inf  # from then on, a call has to `prepare` and `watch`
+        self.look_at = -math.inf  # from this time on, a call has to `prepare` and `watch`
         self._lock = threading.RLock()  # for the router and the endpoints
         self._watcher = threading.Lock()  # held by the one call that attends to the probes
         self._for_probes: dict[int, Endpoint] = {}
         self._probes: dict[int, Probe] = {}
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
         self._followed: dict[int, list[Address]] = {}  # the addresses for which each entry has endpoints
-        self._nodes: dict[int, str | None] = {}  # who has answered the probe of an endpoint of release 0.7
-        self._warned: dict[int, str] = {}  # of these endpoints of other clusters
+        self._nodes: dict[int, str | None] = {}  # the node that answered the probe of an endpoint of release 0.7
+        self._warned: dict[int, str] = {}  # the foreign cluster that was last warned of, by endpoint
         self._settle_at = self._agree_at = math.inf
         self._held_until = -math.inf
         self.follow_names()
@@ -113,7 +113,7 @@ class Routing:
                 self._warned.pop(at, None)
 
     def renew(self, at: int, writes: bool) -> None:
-        """After a failure: a balancer may have a node that is well, and the name may have new addresses."""
+        """After a failure: a balancer may have a healthy node, and the name may have new addresses."""
         if endpoint := self.endpoints.get(at):
             endpoint.failures[writes] += 1
             endpoint.close()
@@ -125,7 +125,7 @@ class Routing:
         self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def doubt(self, endpoint: Endpoint) -> None:
-        """The answer may be a stranger's, who has taken over the address. A new connection waits for the lookup."""
+        """Another service may have taken over the address and answered. A new connection waits for the lookup."""
         self.hurry(endpoint)
         if self.clock() >= endpoint.resolver.due_at:
             endpoint.close()
@@ -158,7 +158,7 @@ class Routing:
         with self._lock:
             resolver = self.endpoints[router.home].resolver
         if not router.is_settled and len(self._entries) == 1:
-            with contextlib.suppress(OSError, UnicodeError):  # the try reports it
+            with contextlib.suppress(OSError, UnicodeError):  # the try reports the error
                 yield from resolver.find(now, deadline)
         elif resolver.is_outdated(now):
             self._held_until = now + _MAX_LOOKUP_WAIT
@@ -192,7 +192,7 @@ class Routing:
                 self.unwatch()
 
     def watch(self) -> bool:
-        """Collects the answers that have come, and starts what is due. If true, `unwatch` must follow."""
+        """Collects the answers that have come, and starts what is due. After True, `unwatch` must follow."""
         if not self._watcher.acquire(blocking=False):
             return False
         try:
@@ -213,7 +213,7 @@ class Routing:
         return True
 
     def unwatch(self) -> None:
-        # The older a probe or lookup is, the fewer calls look at it. A silent one would make all calls dearer.
+        # The older a probe or lookup is, the fewer calls look at it. Otherwise a silent probe would slow all calls.
         now = self.clock()
         try:
             began = [probe.advanced_at for probe in self._probes.values()]

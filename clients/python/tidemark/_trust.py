@@ -8,7 +8,7 @@ import ssl
 
 class Trust:
     def __init__(self, file: str | os.PathLike | None = None, context: ssl.SSLContext | None = None) -> None:
-        """With neither, it trusts the system's certificates."""
+        """Without a file or a context, trusts the system's certificates."""
         self.is_given = bool(file or context)
         self._file = pathlib.Path(os.fsdecode(file)).absolute() if file else None
         self._content = self._read()
@@ -20,7 +20,8 @@ class Trust:
         return self._context
 
     def renew(self, refusing: ssl.SSLContext) -> bool:
-        """Reads the file again. Returns whether there is another context than the one that refused a certificate."""
+        """Reads the file again. Returns whether the context now differs from `refusing`, which refused a
+        certificate."""
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
             if (content := self._read()) and content != self._content:
                 self._context, self._content = ssl.create_default_context(cafile=self._file), content

@@ -1,4 +1,4 @@
-"""Django's session store while a site moves in from an old one, such as Redis (docs/redis.md). In settings.py:
+"""Django's session store while a site moves in from an old store, such as Redis (docs/redis.md). In settings.py:
 
 SESSION_ENGINE = "tidemark.django_move"
 TIDEMARK_SESSION_MOVE = {"from": "django.contrib.sessions.backends.cache", "step": 1}
@@ -50,7 +50,7 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._old, self._step = _move()
-        self._in_old_store: dict[str, Any] | None = None  # the data as last seen there
+        self._in_old_store: dict[str, Any] | None = None  # the data as last seen in the old store
 
     def _marker_key(self, session_key: str) -> str:
         key = self._key(session_key)
@@ -89,7 +89,7 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
         return super().load()
 
     def _can_be_stored(self, data: dict[str, Any]) -> bool:
-        """A cache pickles its sessions, so they may hold what SESSION_SERIALIZER refuses."""
+        """A cache pickles its sessions, so a session may hold what SESSION_SERIALIZER refuses."""
         try:
             self.serializer().dumps(dict(data))
         except (TypeError, ValueError) as error:

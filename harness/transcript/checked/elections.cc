@@ -12,8 +12,8 @@ namespace tidemark::transcript {
 
 using cluster::Link;
 
-// Has the messages that are sent during its lifetime. Only one may exist, and no search for the
-// leader may run meanwhile, because the network has one tap.
+// Records the messages that are sent during this object's lifetime. Only one Watch may exist, and
+// no search for the leader may run meanwhile, because the network has one tap.
 class Elections::Watch : public Heartbeats {
  public:
   explicit Watch(Elections* elections)
@@ -28,7 +28,7 @@ class Elections::Watch : public Heartbeats {
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
 
-  // May be null. A fault that it injects applies to this message.
+  // May be null. A fault that the callback injects applies to this message.
   std::function<void(const Link&, std::string_view line)> on_send;
 
  private:
@@ -158,8 +158,8 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
 
 // --- Changes of the leader ---
 
-// A message is held only when it would arrive. The second step also takes what the first has
-// missed.
+// A message is held only when it would arrive. The second Pass also takes the messages that the
+// first Pass has missed.
 void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
@@ -204,8 +204,8 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   return absl::DeadlineExceededError(Concat(node, " did not step down"));
 }
 
-// The two get each other's first requests, and then the replies. Without pre-vote they refuse each
-// other. With pre-vote they grant each other a real election, whose requests stay held.
+// The two nodes get each other's first requests, and then the replies. Without pre-vote they refuse
+// each other. With pre-vote they grant each other a real election, whose requests stay held.
 absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
   const Link there = {one, other}, back = {other, one};
   play_.Inject(cluster::Hold{});
@@ -224,7 +224,7 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   // The node that has campaigned more often has a later term, and would get the other's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Either both have sent more than their requests and replies, or neither has.
+  // Either both nodes have sent more than their requests and replies, or neither has.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };

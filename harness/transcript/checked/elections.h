@@ -1,5 +1,5 @@
-// Watches and steers the elections of any Raft from outside. It knows who sends to whom and when,
-// and in which messages the harness's own writes show, but not what a message means.
+// Watches and steers the elections of any Raft from outside. This class knows who sends to whom and
+// when, and in which messages the harness's own writes show, but not what a message means.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_ELECTIONS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_ELECTIONS_H_
 
@@ -22,7 +22,7 @@
 namespace tidemark::transcript {
 
 // docs/transcripts.md describes the steps. Errors: DeadlineExceeded if a step cannot be carried
-// out, which is no fault of the nodes. Unavailable if they cannot be tested.
+// out, which is no fault of the nodes. Unavailable if the nodes cannot be tested.
 class Elections {
  public:
   // All must outlive this object.
@@ -50,7 +50,8 @@ class Elections {
   // Waits until the link has delivered the first `count` writes of its sender's last burst, and
   // cuts it at that moment. If its messages stop showing that burst, cuts it after the next one.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
-  // The same in a new term of the sender. With a `count` of 0, the link delivers no new write.
+  // Like DropAfterWrites, but in a new term of the sender. With a `count` of 0, the link delivers
+  // no new write.
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
 
@@ -78,16 +79,16 @@ class Elections {
   workload::Trial& trial_;
   workload::Probes& probes_;
   const std::vector<std::string> names_;
-  const Duration limit_;           // of the wait for an election
+  const Duration limit_;           // the longest wait for an election
   std::set<std::string> leaders_;  // so far
-  Duration interval_;              // of a leader's heartbeats; 0 until it is measured
+  Duration interval_;              // of a leader's heartbeats; 0 until measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // of the last SplitVote
   Time first_roles_at_;
   std::vector<cluster::Link> unused_links_;  // between the first followers
-  // Of CutAfter: is told each message that arrives on a link, and is null once it has cut that
-  // link.
+  // Set by CutAfter. Is called with each message that arrives on a link, and is null once that link
+  // is cut.
   std::function<bool(const Tracer::Delivery&)> cuts_after_;
 };
 

@@ -13,8 +13,8 @@ Duration Heartbeats::Silence(const std::string& node, Time now) const {
   return now - last;
 }
 
-// Short gaps lie between messages that belong together, and the longest one may be due to a busy
-// machine. So the second longest counts, once the longest is similar or clearly an exception.
+// Short gaps lie between messages that belong together, and the longest gap may be due to a busy
+// machine. So the second longest gap counts, once the longest is similar or clearly an exception.
 std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) const {
   constexpr Duration kMinWatch = Duration::Millis(100);
   if (now - begin_ < kMinWatch) return std::nullopt;
@@ -30,8 +30,8 @@ std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) 
   return std::nullopt;
 }
 
-// A follower replies as often as its leader sends, but only to that node. It may have sent to all
-// others just before, as a candidate.
+// A follower replies as often as its leader sends, but only to the leader. The follower may have
+// sent to all other nodes just before, as a candidate.
 bool Heartbeats::Leads(const std::string& node, Duration interval) const {
   const Duration max_gap = {interval.us * 3 / 2 + Duration::Millis(10).us};
   return std::ranges::any_of(nodes_, [&](const std::string& peer) {

@@ -1,5 +1,5 @@
-// Tells from the times of the messages between nodes which node leads, without a look into them.
-// Only a leader keeps sending to all other nodes, and a candidate sends much less often.
+// Tells from the times of the messages between nodes which node leads, without reading the
+// messages. Only a leader keeps sending to all other nodes, and a candidate sends much less often.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_HEARTBEATS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_HEARTBEATS_H_
 

@@ -8,7 +8,7 @@
 namespace tidemark::transcript {
 namespace {
 
-// When each of these first happened to a candidate after the split.
+// When each of these events first happened to a candidate after the split.
 struct Candidacy {
   Time asked = Time::Never();    // a message of the candidate reached a voter
   Time replied = Time::Never();  // a message arrived that a voter sent after it was asked
@@ -60,7 +60,7 @@ absl::Status Split::Check(const workload::Trace& trace,
     has_loser = has_loser || !candidacy.MayHaveWon(reaction);
   }
   if (has_loser) return absl::OkStatus();
-  // If both have won and no answer has shown it, another try is just as useful.
+  // If both candidates have won and no answer has shown that, another try is just as useful.
   return absl::DeadlineExceededError(
       Concat(one, " or ", other, " campaigned again before the vote was decided"));
 }

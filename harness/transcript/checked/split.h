@@ -17,7 +17,7 @@ struct Split {
   std::string one;
   std::string other;
   Time at;
-  Duration reaction;  // within which a node acts on a message
+  Duration reaction;  // the time within which a node acts on a message
   bool even = false;  // neither candidate has won or campaigned without the other
 
   // Returns DeadlineExceeded unless both candidates stayed in one term until the voters' decision.

@@ -83,7 +83,7 @@ bool CheckedSteps::Skips(const ScriptLine& line) const {
   return skips_ && (read_back == nullptr || !read_back->nodes.empty());
 }
 
-// The fault may then hit another role than it was meant for, which is still worth playing.
+// The fault may then hit a different role than intended, which is still worth playing.
 void CheckedSteps::BeforeFault() {
   if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
   CarriedOut(checker_->elections().CheckFirstRoles());

@@ -1,5 +1,6 @@
-// Plays the steps that fit any correct node: those that wait for the nodes, and the requests whose
-// replies the history checker judges. Decides what follows if such a step cannot be carried out.
+// Plays the steps that fit any correct node: the steps that wait for the nodes, and the requests
+// whose replies the history checker judges. Decides what follows if such a step cannot be carried
+// out.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 

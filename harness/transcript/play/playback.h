@@ -1,5 +1,5 @@
-// What all kinds of step share while a transcript is played: the cluster, the conversation with it,
-// and the reason why the replay has stopped.
+// What all kinds of step share while a transcript is played: the cluster, the conversation with the
+// cluster, and the reason why the replay has stopped.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PLAYBACK_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PLAYBACK_H_
 
@@ -45,7 +45,7 @@ class Playback {
   // Both REQUIRE: has_world().
   cluster::World& world() { return *world_; }
   Tracer& tracer() { return *tracer_; }
-  // Injects a fault that is no line of the script.
+  // Injects a fault that is not a line of the script.
   void Inject(const cluster::Fault& fault);
 
   // Lets time pass until something happens, at most until `limit`.

@@ -289,10 +289,10 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
   return true;
 }
 
-// The items of a table were loaded together, so they lie close to each other.
+// The items of a table were loaded together, so they are close together in memory.
 void Data::QueueLoaded(RunBoth run_both) {
   if (expiring_ == 0) return;
-  // The two queues fill it from both ends.
+  // The two queues fill `places` from opposite ends.
   std::vector<Deadlines::Place> places(expiring_);
   auto new_end = places.begin();
   auto fixed_begin = places.end();

@@ -33,7 +33,7 @@ inline constexpr size_t kBytesPerGap = 8;
 struct MemoryUse {
   uint64_t present = 0;
   uint64_t when_loaded = 0;  // from a snapshot, which gives no value spare room
-  uint64_t sorting = 0;      // what a load needs beside that, for a moment
+  uint64_t sorting = 0;      // what a load briefly needs in addition to `when_loaded`
   uint64_t aside = 0;        // of the replaced and deleted items that were kept for a copy
 };
 
@@ -89,8 +89,8 @@ class Data {
   // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
   // if a key is there twice; this object must not be used after that.
   bool Load(std::span<const KeyPart> keys, RunBoth run_both);
-  // Load leaves its keys out of the queues, and this sorts them in. Between the two, keys may only
-  // be added.
+  // Load leaves its keys out of the queues, and this function sorts the keys into the queues.
+  // Between the two calls, keys may only be added.
   void QueueLoaded(RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 

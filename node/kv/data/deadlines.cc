@@ -9,7 +9,7 @@ namespace {
 
 using Places = std::span<Deadlines::Place>;
 
-// Sorts places with one number. Their items are read once, and not for each comparison.
+// Sorts places that all have the same number. The items are read once, and not for each comparison.
 void SortByKeys(Places places) {
   if (places.size() < 2) return;
   for (const Deadlines::Place& place : places) {
@@ -37,8 +37,8 @@ void SortByKeys(Places places) {
 }
 
 // Moves the places for which `is_first` holds to the front, removes them from `*places`, and
-// returns them. It has no branch that depends on them, because the processor would guess half of
-// those wrong.
+// returns them. No branch depends on the places, because the processor would mispredict half of
+// those branches.
 template <typename IsFirst>
 Places TakeIf(Places* places, const IsFirst& is_first) {
   size_t count = 0;
@@ -70,7 +70,7 @@ void SortPlaces(Places places, int depth, RunBoth run_both) {
 
 }  // namespace
 
-// A new item mostly belongs at the end, and ticks take the first one.
+// A new item mostly belongs at the end, and ticks take the first item.
 void Deadlines::Add(const Item& item) {
   Queue& queue = QueueOf(item);
   queue.insert(queue.end(), PlaceOf(item));

@@ -36,7 +36,8 @@ class Deadlines {
   // An item must not change while it is here. REQUIRES: item.expires().
   void Add(const Item& item);
   void Remove(const Item& item);
-  // Returns where the address of `item` is kept, until the next change. Null if it is not here.
+  // Returns where the address of `item` is kept, until the next change. Null if `item` is not
+  // queued.
   const Item** AddressOf(const Item& item);
   // Replaces the items of a queue, several times as fast as adding each. Reorders `places`.
   void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);

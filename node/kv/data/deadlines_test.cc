@@ -14,7 +14,7 @@
 namespace tidemark::kv {
 namespace {
 
-// Keys that a few bytes sort, and keys that they do not.
+// Some families of keys can be sorted by a few bytes, and other families cannot.
 std::string KeyOfFamily(uint64_t family, uint64_t number) {
   switch (family) {
     case 0:
@@ -29,7 +29,7 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
   }
 }
 
-// As a start does: most keys are queued, and those that span two blocks of the file are added.
+// As a start does: most keys are queued, and keys that span two blocks of the file are added.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
   original->BeginCopy();

@@ -9,7 +9,7 @@
 namespace tidemark::kv {
 namespace {
 
-// Pools whose first one has urgent gaps, and whose tables have so many items each.
+// The first pool has urgent gaps, and each table has `items_of_table` items.
 class GappyPools {
  public:
   explicit GappyPools(size_t items_of_table)
@@ -19,7 +19,7 @@ class GappyPools {
     for (void* block : blocks) pools_.Of(0)->Give(block, kItemBytes);
   }
 
-  // Returns its work. Each part must move once, in the order of the parts.
+  // Returns the work of the move. Each part must move once, in the order of the parts.
   size_t MoveSome() {
     const size_t before = moved_parts_;
     pools_.MoveSome([&](size_t table, BlockPool* /*to*/, BlockPool* from) {

@@ -15,7 +15,8 @@ namespace tidemark::kv {
 class KeptReads;
 class Slice;
 
-// What an outcome without texts counts. It is fixed, because sizeof differs between libraries.
+// The bytes counted for an outcome without texts. The number is fixed, because sizeof differs
+// between libraries.
 inline constexpr size_t kOutcomeBytes = 160;
 
 // Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it

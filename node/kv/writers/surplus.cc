@@ -9,7 +9,7 @@
 namespace tidemark::kv {
 namespace {
 
-// No client can send this seq. Under any other, the guard could meet the outcome of a client's
+// No client can send this seq. Under any other seq, the guard could meet the outcome of a client's
 // write and drop nothing, or make a later write fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 

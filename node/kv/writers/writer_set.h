@@ -18,7 +18,7 @@ namespace tidemark::kv {
 
 class Slice;
 
-// The memory guard leaves each client its newest 1,024 outcomes, and one of its own (surplus.h).
+// The memory guard leaves each client its newest 1,024 outcomes, plus the guard's own (surplus.h).
 inline constexpr size_t kOutcomesLeftByGuard = 1'024 + 1;
 
 struct Writer {

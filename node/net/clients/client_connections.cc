@@ -138,7 +138,7 @@ void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t by
 }
 
 void ClientConnections::SubmitRequests() {
-  // The mailbox may keep the vector, and a growing one would move each request twice more.
+  // The mailbox may keep the vector, and a growing vector would move each request twice more.
   const size_t usual = std::min<size_t>(requests_.size(), 64);
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
   requests_.reserve(usual);

@@ -1,4 +1,4 @@
-// The compressed form of a reply's line, for a subscriber that has asked for it:
+// The compressed form of a reply's line, for a subscriber that has asked for compression:
 // {"type": "compressed", "in_reply_to": 1, "zstd": "BASE64"}
 #ifndef TIDEMARK_NODE_NET_CLIENTS_COMPRESSED_REPLY_H_
 #define TIDEMARK_NODE_NET_CLIENTS_COMPRESSED_REPLY_H_
@@ -11,7 +11,7 @@
 
 namespace tidemark::net {
 
-// No longer line is compressed, so a short line cannot make its reader allocate more.
+// Longer lines are not compressed, so a short line cannot make its reader allocate more.
 inline constexpr size_t kMaxCompressedReplyBytes = size_t{4} << 20;
 
 // Replaces the reply that fills `*out` from `begin` on, without a newline, if that is worth

@@ -26,7 +26,7 @@ std::string ZstdFrameOf(const std::string& plain) {
   return frame;
 }
 
-TEST(CompressedReply, ReplacesOnlyTheLastLineAndGivesItBack) {
+TEST(CompressedReply, ReplacesOnlyTheLastLineAndDecompressesToTheOriginal) {
   const std::string line(kMaxCompressedReplyBytes, 'x');
   std::string out = "earlier\n" + line;
   CompressReply(7, 8, &out);
@@ -35,7 +35,7 @@ TEST(CompressedReply, ReplacesOnlyTheLastLineAndGivesItBack) {
   EXPECT_TRUE(DecompressReply(out.substr(8)) == line);
 }
 
-TEST(CompressedReply, IsNotMadeOfALineThatWouldGrowOrIsTooLong) {
+TEST(CompressedReply, LeavesALineUncompressedIfItWouldGrowOrIsTooLong) {
   Random random(1);
   std::string noise;
   while (noise.size() < 10'000) noise.push_back(static_cast<char>(' ' + random.Next() % 95));

@@ -26,7 +26,7 @@ NetworkOptions OptionsOfServe(const std::string& more,
 }
 
 // The simulators run DefaultServeOptions.
-TEST(ServeFlags, DefaultsAreThoseOfTheSimulators) {
+TEST(ServeFlags, DefaultsMatchTheOptionsThatTheSimulatorsRun) {
   for (const server::Options& options : {OptionsOfServe("").server, flags::DefaultServeOptions()}) {
     EXPECT_EQ(options.raft.heartbeat, Duration::Millis(30));
     EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));

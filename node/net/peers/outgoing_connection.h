@@ -24,7 +24,7 @@ class OutgoingConnection final : public Connection {
 
   void RecheckCertificate();
   // While the peer has much to read, messages take turns as WaitingFrames decides. With a `delay`,
-  // all wait that long for the next call. REQUIRES: the peer has said hello.
+  // all messages wait that long for the next call. REQUIRES: the peer has said hello.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version, Duration delay);
   // Drops the note while the peer has much to read. REQUIRES the same.
   void SendNote(std::string_view text, uint8_t version);

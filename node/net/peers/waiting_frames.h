@@ -21,7 +21,7 @@
 namespace tidemark::net {
 
 // What a connection's own buffer and the system have accepted cannot be overtaken any more. So each
-// takes further bytes only while it has fewer than this.
+// of the two buffers takes further bytes only while it holds fewer bytes than its limit here.
 inline constexpr size_t kAheadInProcess = size_t{64} << 10;
 inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
@@ -37,7 +37,7 @@ struct ExchangeId {
   }
 };
 
-// Returns nullopt for the messages that keep their order among those of consensus.
+// Returns nullopt for the messages that keep their order among the messages of consensus.
 inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
   using Id = std::optional<ExchangeId>;
   return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
@@ -97,8 +97,8 @@ class WaitingFrames {
   }
 
  private:
-  // The largest frames of all classes but the last. The first is for replies without a value, on
-  // which writes and linearizable reads wait.
+  // The largest frames of all classes but the last. The first class is for replies without a value,
+  // on which writes and linearizable reads wait.
   static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
   // So entries keep two thirds of a link that answers of one size would fill.
   static constexpr uint64_t kWeightOfConsensus = 2;
@@ -111,11 +111,11 @@ class WaitingFrames {
   struct Queue {
     std::deque<Waiting> frames;
     size_t bytes = 0;
-    uint64_t turn = 0;  // the virtual time at which its next frame is due
+    uint64_t turn = 0;  // the virtual time at which the queue's next frame is due
   };
 
   const size_t max_bytes_;
-  std::array<Queue, kSizeClasses.size() + 2> queues_;  // that of consensus first
+  std::array<Queue, kSizeClasses.size() + 2> queues_;  // the consensus queue is first
   size_t count_ = 0;
   uint64_t now_ = 0;  // the turn of the last frame that was taken
   absl::flat_hash_set<ExchangeId> ids_;

@@ -71,7 +71,7 @@ TEST_F(WaitingFramesTest, LongFramesTakeNoRoomFromShortFramesOrEntries) {
   EXPECT_FALSE(AddEntries(6, 100));
 }
 
-TEST_F(WaitingFramesTest, KnowsWhichQuestionsAndAnswersWait) {
+TEST_F(WaitingFramesTest, ContainsAQuestionOrAnswerOnlyWhileItIsQueued) {
   const ExchangeId answer{true, 1, 2};
   EXPECT_TRUE(Add(2, 100));
   EXPECT_TRUE(frames_.Contains({false, 1, 2}));

@@ -102,8 +102,8 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
-// The capacity leaves room for a history of the default size. One that has grown beyond its least
-// size shrinks before the copies need the room.
+// The capacity leaves room for a history of the default size. A history that has grown beyond its
+// least size shrinks before the copies need the room.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;

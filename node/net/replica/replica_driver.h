@@ -49,7 +49,7 @@ class ReplicaDriver final : public Driver {
   const uint64_t least_history_bytes_;
   const std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
-  std::optional<MemoryGuard> memory_guard_;  // only sizes the history, if that grows
+  std::optional<MemoryGuard> memory_guard_;  // only sizes a history that grows
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
   UpstreamInputs arrived_;

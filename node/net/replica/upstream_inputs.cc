@@ -9,7 +9,7 @@
 namespace tidemark::net {
 namespace {
 
-// Less than a full page of a load, so that a step gets only one of those.
+// Less than a full page of a load, so that a step gets only one such page.
 constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
 // Returns zero for an input of no connection.

@@ -14,7 +14,7 @@ namespace tidemark::net {
 class UpstreamInputs {
  public:
   void Add(replica::Input&& input) { waiting_.push_back(std::move(input)); }
-  // Appends the inputs for the next step. Those of one connection keep their order.
+  // Appends the inputs for the next step. The inputs of one connection keep their order.
   void TakeNext(std::vector<replica::Input>* inputs);
   bool empty() const { return waiting_.empty(); }
 

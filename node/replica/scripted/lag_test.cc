@@ -70,7 +70,7 @@ class LaggingFeed : public Fixture {
 
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
-  int b_has_page_every_ = 1;               // so many half seconds
+  int b_has_page_every_ = 1;               // in half seconds
   bool sends_keys_ = false;
   bool hub_is_behind_ = false;  // "a" has only what it feeds, and not all that is written
 
@@ -152,7 +152,7 @@ TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackGainsSlowly) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
-TEST_F(LaggingFeed, LoadsFromAHubThatIsAheadAndLacksTheChanges) {
+TEST_F(LaggingFeed, ReloadsFromAHubThatIsAheadButHasCompactedTheChanges) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};

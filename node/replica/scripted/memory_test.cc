@@ -1,10 +1,10 @@
-// What a replica does with its old copy while a new one loads, and memory is limited.
+// What a replica does with its old copy while a new copy loads, and memory is limited.
 #include "node/replica/scripted/fixture.h"
 
 namespace tidemark::replica::scripted {
 namespace {
 
-// The old copy ends at index 11, and has "x" = 0 and 100 kB. The new one is at index 20.
+// The old copy ends at index 11, and has "x" = 0 and 100 kB. The new copy is at index 20.
 class ReloadInLittleMemory : public Fixture {
  protected:
   void BeginReload(uint64_t memory) {
@@ -43,7 +43,7 @@ TEST_F(ReloadInLittleMemory, TheOldCopyServesToTheEndIfBothFit) {
   EXPECT_EQ(Try(Get("x")), "2 after 0");
 }
 
-TEST_F(ReloadInLittleMemory, TheOldCopyIsDroppedOnlyWhenTheNewOneNeedsItsMemory) {
+TEST_F(ReloadInLittleMemory, TheOldCopyIsDroppedOnlyWhenTheNewCopyNeedsTheMemory) {
   BeginReload(220'000);
   LoadKey("a", 50'000);
   EXPECT_EQ(Try(Get("x")), "0 after 0");
@@ -61,7 +61,7 @@ TEST_F(ReloadInLittleMemory, AnOldCopyBeyondTheLimitStaysUntilKeysArrive) {
   EXPECT_EQ(replica_->copy(), nullptr);
 }
 
-TEST_F(ReloadInLittleMemory, AfterTheDropItIsNotReadyAndForwardsReadsUntilTheLoadEnds) {
+TEST_F(ReloadInLittleMemory, AfterTheDropTheReplicaIsNotReadyAndForwardsReadsUntilLoaded) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
   EXPECT_TRUE(Has(WhyNotReady(), "is loading its copy"));

@@ -18,12 +18,12 @@ constexpr int64_t kBytesAroundKnownValue = 200;
 constexpr int64_t kFirstGuessForKey = 8 << 10;
 constexpr int64_t kFirstGuessForPage = 128 << 10;
 // One answer moves the guess for similar queries by at most this factor, so that an outlier does
-// not make them all count as large.
+// not make all these queries count as large.
 constexpr int64_t kLargestCorrection = 4;
 constexpr size_t kKnownSizes = 2'048;
 constexpr Duration kSizeHoldsFor = Duration::Millis(30'000);
 constexpr size_t kHashedBytes = 256;
-// A guess looks at so many keys of the copy.
+// A guess looks at this many keys of the copy.
 constexpr size_t kSampledKeys = 64;
 
 // AnswerBytes counts the memory of an item, which is more than its JSON.
@@ -82,7 +82,7 @@ int64_t BytesOf(const kv::Item& item) {
                               protocol::BytesAroundItem(false));
 }
 
-// What the answer would take if `store` served the query. nullopt if that says nothing.
+// What the answer would take if `store` served the query. nullopt if `store` gives no hint.
 std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
   const kv::Data& data = store.keyspace().data();
   using Bytes = std::optional<int64_t>;

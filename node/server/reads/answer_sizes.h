@@ -9,13 +9,13 @@
 
 namespace tidemark::server {
 
-// A larger answer holds up those behind it noticeably.
+// A larger answer noticeably holds up the answers behind it.
 inline constexpr int64_t kLargestSmallAnswer = 32 << 10;
 
 struct AnswerSize {
-  int64_t bytes = 0;  // that the answer has taken on its link, roughly
+  int64_t bytes = 0;  // the answer's approximate size on its link
   int64_t changes = 0;
-  bool is_refusal = false;  // then it says nothing about the size of the next answer
+  bool is_refusal = false;  // a refusal says nothing about the size of the next answer
 };
 AnswerSize SizeOnLink(const ReadServed& served);
 AnswerSize SizeOnLink(const protocol::ReplyBody& reply);
@@ -30,11 +30,11 @@ class AnswerSizes {
     int64_t keys = 1;  // of a batch read
     bool may_be_large = false;
     bool is_blind = false;        // neither an answer nor the copy has shown the size
-    bool awaits_similar = false;  // it is blind, and a similar query is under way
+    bool awaits_similar = false;  // is_blind, and a similar query is under way
   };
 
-  // The first that is known: the last answer to the same query, the value in `store`, and the
-  // answers to similar queries.
+  // Uses the first of these sizes that is known: the last answer to the same query, the value in
+  // `store`, and the answers to similar queries.
   Guess GuessFor(const Query& query, const StoreView& store) const;
   void NoteAsked(Time now, const Guess& guess);
   void Note(Time now, const Guess& guess, int64_t bytes);

@@ -42,8 +42,9 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  // Removes all changes, which must be followed by BeginAfter. They are freed with the returned
-  // pointer to `state`, the state that they belong to, because a large history takes long to free.
+  // Removes all changes, which must be followed by BeginAfter. The changes are freed with the
+  // returned pointer to `state`, which is the state that the changes belong to, because a large
+  // history takes long to free.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
     State* const retired = state.get();

@@ -123,7 +123,7 @@ TEST_F(WaitFromReply, ABoundedReadWaitsForTheAnswerOfALeaderThatReplies) {
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 5'000)), "1");
 }
 
-TEST_F(WaitFromReply, ABoundedReadWaitsForHalfOfItsTimeWhileTheLeaderIsHeard) {
+TEST_F(WaitFromReply, ABoundedReadWaitsHalfTheRequestTimeoutWhileTheLeaderIsReachable) {
   WriteAtN1();
   Delay<ReadIndexReply>(4'000);
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 4'100)), "1");

@@ -52,10 +52,10 @@ inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
   return std::visit(of, request);
 }
 
-// Why a read is forwarded. A backlog on the link holds back only the first kind.
+// Why a read is forwarded. A backlog on the link holds back only kLag.
 enum class ForwardCause {
   kLag,
-  kClientsChoice,  // the copy lags, and the client has said how long to wait for it
+  kClientsChoice,  // the copy lags, and the client has said how long to wait for the copy
   kOnlyUpstream,   // no copy here could serve the read
 };
 

@@ -60,7 +60,8 @@ class SharedLinkLimit final : public ForwardLimit {
     idle.Measure(node_.now(), *took);
     share_.Probed(node_.now() - *took, *took, idle, committed.value());
   }
-  // The leader sends only so much that is not acknowledged, and an acknowledgement needs a sync.
+  // The leader sends only a limited amount of unacknowledged data, and an acknowledgement needs a
+  // sync.
   void EntriesArrived(Index from) override {
     if (node_.leads()) return;
     const raft::Log& log = node_.log();

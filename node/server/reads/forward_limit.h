@@ -20,15 +20,15 @@ class ForwardLimit {
     Query query;
     RequestClass kind = RequestClass::kRead;
     ForwardCause cause = ForwardCause::kLag;
-    bool lacks_position = false;  // it is a poll, which must get that short answer in time
+    bool lacks_position = false;  // a poll that must get its position, a short answer, in time
     Time arrived;
-    Time first_forwarded;  // Never, if it has not been
+    Time first_forwarded;  // Never, if the read has not been forwarded
   };
   struct Turn {
     enum class Action { kAsk, kAwaitAnswer, kHold };
     Action action = Action::kHold;
-    std::optional<Time> retry_at;       // without it, TakeNext returns the read
-    uint64_t max_changes = UINT64_MAX;  // that a poll may ask for
+    std::optional<Time> retry_at;       // if unset, TakeNext returns the read
+    uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
   };
 
   virtual ~ForwardLimit() = default;
@@ -41,7 +41,8 @@ class ForwardLimit {
                       const ReadServed& served) = 0;
   // The leader has refused the read, or will never answer it.
   virtual void Forget(uint64_t number, RequestClass kind) = 0;
-  // The read has ended. Unless it has expired, its question would have been repeated at `retry_at`.
+  // The read has ended. Unless the read has expired, its question would have been repeated at
+  // `retry_at`.
   virtual void Ended(uint64_t number, RequestClass kind, std::optional<Time> retry_at) = 0;
 
   // A short reply of the leader has named `committed`. `took` is nullopt if the reply had been

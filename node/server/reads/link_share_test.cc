@@ -31,14 +31,14 @@ class SharedLink : public ::testing::Test {
     const std::string key = Concat("\"", word, "\"");
     return share_.CostOf(KeyRead{&key}, cause);
   }
-  // Returns whether the read was forwarded. Otherwise it waits.
+  // Returns whether the read was forwarded. Otherwise the read waits.
   bool Ask(const std::string& key, Cause cause = Cause::kLag) {
     const LinkShare::Cost cost = CostOf(key, cause);
     if (!share_.Admit(++last_read_, cost, store_.now())) return false;
     share_.Sent(last_read_, cost);
     return true;
   }
-  // The same, but the read is answered at once or gives up.
+  // Like Ask, but the read is answered at once or gives up.
   bool Fetch(const std::string& key, int64_t bytes, Cause cause = Cause::kLag) {
     const bool is_forwarded = Ask(key, cause);
     is_forwarded ? share_.Answered(last_read_, {bytes}) : share_.Cancel(last_read_);
@@ -51,9 +51,9 @@ class SharedLink : public ::testing::Test {
     return sent;
   }
 
-  // Lets the link carry the writes, and any backlog with what is left of it. Readers want up to
-  // half of the link, and others bypass the share with `chosen_percent`. Returns the percentage of
-  // the link that the readers have got.
+  // Lets the link carry the writes, and any backlog with the link's remaining capacity. Readers
+  // want up to half of the link, and other readers bypass the share with `chosen_percent`. Returns
+  // the percentage of the link that the readers have got.
   int64_t Run(int64_t seconds, int64_t writes_percent, int64_t chosen_percent = 0) {
     constexpr int64_t kRoom = kLink * kStepMs / 1'000;
     int64_t answered = 0;
@@ -110,7 +110,7 @@ TEST_F(SharedLink, AnswersKeepASmallFloorIfTheWritesFillTheLink) {
   EXPECT_EQ(Run(20, 100), 3);
 }
 
-TEST_F(SharedLink, TheShareFollowsWritesThatBeginWithTheBacklog) {
+TEST_F(SharedLink, TheReadShareShrinksIfWritesBeginTogetherWithTheBacklog) {
   Run(10, 0);
   written_ += 2 * kLink;
   has_readers_ = true;
@@ -147,7 +147,7 @@ TEST_F(SharedLink, AQueueLastsWhileAnswersKeepTheNextProbeBack) {
   EXPECT_TRUE(Fetch("large", kLink)) << "a silent link has no queue";
 }
 
-TEST_F(SharedLink, ALargeAnswerIsFetchedOnCreditAndItsDebtHoldsUpNoSmallRead) {
+TEST_F(SharedLink, ALargeAnswerDelaysTheNextLargeReadButNoSmallRead) {
   ImportAfterWritesOf(10);
   has_readers_ = false;
   for (int i = 0; i < 2; ++i) {
@@ -158,7 +158,7 @@ TEST_F(SharedLink, ALargeAnswerIsFetchedOnCreditAndItsDebtHoldsUpNoSmallRead) {
   }
 }
 
-TEST_F(SharedLink, ReadsThatBypassTheShareCountAgainstItButLeaveAQuarter) {
+TEST_F(SharedLink, BypassingReadsCountAgainstTheShareButLeaveAQuarter) {
   ImportAfterWritesOf(10);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/10)), 20, 1.5);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/50)), 7.5, 1.5);
@@ -225,7 +225,7 @@ TEST_F(SharedLink, DuringABacklogABurstOfUnknownSizeWaitsForItsFirstAnswer) {
   EXPECT_EQ(CostOf("doc/2").bytes, kLink);
 }
 
-TEST_F(SharedLink, AnAnswerMayBeLargeUnlessItsQueryOrAllSimilarOnesHadSmallAnswers) {
+TEST_F(SharedLink, AnAnswerMayBeLargeUnlessItsQueryOrAllSimilarQueriesHadSmallAnswers) {
   const auto may_be_large = [this](const char* key) { return CostOf(key).guess.may_be_large; };
   EXPECT_TRUE(may_be_large("user/1"));
   Fetch("user/1", 200);

@@ -87,8 +87,8 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
 }
 
 // The leader answers, so there is no outage. The answer only has to share the link with a backlog.
-// While only its pings arrive, the reply may be behind a large frame. The connection may also have
-// stalled, so the client keeps half of its time for another node.
+// While only the leader's pings arrive, the reply may be behind a large frame. The connection may
+// also have stalled, so the client keeps half of its time for another node.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
   const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&

@@ -31,8 +31,8 @@ class SnapshotLoader {
   // For a file that is still being written: loads most of its first `size` bytes, but stops once
   // the state takes about `max_memory`. An error is kept for Finish.
   void Advance(uint64_t size, uint64_t max_memory = UINT64_MAX);
-  // For a complete file: goes on in the same way, and returns false if it has to stop before the
-  // end.
+  // For a complete file: goes on in the same way, and returns false if the load has to stop before
+  // the end.
   bool FitsInto(uint64_t max_memory);
   // Loads the rest. If Advance was called, then last with the whole size.
   absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);

@@ -90,7 +90,7 @@ class SnapshotWork {
   bool no_room_ = false;                   // for the snapshot that is being taken
   std::optional<raft::Snapshot> taken_;    // set by its last slice
   std::optional<raft::Snapshot> refused_;  // there was no room for its pieces
-  std::optional<raft::Snapshot> stored_;   // it waits for a LoadDecision
+  std::optional<raft::Snapshot> stored_;   // the snapshot that awaits a LoadDecision
 };
 
 }  // namespace tidemark::storage

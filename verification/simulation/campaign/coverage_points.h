@@ -33,7 +33,7 @@ struct CoveragePoint {
 
 // Returns all coverage points in the order of their numbers. At most kMaxCoveragePoints.
 absl::Span<const CoveragePoint> CoveragePoints();
-// The last of them (store_coverage_points.cc and serve_coverage_points.cc).
+// The last parts of that list (store_coverage_points.cc and serve_coverage_points.cc).
 absl::Span<const CoveragePoint> StoreCoveragePoints();
 absl::Span<const CoveragePoint> ServeCoveragePoints();
 

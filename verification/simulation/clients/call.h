@@ -108,7 +108,7 @@ inline bool IsGreedyReader(const protocol::ClientRef& client) {
   return client.client == kGreedyReader;
 }
 
-// The client of the limits for kept reads, which are no calls either.
+// The client that sends the limits for kept reads. These requests are not calls either.
 inline constexpr std::string_view kMemoryGuard = "memory guard";
 
 inline bool IsMemoryGuard(const protocol::ClientRef& client) {

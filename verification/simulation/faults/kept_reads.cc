@@ -9,7 +9,7 @@
 
 namespace tidemark::simulation {
 
-// Unlike the real guard, this one also asks while the cluster's level is too low, and the leader
+// Unlike the real guard, this guard also asks while the cluster's level is too low, and the leader
 // must refuse then.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;

@@ -1,4 +1,5 @@
-// The readers of a Mix. Like Users, they send whether or not their earlier reads are answered.
+// The readers of a Mix. Like Users, the readers send whether or not their earlier reads are
+// answered.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 
@@ -14,7 +15,7 @@ namespace tidemark::simulation::steady {
 class Applications {
  public:
   struct Read {
-    size_t application = 0;  // its place in Mix::applications
+    size_t application = 0;  // the index in Mix::applications
     int process = 0;
     Time at;
     protocol::LogIndex must_see = 0;
@@ -22,7 +23,7 @@ class Applications {
     bool forwarded = false;
   };
 
-  // The arguments must outlive this object. It does nothing unless the scenario has a Mix.
+  // The arguments must outlive this object. The object does nothing unless the scenario has a Mix.
   Applications(const Scenario* scenario, uint64_t seed, Agenda* agenda, Regions* regions,
                Users* users);
 
@@ -32,7 +33,7 @@ class Applications {
   // Returns false if the reply is for another client.
   bool Take(const protocol::Reply& reply);
 
-  // In the order of their beginning. Those for a process that was down are left out.
+  // In the order in which the reads began. Reads for a process that was down are left out.
   const std::vector<Read>& reads() const { return reads_; }
 
  private:

@@ -16,7 +16,7 @@ inline constexpr int64_t kBytesAroundMessage = 300;
 
 struct Application {
   enum class Query { kGet, kBatch, kScan };
-  // All but the two with a bound send the token of the latest write.
+  // All options except the two with a bound send the token of the latest write.
   enum class Option {
     kToken,
     kBounded,
@@ -28,13 +28,13 @@ struct Application {
     kFail,
   };
 
-  std::string name;  // also the prefix of its keys
+  std::string name;  // also the prefix of the application's keys
   Query query = Query::kGet;
   Option option = Option::kToken;
-  int64_t keys = 1;  // a get reads one of them, and the other queries all
+  int64_t keys = 1;  // a get reads one key, and the other queries read all keys
   int64_t value_bytes = 0;
   Duration interval;       // between two reads, on average
-  bool overloads = false;  // its answers would need more than the link has to spare
+  bool overloads = false;  // the answers would need more than the link has to spare
 
   int64_t answer_bytes() const;
   // Whether the client has asked for the upstream's answer, so that no share holds the read back.
@@ -49,7 +49,7 @@ struct Mix {
     kSlowDisk,  // of a follower, which lags although the link has room
   };
 
-  // Those that do not overload the link need at most a fifth of it together.
+  // The applications that do not overload the link together need at most a fifth of the link.
   std::vector<Application> applications;
   int64_t writes_percent = 0;  // of the link
   Backlog backlog = Backlog::kImport;
@@ -58,7 +58,7 @@ struct Mix {
 };
 
 Mix DrawMix(int64_t link_bytes_per_second, int64_t writes_percent, bool has_disk, Random* random);
-// For people.
+// Returns a human-readable description.
 std::string Describe(const Application& application);
 std::string Describe(const Mix& mix);
 

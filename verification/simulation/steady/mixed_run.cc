@@ -68,7 +68,7 @@ class MixedRunner {
   Duration catch_up_time() const { return backlog_.to - began_at_; }
 
   // `alone`: how long the catch-up takes without reads. Reads whose clients chose the upstream may
-  // take half of the link, because TCP gives them that.
+  // take half of the link, because TCP gives these reads that share.
   Finding CheckCatchUp(Duration alone) const {
     const Application* const overload = Overload();
     if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
@@ -162,7 +162,8 @@ class MixedRunner {
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return Expect(kIdle, number, backlog_, 99, Duration{idle.us + TimeFor(2 * kFrameBytes).us});
 
-    // An answer that is larger than a frame has only half of the link, and others wait for it.
+    // An answer that is larger than a frame has only half of the link, and other answers wait
+    // behind it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
     // While sidecars try their fallback, TCP gives each of their feeds as much as an answer.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
@@ -176,7 +177,7 @@ class MixedRunner {
     constexpr char kCheck[] = "no class is shut out";
     const Application& one = mix_.applications[number];
     const int64_t share = scenario_.bytes_per_second * (100 - mix_.writes_percent) / 300;
-    // What is left for each application if the others take all that they can.
+    // What is left for each application if the other applications take all that they can.
     const int64_t part = share / 4 / std::ssize(mix_.applications);
     const int64_t need = one.answer_bytes() * kSecondUs / one.interval.us;
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
@@ -259,7 +260,7 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
   Finding finding = check::Violation{"start", "not all processes have become ready"};
   if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
   if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
-    // Without fallbacks too, so that what these cost the region counts.
+    // The control run has no fallbacks either, so that their cost to the region counts.
     Scenario plain = scenario;
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));

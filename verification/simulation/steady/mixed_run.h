@@ -1,5 +1,6 @@
-// A run in which applications with different needs read at a far process while that catches up. It
-// checks the four properties of sharing a link (docs/internals/replicas.md) for each application.
+// A run in which applications with different needs read at a far process while that process catches
+// up. The run checks the four properties of sharing a link (docs/internals/replicas.md) for each
+// application.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 

@@ -46,7 +46,7 @@ inline constexpr std::array kShapes = {
     Shape{"hub and sidecars", Layout::kHub, Reads::kBounded},
 };
 inline size_t ShapeOf(uint64_t seed) { return seed % kShapes.size(); }
-// A third of the seeds have mixed applications, except those with two upstreams.
+// A third of the seeds have mixed applications, except seeds with two upstreams.
 inline bool IsMixed(uint64_t seed) {
   return seed / kShapes.size() % 3 == 0 && kShapes[ShapeOf(seed)].layout != Layout::kTwoUpstreams;
 }

@@ -41,7 +41,7 @@ class Users {
   // REQUIRES: the writes of Fill are acknowledged.
   void Begin();
   void Take(const protocol::Reply& reply);
-  // Notes a violation if the answer is stale. Returns whether `process` has served it itself.
+  // Notes a violation if the answer is stale. Returns whether `process` has served the read itself.
   bool CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
                    const protocol::Served& served);
   // Its clients lose their connections.

@@ -35,7 +35,8 @@ class World {
   void Log(const std::string& text);
   // A stale read takes the place of `violation`.
   Outcome OutcomeWith(std::optional<check::Violation> violation) const;
-  // A table with the logs and a row for each second, in which `columns` gives those of `heading`.
+  // A table with the logs and a row for each second, in which `columns` gives the columns that
+  // `heading` names.
   std::string Timeline(std::string_view heading,
                        const std::function<std::string(int64_t)>& columns) const;
 
@@ -43,7 +44,7 @@ class World {
   const Carried& CarriedUntil(int64_t second) const {
     return carried_[static_cast<size_t>(second)];
   }
-  // Of the values that Start writes.
+  // The total size of the values that Start writes.
   int64_t DataBytes() const;
 
   const Scenario& scenario() const { return scenario_; }

@@ -72,7 +72,7 @@ class Upstreams(FleetTest):
         (node,) = self.cluster("--change-history-bytes=1000000")
         for number in range(24):
             node.write(number, LARGE)
-        # 32 MiB leave 21 MiB for copies, and one takes 12 MiB.
+        # 32 MiB leave 21 MiB for copies, and one copy takes 12 MiB.
         replicas = [self.replica([node], f"--memory-guard={memory}") for memory in ("32MiB", "64MiB", "off")]
         below = self.replica([replicas[0]])
         for replica in replicas:

@@ -22,7 +22,7 @@ def _print(line: str) -> None:
 def _run(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> tuple[str, str]:
     """Returns the verdict and its explanation."""
     for node in cluster.nodes:
-        node.start()  # an earlier scenario may have killed it
+        node.start()  # an earlier scenario may have killed the node
     cluster.wait_until_ready()
     try:
         with Trial(scenario.name, cluster, command, trace) as trial:
@@ -58,7 +58,7 @@ def main() -> int:
     counts: collections.Counter[str] = collections.Counter()
     try:
         with Cluster(lazy_replicas=1) as cluster:
-            for name in dict.fromkeys(names):  # a second run would find the keys of the first
+            for name in dict.fromkeys(names):  # a second run would find the keys of the first run
                 verdict, text = _run(by_name[name], cluster, command, trace)
                 counts[verdict] += 1
                 _print(f"{verdict:7} {name}: {text}")

@@ -24,7 +24,7 @@ class Driver:
         environment = {name: value for name, value in os.environ.items()
                        if not name.startswith("TIDEMARK_") and not name.lower().endswith("_proxy")}
         try:
-            # In a group of its own, because `go run` and shell scripts leave the work to a child.
+            # The driver gets its own process group, because `go run` and shell scripts leave the work to a child.
             self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment,
                                              start_new_session=True)
         except OSError as error:

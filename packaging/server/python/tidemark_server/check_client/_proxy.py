@@ -52,7 +52,7 @@ class Request:
     headers: email.message.Message
     body: bytes
     upstream: str
-    reply: Reply | None = None  # the node's, whether or not the client has got it
+    reply: Reply | None = None  # the node's reply, whether or not the client has received it
 
     @property
     def token(self) -> str:

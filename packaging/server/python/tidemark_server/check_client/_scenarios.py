@@ -1,4 +1,5 @@
-"""The scenarios. Each checks one rule, from the headers of the client's requests and the results of its calls."""
+"""The scenarios. Each scenario checks one rule, from the headers of the client's requests and the results of its
+calls."""
 
 import base64
 import dataclasses
