@@ -18,8 +18,6 @@ class Lag {
     std::optional<Duration> age;      // of the copy, if that is known
     std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
     bool upstream_lags = false;       // the upstream's own data is too old
-    bool is_fallback = false;         // the upstream is not the first choice
-    bool outpaces_writes = false;     // the feed brings clearly more bytes than the usual writes
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
@@ -33,7 +31,6 @@ class Lag {
   // The copy is fresh.
   void AddFresh() {
     behind_.clear();
-    behind_seconds_ = 0;
     gains_ = false;
     lasting_seconds_ = 0;
     ++fresh_seconds_;
@@ -43,8 +40,6 @@ class Lag {
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
-    ++behind_seconds_;
-    if (now.is_fallback) seconds_ = std::min(seconds_, kSecondsForProvenFallback);
     if (behind_.size() <= seconds_) return;
     gains_ = !is_test() && Gains(now);
     lasting_seconds_ = gains_ ? 0 : lasting_seconds_ + 1;
@@ -66,26 +61,13 @@ class Lag {
 
  private:
   static constexpr size_t kSeconds = 10;
-  static constexpr size_t kSecondsForImport = 30;
   static constexpr size_t kSecondsForFallback = 3;
-  static constexpr size_t kSecondsForProvenFallback = 6;  // that has gained or been fresh
-
-  // A feed must gain a hundredth in each second, because feeds that only just fit into a link would
-  // stay behind for many minutes. A fallback may be keeping the hub from catching up, so a fallback
-  // must also gain three hundredths or a quarter of a second, whichever is less.
-  static int64_t PercentToGain(const Sample& now) {
-    if (now.upstream_lags) return 0;
-    if (!now.is_fallback || !now.age) return 1;
-    return std::clamp<int64_t>(25'000 / (now.age->ToMillis() + 1), 1, 3);
-  }
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time. While a hub works through an import, only the bytes show a gain.
-  // They count for a limited time, because the writes may have increased for good.
+  // large entry may take any time. A link must gain a hundredth in each second, because feeds that
+  // only just fit into it would stay behind for many minutes.
   bool Gains(const Sample& now) const {
-    if (now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport)
-      return true;
-    const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
+    const int64_t percent = now.upstream_lags ? 100 : 100 - (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
     if (now.age && age && *now.age * 100 < *age * percent) return true;
     if (now.upstream_lags || !now.entries) return false;
@@ -99,7 +81,6 @@ class Lag {
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
-  size_t behind_seconds_ = 0;
 };
 
 }  // namespace tidemark::replica

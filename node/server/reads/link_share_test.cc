@@ -93,16 +93,11 @@ class SharedLink : public ::testing::Test {
 };
 
 class SharedLinkBesideWrites : public SharedLink, public ::testing::WithParamInterface<int> {};
-INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 40));
+INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 60, 80));
 
 TEST_P(SharedLinkBesideWrites, AnswersGetAThirdOfWhatTheWritesLeaveFree) {
   ImportAfterWritesOf(GetParam());
   EXPECT_NEAR(static_cast<double>(Run(20, GetParam())), (100 - GetParam()) / 3.0, 1.5);
-}
-
-TEST_F(SharedLink, AnswersGetLessThanAThirdOfTheRestIfTheWritesTakeMostOfTheLink) {
-  ImportAfterWritesOf(60);
-  EXPECT_NEAR(static_cast<double>(Run(20, 60)), 40 * 0.15, 1.5);
 }
 
 TEST_F(SharedLink, AnswersKeepASmallFloorIfTheWritesFillTheLink) {
@@ -165,7 +160,7 @@ TEST_F(SharedLink, BypassingReadsCountAgainstTheShareButLeaveAQuarter) {
 }
 
 TEST_F(SharedLink, AFullWindowHoldsUpOnlyItsOwnFlow) {
-  EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 32);
+  EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 64);
   EXPECT_TRUE(Ask("a", Cause::kOnlyUpstream));
   EXPECT_TRUE(Ask("a", Cause::kLag));
 }
@@ -194,7 +189,7 @@ TEST_F(SharedLink, AWindowGrowsWithPromptAnswersAndShrinksWithLateAnswers) {
     for (uint64_t read = first; read < last_read_; ++read) share_.Answered(read, {8 << 10});
     return sent;
   };
-  for (const int expected : {32, 64, 128, 256}) EXPECT_EQ(round(100), expected);
+  for (const int expected : {64, 128, 256}) EXPECT_EQ(round(100), expected);
   for (const int expected : {512, 256, 128, 64, 32, 32}) EXPECT_EQ(round(700), expected);
 }
 
