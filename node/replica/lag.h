@@ -18,15 +18,19 @@ class Lag {
     std::optional<Duration> age;      // of the copy, if that is known
     std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
     bool upstream_lags = false;       // the upstream's own data is too old
+    bool is_fallback = false;         // the upstream is not the first choice
+    bool outpaces_writes = false;     // the feed brings clearly more bytes than the usual writes
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
   explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
 
-  // The verdict comes sooner on a feed that has been slow, or that may fill a hub's link.
+  // A feed is judged sooner if its upstream was slow before, or if the feed may fill a hub's link.
   Lag ForNextFeed(bool was_slow, bool is_fallback) const {
-    if (was_slow && is_fresh()) return Lag(0);
-    return Lag(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
+    Lag next(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
+    if (was_slow && is_fresh()) next.seconds_ = 0;
+    next.behind_seconds_ = behind_seconds_;
+    return next;
   }
   // The copy is fresh.
   void AddFresh() {
@@ -34,16 +38,20 @@ class Lag {
     gains_ = false;
     lasting_seconds_ = 0;
     ++fresh_seconds_;
+    if (KeepsUp()) behind_seconds_ = 0;
     if (!is_test() || KeepsUp()) seconds_ = kSeconds;
   }
   // The copy is too old, or a load has gained no key.
   void AddBehind(const Sample& now) {
     fresh_seconds_ = 0;
     behind_.push_back(now);
+    ++behind_seconds_;
+    if (now.is_fallback) seconds_ = std::min(seconds_, kSecondsForProvenFallback);
     if (behind_.size() <= seconds_) return;
     gains_ = !is_test() && Gains(now);
-    lasting_seconds_ = gains_ ? 0 : lasting_seconds_ + 1;
-    if (gains_) seconds_ = kSeconds;
+    const bool is_kept = gains_ || (!is_test() && MayBeImport(now));
+    lasting_seconds_ = is_kept ? 0 : lasting_seconds_ + 1;
+    if (is_kept) seconds_ = kSeconds;
     if (behind_.size() > kSeconds) behind_.pop_front();
   }
 
@@ -61,13 +69,30 @@ class Lag {
 
  private:
   static constexpr size_t kSeconds = 10;
+  static constexpr size_t kSecondsForImport = 30;
   static constexpr size_t kSecondsForFallback = 3;
+  static constexpr size_t kSecondsForProvenFallback = 6;  // once its lag has shrunk or ended
+
+  // By how many percent the lag must shrink each second. The minimum is 1, because a feed that only
+  // just fits into its link would stay behind for many minutes. A fallback's feed may be what keeps
+  // the hub from catching up, so a fallback must gain 3 % or 150 ms a second, whichever is less.
+  static int64_t PercentToGain(const Sample& now) {
+    if (now.upstream_lags) return 0;
+    if (!now.is_fallback || !now.age) return 1;
+    return std::clamp<int64_t>(15'000 / (now.age->ToMillis() + 1), 1, 3);
+  }
+
+  // A hub that receives a large import gets older for a while, but sends data faster than the usual
+  // rate of writes. That excuses the lag only for a limited time, because the rate of writes may
+  // have risen permanently.
+  bool MayBeImport(const Sample& now) const {
+    return now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport;
+  }
 
   // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time. A link must gain a hundredth in each second, because feeds that
-  // only just fit into it would stay behind for many minutes.
+  // large entry may take any time.
   bool Gains(const Sample& now) const {
-    const int64_t percent = now.upstream_lags ? 100 : 100 - (std::ssize(behind_) - 1);
+    const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
     if (now.age && age && *now.age * 100 < *age * percent) return true;
     if (now.upstream_lags || !now.entries) return false;
@@ -81,6 +106,7 @@ class Lag {
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
+  size_t behind_seconds_ = 0;  // at any upstream, since the copy last kept up
 };
 
 }  // namespace tidemark::replica

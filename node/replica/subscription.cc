@@ -22,6 +22,7 @@ constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
 // more feed on the link that may be the cause.
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
 constexpr Duration kShortestLag = Duration::Millis(1'000);
+constexpr int64_t kSecondsOfFeedRate = 4;
 // The usual size of a page during a backlog.
 constexpr int64_t kUsualPageBytes = 256 << 10;
 
@@ -154,6 +155,7 @@ void Subscription::Measure(const protocol::FeedOk& page, size_t bytes, size_t co
     of_keys = of_keys * compressed_bytes / bytes;
     bytes = compressed_bytes;
   }
+  recent_bytes_ += static_cast<int64_t>(bytes);
   share_.StateArrived(static_cast<int64_t>(of_keys));
   share_.EntriesArrived(static_cast<int64_t>(bytes - of_keys), page.position.index,
                         /*link_limits=*/true);
@@ -283,6 +285,8 @@ void Subscription::Advance() {
 }
 
 void Subscription::SampleLag(protocol::LogIndex upstream_index) {
+  const int64_t feed_rate = recent_bytes_ / kSecondsOfFeedRate;
+  recent_bytes_ -= feed_rate;
   if (std::exchange(gains_keys_, false)) {
     lag_ = Lag();
     return;
@@ -294,7 +298,8 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
       lag_.AddBehind({.upstream_lags = too_old_});
     return;
   }
-  Lag::Sample sample{.upstream_lags = too_old_};
+  Lag::Sample sample{.upstream_lags = too_old_, .is_fallback = upstreams_.feeder()->entry() > 0};
+  sample.outpaces_writes = share_.write_rate() > 0 && feed_rate * 4 > share_.write_rate() * 5;
   // A new feeder's first pages come before the feeder first reports how many entries it has.
   if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())

@@ -125,8 +125,9 @@ class Subscription {
   Time subscribed_at_;
   size_t seconds_without_page_ = 0;  // not yet reported to lag_
   Time progress_at_;
-  Time advanced_at_;         // the position
-  bool gains_keys_ = false;  // since the last sample
+  Time advanced_at_;          // the position
+  bool gains_keys_ = false;   // since the last sample
+  int64_t recent_bytes_ = 0;  // of the feed; each sample takes a part away
   Lag lag_;
 };
 

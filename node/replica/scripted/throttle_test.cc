@@ -84,9 +84,9 @@ TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy
   Advance(110);
   size_t forwarded = 0;
   while (const size_t more = AnswerForwarded()) forwarded += more;
-  EXPECT_EQ(forwarded, 27) << "the allowance for bursts, and what its answers have earned";
+  EXPECT_EQ(forwarded, 23) << "the allowance for bursts, and what its answers have earned";
   Push("y", Quoted(std::string(100'000, 'v')));
-  EXPECT_EQ(AnswerForwarded(), 6);
+  EXPECT_EQ(AnswerForwarded(), 5);
   Push("y");
   EXPECT_EQ(Result(1), long_) << "the oldest was forwarded";
   EXPECT_EQ(Result(100), "open");

@@ -16,8 +16,8 @@ constexpr Duration kBetweenMarks = Duration::Millis(1'000);
 constexpr size_t kMaxMarks = 1'024;
 constexpr size_t kRateSamples = 5;
 constexpr int64_t kMicrosPerSecond = 1'000'000;
-// Until the writes are measured, as after a restart, they are taken to need a fifth of the link.
-constexpr int64_t kLinkPerAssumedWrites = 5;
+// Until the writes are measured, as after a restart, they are taken to need a third of the link.
+constexpr int64_t kLinkPerAssumedWrites = 3;
 
 }  // namespace
 

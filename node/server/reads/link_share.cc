@@ -37,7 +37,12 @@ constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
 // Answers get a third of the spare bytes, which makes a catch-up half as long again.
-constexpr int64_t kSpareBytesPerEarned = 3;
+constexpr double kShareOfSpare = 1.0 / 3;
+// If a smaller part of the link is spare, the share shrinks with the square of that part. Such a
+// catch-up is slow already, and the share would serve only a few of the waiting reads.
+constexpr double kSpareForFullShare = 0.6;
+// A backlog begins as if so many spare bytes had arrived, so that the first page decides nothing.
+constexpr int64_t kAssumedSpareBytes = 256 << 10;
 // The floor, for writes that leave nothing: a part of all bytes, and a little with time.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
@@ -47,7 +52,10 @@ constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // When a backlog ends, the copy is about to serve the reads that wait. If they were all forwarded
 // at once, their answers would make the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
+// A backlog that returns sooner grants no new burst.
+constexpr Duration kDebtsForgottenAfter = Duration::Millis(20'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
+constexpr double kKeptPerPeriod = 0.75;  // of the recent bytes
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
 // The pages of one watcher have all sizes, and must not get the allowances of several flows.
@@ -68,7 +76,7 @@ LinkShare::Flow::Flow() : window(kFirstWindow) {}
 LinkShare::LinkShare(const StoreView* store)
     : store_(*store),
       bytes_per_change_(kFirstGuessForChange),
-      backlog_at_(Time() - kDebtsOutlastBacklog) {}
+      backlog_at_(Time() - kDebtsForgottenAfter) {}
 LinkShare::~LinkShare() = default;
 
 LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
@@ -242,9 +250,14 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
 // Reads that bypass the debt count against the share, but leave the others a quarter of it.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
-  const int64_t earned = std::max(backlog_.TakeSpare(now(), bytes) / kSpareBytesPerEarned,
-                                  bytes / kBytesPerEarnedAtLeast);
+  const int64_t spare = backlog_.TakeSpare(now(), bytes);
   if (!backlog_.exists(now())) return;
+  recent_bytes_ += static_cast<double>(bytes);
+  recent_spare_ += static_cast<double>(spare);
+  const double room = std::min(1.0, recent_spare_ / (recent_bytes_ + 1) / kSpareForFullShare);
+  const double share = kShareOfSpare * room * room;
+  const int64_t earned = std::max(static_cast<int64_t>(static_cast<double>(spare) * share),
+                                  bytes / kBytesPerEarnedAtLeast);
   earned_now_ += earned;
   const int64_t for_bypassed = std::min(bypassed_, earned - earned / 4);
   bypassed_ -= for_bypassed;
@@ -270,13 +283,16 @@ void LinkShare::Advance() {
   if (backlog_.exists(now())) backlog_at_ = now();
   if (now() < advanced_at_ + kBetweenTicks) return;
   PayDebts((now() - std::exchange(advanced_at_, now())).ToMillis() * kEarnedPerMs);
-  if (now() >= backlog_at_ + kDebtsOutlastBacklog) {
+  if (now() >= backlog_at_ + kDebtsForgottenAfter) {
     bypassed_ = 0;
+    recent_bytes_ = recent_spare_ = kAssumedSpareBytes;
     for (auto& [id, flow] : flows_) flow.debt = 0;
   }
   if (now() >= second_ends_) {
     earned_before_ = now() < second_ends_ + kEarningPeriod ? earned_now_ : 0;
     earned_now_ = 0;
+    recent_bytes_ *= kKeptPerPeriod;
+    recent_spare_ *= kKeptPerPeriod;
     second_ends_ = now() + kEarningPeriod;
   }
   ReleaseOverdue();

@@ -3,7 +3,7 @@
 //
 // Reads of the same cause, class and size form a flow, and no flow waits for another. A window
 // limits the answers that each flow has in flight. While the link has a backlog, each answer also
-// adds to its flow's debt, which a third of the link's spare bytes pays off.
+// adds to its flow's debt, which up to a third of the link's spare bytes pays off.
 #ifndef TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 #define TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 
@@ -124,6 +124,9 @@ class LinkShare {
   Time second_ends_;
   int64_t earned_now_ = 0;
   int64_t earned_before_ = 0;
+  // Decaying sums of what has arrived during the backlog, and of the part beyond the writes.
+  double recent_bytes_ = 0;
+  double recent_spare_ = 0;
 };
 
 }  // namespace tidemark::server

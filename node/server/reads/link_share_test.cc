@@ -93,11 +93,16 @@ class SharedLink : public ::testing::Test {
 };
 
 class SharedLinkBesideWrites : public SharedLink, public ::testing::WithParamInterface<int> {};
-INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 60, 80));
+INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 40));
 
 TEST_P(SharedLinkBesideWrites, AnswersGetAThirdOfWhatTheWritesLeaveFree) {
   ImportAfterWritesOf(GetParam());
   EXPECT_NEAR(static_cast<double>(Run(20, GetParam())), (100 - GetParam()) / 3.0, 1.5);
+}
+
+TEST_F(SharedLink, AnswersGetLessThanAThirdOfTheRestIfTheWritesTakeMostOfTheLink) {
+  ImportAfterWritesOf(60);
+  EXPECT_NEAR(static_cast<double>(Run(20, 60)), 40 * 0.15, 1.5);
 }
 
 TEST_F(SharedLink, AnswersKeepASmallFloorIfTheWritesFillTheLink) {

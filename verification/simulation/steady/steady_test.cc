@@ -59,7 +59,11 @@ INSTANTIATE_TEST_SUITE_P(
                       1100095,    // a fallback's first round trip is measured behind pages
                       1100119,    // sidecars try their fallback again while the hub loads
                       1100195,    // watchers fetch what they have missed during a replica's restart
-                      1102367));  // a hub that is cut off hides the rate of the writes
+                      1102367,    // a hub that is cut off hides the rate of the writes
+                      1104183,    // the feeds of three sidecars only just fit beside their hub's
+                      1105955,    // writes take most of the link during a long catch-up
+                      1200299,    // watchers bring a backlog back again and again
+                      1401247));  // a hub works through an import
 
 TEST_P(SteadySeed, Passes) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());

@@ -1,0 +1,49 @@
+#include "node/replica/lag.h"
+
+#include <cstdint>
+
+#include "gtest/gtest.h"
+
+namespace tidemark::replica {
+namespace {
+
+// Returns the number of seconds until the feed is found to lose ground, or zero if a minute passes.
+// The copy's age changes by `change_ms` in each second.
+int SecondsToVerdict(Lag::Sample sample, int64_t age_ms, int64_t change_ms) {
+  Lag lag;
+  for (int second = 1; second <= 60 && age_ms > 0; ++second, age_ms += change_ms) {
+    sample.age = Duration::Millis(age_ms);
+    lag.AddBehind(sample);
+    if (lag.lasting_seconds() > 0) return second;
+  }
+  return 0;
+}
+
+TEST(Lag, AFallbackMustGainFasterThanTheFirstUpstream) {
+  EXPECT_EQ(SecondsToVerdict({}, 7'000, -120), 0);
+  EXPECT_EQ(SecondsToVerdict({.is_fallback = true}, 7'000, -120), 7);
+}
+
+TEST(Lag, AFallbackThatWorksOffALongBacklogIsKept) {
+  EXPECT_EQ(SecondsToVerdict({.is_fallback = true}, 25'000, -400), 0);
+}
+
+TEST(Lag, AHubWhoseFeedOutpacesTheWritesGetsThirtySeconds) {
+  EXPECT_EQ(SecondsToVerdict({.upstream_lags = true}, 1'000, 1'000), 11);
+  EXPECT_EQ(SecondsToVerdict({.upstream_lags = true, .outpaces_writes = true}, 1'000, 1'000), 31);
+}
+
+TEST(Lag, AHubGetsTheThirtySecondsOnlyOnceUntilTheCopyHasKeptUp) {
+  const Lag::Sample import{.upstream_lags = true, .outpaces_writes = true};
+  for (const int fresh_seconds : {9, 10}) {
+    Lag lag;
+    for (int second = 0; second < 30; ++second) lag.AddBehind(import);
+    for (int second = 0; second < fresh_seconds; ++second) lag.AddFresh();
+    lag = lag.ForNextFeed(/*was_slow=*/false, /*is_fallback=*/false);
+    for (int second = 0; second < 11; ++second) lag.AddBehind(import);
+    EXPECT_EQ(lag.lasting_seconds(), fresh_seconds < 10 ? 1 : 0);
+  }
+}
+
+}  // namespace
+}  // namespace tidemark::replica
