@@ -69,7 +69,7 @@ TEST_F(Costs, TheLeaderBuildsSlowForwardedPagesAboutOnce) {
                                       .prefer_follower = false};
   for (int64_t& scan : scans) scan = cluster_.Send("n2", request);
   cluster_.Advance(50);
-  EXPECT_EQ(pages, 4);
+  EXPECT_EQ(pages, 2);
   for (const int64_t scan : scans)
     EXPECT_TRUE(std::holds_alternative<protocol::ScanOk>(Await(scan)));
   EXPECT_LT(pages, 80);

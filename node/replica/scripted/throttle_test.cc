@@ -38,7 +38,7 @@ class ThrottledReads : public Fixture {
 TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   SendMany(400, Get("long"));
   Advance(20);
-  for (const size_t expected : {52, 104, 208, 36}) EXPECT_EQ(AnswerForwarded(), expected);
+  for (const size_t expected : {26, 52, 104, 208, 10}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
 TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
@@ -65,7 +65,7 @@ TEST_F(ThrottledReads, DoNotTrustAScanToBeAsSmallAsInTheCopy) {
 }
 
 TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
-  SendMany(52, Get("long"));
+  SendMany(26, Get("long"));
   Advance(200);
   Push("x");
   Advance(400);
@@ -73,7 +73,7 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   ++upstream_index_;
   SendMany(25, Get("long"), At(13));
   Advance(200);
-  EXPECT_EQ(AnswerForwarded(), 52);
+  EXPECT_EQ(AnswerForwarded(), 26);
   EXPECT_EQ(AnswerForwarded(), 25);
 }
 
@@ -96,14 +96,14 @@ TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy
 
 TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
   FillLink();
-  SendMany(40, Get("long", {Ms(1'000)}), {});
+  SendMany(30, Get("long", {Ms(1'000)}), {});
   Advance(200);
   EXPECT_EQ(All(kForward).size(), 13);
   scripts_["a"].round_trip = Ms(0);
   Advance(300);
   EXPECT_EQ(All(kForward).size(), 13) << "the copy gets a second to serve them";
   Advance(1'100);
-  EXPECT_EQ(All(kForward).size(), 40);
+  EXPECT_EQ(All(kForward).size(), 30);
 }
 
 TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
@@ -160,26 +160,26 @@ TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
 }
 
 TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {
-  SendMany(53, Get("long"));
+  SendMany(27, Get("long"));
   Advance(20);
   const Sent last = Last(kForward);
   Mark();
   Break(last);
   Advance(100);
-  EXPECT_EQ(All(kForward).size(), 52);
+  EXPECT_EQ(All(kForward).size(), 26);
 }
 
 TEST_F(ThrottledReads, IncludePollsFromBeforeTheCopyWhichAskForPagesThatFit) {
   SendMany(10, Poll(At(5), 9'000), {});
   const std::vector<Sent> first = All(kForward);
-  ASSERT_EQ(first.size(), 4);
-  EXPECT_EQ(first[0].poll().watch.limit, 16);
+  ASSERT_EQ(first.size(), 2);
+  EXPECT_EQ(first[0].poll().watch.limit, 8);
   Mark();
   protocol::ChangesOk page = ChangesUpTo(7, {6, 7});
   for (protocol::Change& change : page.page.changes) change.value = long_;
   Answer(first[0], page, At(12));
   Advance(1);
-  ASSERT_EQ(All(kForward).size(), 6) << "the pages have turned out to be short";
+  ASSERT_EQ(All(kForward).size(), 8) << "the pages have turned out to be short";
   EXPECT_EQ(Last(kForward).poll().watch.limit, 4);
 }
 

@@ -74,7 +74,7 @@ TEST_F(WaitFromReply, AReplyThatWasGivenUpStillRefusesAMadeUpIndex) {
 }
 
 TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
-  cluster_.Write("n1", "x", std::string(3'896, '1'));  // 128 answers fill a window
+  cluster_.Write("n1", "x", std::string(3'896, '1'));  // 64 answers fill a window
   cluster_.Advance(200);
   Delay<ReadServed>(600);
   for (int round = 0; round < 2; ++round) {
@@ -82,11 +82,11 @@ TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
     const protocol::RywReadRequest read = GetWith({.if_behind = protocol::IfBehind::kRedirect},
                                                   IndexOf(cluster_.Write("n1", "y", "1")));
     int64_t last = 0;
-    for (int i = 0; i < 128; ++i) last = cluster_.Send("n2", read);
+    for (int i = 0; i < 64; ++i) last = cluster_.Send("n2", read);
     cluster_.lose = nullptr;
     EXPECT_NE(Follower(Await(last)), nullptr);
   }
-  EXPECT_EQ(forwarded_, 128);
+  EXPECT_EQ(forwarded_, 64);
 }
 
 TEST_F(WaitFromReply, ForwardedReadsGetOnlyTheirShareWhileRepliesWaitInAQueue) {
@@ -156,7 +156,7 @@ TEST_F(WaitFromReply, AForwardedPollAsksForAPageOfLimitedSize) {
   const protocol::ReplyBody reply =
       cluster_.Ask("n2", protocol::ChangesRequest{{.since = since}, Index(last)});
   const protocol::ChangePage& page = std::get<protocol::ChangesOk>(reply).page;
-  EXPECT_EQ(page.changes.size(), 16);
+  EXPECT_EQ(page.changes.size(), 8);
   EXPECT_FALSE(page.complete);
 }
 

@@ -26,7 +26,8 @@ constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
 
 constexpr int64_t kSmallestWindow = 256 << 10;
-constexpr int64_t kFirstWindow = 512 << 10;
+// A first window is sent before anything warns of a backlog, and a slow link needs seconds for it.
+constexpr int64_t kFirstWindow = kSmallestWindow;
 constexpr int64_t kLargestWindow = 8 << 20;
 // A window grows while its answers take at most so much longer than the idle round trip.
 constexpr Duration kTargetDelay = Duration::Millis(500);

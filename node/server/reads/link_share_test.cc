@@ -165,7 +165,7 @@ TEST_F(SharedLink, BypassingReadsCountAgainstTheShareButLeaveAQuarter) {
 }
 
 TEST_F(SharedLink, AFullWindowHoldsUpOnlyItsOwnFlow) {
-  EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 64);
+  EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 32);
   EXPECT_TRUE(Ask("a", Cause::kOnlyUpstream));
   EXPECT_TRUE(Ask("a", Cause::kLag));
 }
@@ -194,7 +194,7 @@ TEST_F(SharedLink, AWindowGrowsWithPromptAnswersAndShrinksWithLateAnswers) {
     for (uint64_t read = first; read < last_read_; ++read) share_.Answered(read, {8 << 10});
     return sent;
   };
-  for (const int expected : {64, 128, 256}) EXPECT_EQ(round(100), expected);
+  for (const int expected : {32, 64, 128, 256}) EXPECT_EQ(round(100), expected);
   for (const int expected : {512, 256, 128, 64, 32, 32}) EXPECT_EQ(round(700), expected);
 }
 

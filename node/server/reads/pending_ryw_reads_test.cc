@@ -257,14 +257,14 @@ TEST_F(ReadPathOnANetwork, ForwardedScansTakeTurnsAndOneThatIsNearlyOverIsRefuse
   const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
                                    .prefer_follower = false};
   Lose<ForwardRead>();
-  for (int i = 0; i < 4; ++i) cluster_.Send("n2", scan);
+  for (int i = 0; i < 2; ++i) cluster_.Send("n2", scan);
   cluster_.Advance(50);
   const int64_t late = cluster_.Send("n2", scan);
   cluster_.Advance(100);
   const int64_t in_time = cluster_.Send("n2", scan);
-  EXPECT_EQ(lost_, 4);
+  EXPECT_EQ(lost_, 2);
   for (int i = 0; i < 5; ++i) cluster_.Send("n2", GetOwn(0, /*prefer_follower=*/false));
-  EXPECT_EQ(lost_, 9);
+  EXPECT_EQ(lost_, 7);
   cluster_.Advance(640);
   cluster_.lose = nullptr;
   ExpectUnavailable(Await(late), Reason::kOverloaded);

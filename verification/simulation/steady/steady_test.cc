@@ -63,6 +63,7 @@ INSTANTIATE_TEST_SUITE_P(
                       1104183,    // the feeds of three sidecars only just fit beside their hub's
                       1105955,    // writes take most of the link during a long catch-up
                       1200299,    // watchers bring a backlog back again and again
+                      1700507,    // watchers ask for their pages before the backlog is noticed
                       1401247));  // a hub works through an import
 
 TEST_P(SteadySeed, Passes) {
