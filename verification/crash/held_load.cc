@@ -1,6 +1,8 @@
-// For LD_PRELOAD: stops a node in the middle of loading a snapshot in place, for as long as a test
-// holds an exclusive flock on the file HOLD_LOCK. Such a load is the only time at which a node
-// reads a received snapshot after fsync; an incomplete snapshot gets only fdatasync.
+// An LD_PRELOAD library that pauses a node while it loads a snapshot in place, that is, after it
+// has dropped its old keys. The pause lasts while a test holds an exclusive flock on the file named
+// by $HOLD_LOCK. The library recognizes such a load as a read of the received snapshot after an
+// fsync of that file. No other read follows an fsync, because an incomplete snapshot gets only
+// fdatasync.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/syscall.h>

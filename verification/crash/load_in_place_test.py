@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Three full voters under a memory cap. One voter loads a snapshot in place, and is disturbed during the load.
+"""Disturbs a follower while it loads a snapshot in place, that is, after dropping its old keys to make room.
 
+Three voters run under a memory cap, and are filled until they refuse more data.
 The cap is RLIMIT_DATA, which needs no privileges.
 """
 import base64
@@ -93,7 +94,7 @@ class LoadInPlace(unittest.TestCase):
             self.assertTrue(reply["value"] == f"{version}{NOISE}", key)
         self.assertFalse(self.ask(self.loader, type="status").get("diverged"))
 
-    def test_forwards_requests_and_is_not_ready(self):
+    def test_a_loading_node_forwards_reads_and_reports_not_ready(self):
         self.assertEqual(self.ask(self.loader, type="ryw_read", key=0, last_write_index=0)["value"][0], "1")
         self.assertTrue(self.write(self.leader, 0, 2))
         with self.assertRaises(urllib.error.HTTPError) as refused:
@@ -101,7 +102,7 @@ class LoadInPlace(unittest.TestCase):
         self.assertEqual(refused.exception.code, 503)
         self.assert_loader_has_everything()
 
-    def test_survives_a_kill(self):
+    def test_a_node_killed_during_the_load_recovers_all_keys(self):
         self.loader.kill()
         self.release()
         self.start(self.loader)
@@ -114,7 +115,7 @@ class LoadInPlace(unittest.TestCase):
         self.assert_loader_has_everything()
         self.assertIn("It loads its own data again", self.loader.log())
 
-    def test_is_not_repeated_after_backups_and_overwrites(self):
+    def test_backups_and_overwrites_during_the_load_cause_no_second_load(self):
         at_loader = self.enterContext(subprocess.Popen(self.backup_command(self.loader)))
         self.addCleanup(at_loader.kill)
         self.overwrite(2)
@@ -123,7 +124,7 @@ class LoadInPlace(unittest.TestCase):
         self.assertEqual(at_loader.wait(), 0)
         self.assertEqual(self.loader.log().count(DROPS_KEYS), 1)
 
-    def test_votes_for_the_next_leader(self):
+    def test_a_loading_node_votes_for_the_next_leader(self):
         self.leader.kill()
         wait_for(lambda: self.other.ask(type="status")["role"] == "leader", "the other follower to lead")
         self.release()

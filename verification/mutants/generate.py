@@ -4,7 +4,7 @@
   generate.py check TABLE...                                   do all rows apply? (at the top of the tree, without a build)
   generate.py switch --into=DIR --sources=PATH,... TABLE...    copies of these files with all their mutants in them, one of which is
                                                                active, or none
-  generate.py list --into=FILE --sources=PATH,... TABLE...     the rows for mutant.h, in C++; and of --checks (the simulator's list) and
+  generate.py list --into=FILE --sources=PATH,... TABLE...     the rows for mutant.h, in C++; and of --checks (the simulator's checks) and
                                                                --invariants (node/raft/invariants.cc), what may catch them
 
 A row that does not apply, or is no row, is an error that names table, row, file and function.

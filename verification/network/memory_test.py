@@ -114,7 +114,7 @@ class Memory(unittest.TestCase):
         self.assertEqual(status["snapshot_index"], snapshot)
 
     def overwrite_during_a_snapshot(self):
-        """Writes each value again while a backup makes the leader keep the old values."""
+        """Overwrites nearly all keys during a backup, whose snapshot makes the leader keep the old values too."""
         command = [CLIENT, "--connect", self.leader.client, "backup", self.stack.dir / "busy"]
         again = list(writes(1_000, self.keys - 1_000))
         with subprocess.Popen(command) as backup, concurrent.futures.ThreadPoolExecutor(8) as pool:
@@ -143,7 +143,7 @@ class Memory(unittest.TestCase):
     def test_kilobyte_values(self):
         self.survives(writes(1_000))
 
-    def test_overwrites_during_a_snapshot(self):
+    def test_full_nodes_survive_overwrites_during_a_snapshot(self):
         self.fill(writes(1_000))
         self.overwrite_during_a_snapshot()
         print(f"{self.id()}: at most {self.peak} MiB resident", flush=True)

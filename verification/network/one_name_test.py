@@ -1,6 +1,7 @@
-"""Replaces every node, and changes the CA, under running clients of all languages that know only one name.
+"""Replaces every node and the CA while clients keep running. The clients know the cluster only by one DNS name.
 
-Runs in namespaces of its own, which have only loopback and a file of hosts. Skipped where the system does not allow that.
+Runs in its own Linux namespaces, with only a loopback interface and a private /etc/hosts. Skipped if the system does
+not allow such namespaces.
 """
 import concurrent.futures
 import os
@@ -76,7 +77,7 @@ class OneName(unittest.TestCase):
             subprocess.run(["mount", "--bind", self.dir / name, f"/etc/{name}"], check=True)
 
     def publish(self, nodes):
-        # In place and at a fixed length, so that no look-up finds an empty file.
+        # Overwrite the file at a fixed length instead of truncating it, so that no lookup finds it empty.
         with Path("/etc/hosts").open("r+") as file:
             file.write("".join(f"{node.host} {NAME}\n" for node in nodes).ljust(1024, "\n"))
 
@@ -91,7 +92,7 @@ class OneName(unittest.TestCase):
 
     def start(self, node, ca, cluster, *flags):
         self.certify(node, ca)
-        # Long election timeouts keep the leader on a busy machine.
+        # Long election timeouts prevent needless elections on a busy machine.
         node.start("--cluster", members(cluster), "--data-dir", self.dir / node.name, "--io-threads=1",
                    "--election-timeout-ms", 1000, 2000, "--client-cert", self.dir / f"{node.name}.pem",
                    "--client-key", self.dir / f"{node.name}.key", *flags)

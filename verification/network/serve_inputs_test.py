@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Real nodes get from `serve` what no simulator gives them: its flags, its peers' hellos, and the memory guard's limits."""
+"""Uses real nodes to test the inputs that `serve` passes to the core, because no simulator runs that code.
+
+These inputs are the flags, the peers' hello messages, and the memory guard's limits.
+"""
 import concurrent.futures
 import os
 import sys
@@ -10,13 +13,13 @@ sys.path[:0] = "cluster", "testdata/released"
 from loopback import NODE, Node, Stack, members, wait_for
 from nodes import Piped
 
-# No leader is deposed merely because the machine is busy.
+# Long election timeouts, so that a busy machine causes no needless elections.
 PATIENT = "--election-timeout-ms", 3000, 4000
 VALUE = "v" * 500_000
 
 
 def decided(node, **body):
-    """Repeats a request until it has succeeded or is refused for good."""
+    """Repeats a request until it succeeds or fails with a permanent error."""
     return wait_for(lambda: (reply := node.ask(**body)).get("code") not in (11, 13) and reply, body["type"])
 
 
@@ -36,7 +39,7 @@ class Case(unittest.TestCase):
 
 
 class PreferredLeader(Case):
-    def test_the_preferred_voter_takes_over_and_its_restart_ends_an_operators_transfer(self):
+    def test_the_preferred_voter_becomes_leader_and_its_restart_undoes_a_manual_transfer(self):
         first, _, preferred = self.nodes
         flags = "--prefer-leader", "n9,n3", "--record", f"{self.stack.dir}/", *PATIENT
         self.start(self.nodes, *flags)
@@ -45,12 +48,13 @@ class PreferredLeader(Case):
         self.assertEqual(decided(first, type="transfer_leader", to="n1")["type"], "transfer_leader_ok")
         preferred.kill()
         self.start([preferred], *flags)
-        # Otherwise the transfer would hold for ten minutes.
+        # Without the restart, the manual transfer to n1 would stay in effect for ten minutes.
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
-        # Only the boot id tells a restart from a broken connection, which must not end the transfer. A recording has
-        # the core's options and inputs, and spells out the names of the fields that may be absent.
+        # A broken connection must not undo the transfer, so the core needs the peer's boot id to recognize a restart.
+        # Check that `serve` passes the boot id and three of its options to the core. The recording holds the core's
+        # options and inputs, with the names of the optional fields that are present.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()
@@ -76,7 +80,10 @@ class Stop(Case):
 
 class MemoryGuard(Case):
     def read_in_transactions(self, node, count):
-        """Returns the requests, whose clients never confirm the answers."""
+        """Reads the large value in `count` transactions, and returns the requests.
+
+        The clients never confirm the answers, so the node keeps the values that were read, in case of a retry.
+        """
         sent = []
         for _ in range(count):
             opened = decided(node, type="open")
@@ -88,8 +95,9 @@ class MemoryGuard(Case):
     def await_dropped_values(self, node, request):
         wait_for(lambda: "no longer known" in node.ask(**request).get("text", ""), "dropped values")
 
-    def test_beside_a_member_of_level_3_kept_values_count_as_data_until_the_level_rises(self):
-        # Nodes on stdin stay at level 3, and the level cannot rise while n3 has not connected.
+    def test_values_kept_for_retries_count_as_data_until_the_cluster_reaches_level_4(self):
+        # Create the cluster with nodes that run on stdin, which stay at cluster level 3. Then restart only n1 and n2
+        # with `serve`. The cluster's level cannot rise until n3 connects too.
         with Piped(os.path.abspath(NODE), self.stack.dir, ["n1", "n2", "n3"]) as older:
             older.start_all()
             for name in older.names:
@@ -98,7 +106,7 @@ class MemoryGuard(Case):
         self.start(upgraded, "--memory-guard", "64MiB", *PATIENT)
         node = upgraded[0]
         oldest, *_ = self.read_in_transactions(node, 30)
-        # 10 MB fit if the 15 MB of kept values give way.
+        # These 10 MB would fit only if the 15 MB of values kept for retries were dropped.
         replies = [decided(node, type="write", key=key, value=VALUE) for key in range(20)]
         self.assertEqual(replies[-1].get("reason"), "data_full")
         self.assertEqual(node.ask(type="status", meta=True)["level"], 3)
@@ -111,7 +119,7 @@ class MemoryGuard(Case):
             decided(node, type="write", key=key, value=VALUE)
         self.await_dropped_values(last, oldest)
 
-    def test_a_leader_without_the_guard_removes_the_limit_for_kept_values(self):
+    def test_a_leader_without_a_memory_guard_removes_the_limit_on_values_kept_for_retries(self):
         self.nodes = node, = self.nodes[:1]
         self.start(self.nodes, "--memory-guard", "64MiB")
         self.await_dropped_values(node, self.read_in_transactions(node, 40)[0])

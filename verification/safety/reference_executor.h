@@ -134,7 +134,7 @@ class ReferenceExecutor {
 
   kv::WriterLimits limits_;
   Limits sizes_;       // from the last configuration
-  raft::Level level_;  // likewise
+  raft::Level level_;  // from the last configuration
   std::vector<Entry> entries_;
   Past past_;
   WantedMembers wanted_members_;

@@ -8,7 +8,7 @@ package(default_visibility = [
     "//harness/simulation:__pkg__",
 ])
 
-# The report of the mutants reads the names of the checks from it.
+# The mutation tests read the names of the simulator's checks from this file.
 exports_files(
     ["checks/README.md"],
     visibility = ["//verification/mutants:__pkg__"],
@@ -230,7 +230,7 @@ bundled_library(
     ],
 )
 
-# Five seeds of each shape, of which up to two have mixed applications.
+# Runs five seeds of each shape (steady/scenario.h). Up to two of the five simulate a mix of applications.
 cc_test(
     name = "steady_seeds_test",
     size = "medium",

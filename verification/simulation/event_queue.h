@@ -34,7 +34,7 @@ enum class EventKind : uint8_t {
   kUpgrade,     // the next node gets the new program, or the leader learns that all have it
   kGreedy,      // greedy readers begin, or send their next scan; `what`: how many
   kReplica,     // something happens to a read replica or to one of its connections
-  kGuard,       // the leaders' memory guards set a limit; `what`: the limit's number
+  kGuard,       // each leader's memory guard sets a new limit; `what`: a sequence number
 };
 
 struct Event {

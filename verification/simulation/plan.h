@@ -156,11 +156,14 @@ struct Plan {
   std::optional<StorePlan> store;
   std::optional<GreedyPlan> greedy;
   std::vector<ReplicaPlan> replicas;
-  int replica_percent = 0;         // of the clients' requests go to one
-  bool feeds_as_json = false;      // their messages are also converted to JSON and back
-  bool as_serve = false;           // nodes get the options of `serve` (serve_plan.h)
-  bool short_of_memory = false;    // nodes load snapshots in place, and writes wait for snapshots
-  bool limits_kept_reads = false;  // leaders have a memory guard
+  int replica_percent = 0;     // of the clients' requests go to one
+  bool feeds_as_json = false;  // their messages are also converted to JSON and back
+  bool as_serve = false;       // nodes get the options of `serve` (serve_plan.h)
+  // Nodes drop their keys before they load a snapshot, and writes may wait while a snapshot is
+  // taken.
+  bool short_of_memory = false;
+  // Leaders have a memory guard, which limits the read results that are kept for retries.
+  bool limits_kept_reads = false;
 
   bool Has(InjectionKind kind) const {
     return std::find(injections.begin(), injections.end(), kind) != injections.end();

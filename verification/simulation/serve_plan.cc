@@ -12,11 +12,12 @@
 namespace tidemark::simulation {
 namespace {
 
-// With this stream, the seeds that tests and mutants name keep their drawn options.
+// The number of DrawServe's random stream. With this number, the seeds that tests and mutants refer
+// to keep their random options instead of getting the options of `serve`.
 constexpr uint64_t kServeStream = 134;
 
-// Simulated states are tiny. With the sizes of `serve`, no run would take a snapshot, and no greedy
-// reader would fill a step.
+// Copies the small size limits from `plan` into `options`. Simulated data is tiny, so with the
+// limits of `serve` no run would take a snapshot or reach the limit on answer bytes per step.
 void KeepSmallSizes(const Plan& plan, server::Options* options) {
   const server::Options& drawn = plan.options;
   if (plan.greedy) options->answer_bytes_per_step = drawn.answer_bytes_per_step;
@@ -28,7 +29,7 @@ void KeepSmallSizes(const Plan& plan, server::Options* options) {
   options->raft.snapshot_piece_bytes = drawn.raft.snapshot_piece_bytes;
 }
 
-// One or two machines, which need not be members.
+// Picks one or two machines at random. They need not be members of the cluster.
 std::vector<NodeId> DrawPreferredLeaders(int nodes, Random* random) {
   std::vector<NodeId> names;
   for (int64_t left = random->Between(1, 2); left > 0; --left) {
@@ -47,7 +48,8 @@ void DrawServe(const Settings& settings, Plan* plan) {
   server::Options options = flags::DefaultServeOptions();
   options.bootstrap_after = Duration();  // as with --bootstrap
   KeepSmallSizes(*plan, &options);
-  // A slow cluster without other faults must keep its leader.
+  // Runs with a slow but healthy cluster check that the leader stays the same, so they must not
+  // have a preferred leader.
   const bool may_hand_over =
       (settings.faults & kTransfer) != 0 && plan->nodes > 1 && !(plan->slow && plan->slow->healthy);
   if (ChancePercent(&random, 50) && may_hand_over) {
@@ -57,7 +59,7 @@ void DrawServe(const Settings& settings, Plan* plan) {
   plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.faults & kLimits) != 0;
   plan->short_of_memory = ChancePercent(&random, 50);
   plan->writers = {};
-  plan->launch_us.clear();  // only nodes on stdin wait until they are contacted
+  plan->launch_us.clear();  // `serve` starts at once; only nodes on stdin wait to be contacted
 }
 
 }  // namespace tidemark::simulation

@@ -1,4 +1,4 @@
-// Lets some seeds run their nodes as `serve` does.
+// Gives the simulated nodes of some seeds the same options as the `serve` command.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_SERVE_PLAN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_SERVE_PLAN_H_
 
@@ -7,9 +7,9 @@
 
 namespace tidemark::simulation {
 
-// In a third of the seeds, or as Settings::serve_options says, replaces the options that `plan`
-// has drawn with the options of `serve`. Some of these seeds get a preferred leader or a memory
-// guard.
+// Replaces the random options in `plan` with the options of `serve`. Does so for a third of the
+// seeds, unless Settings::serve_options is set. Some of these seeds also get a preferred leader or
+// a memory guard.
 void DrawServe(const Settings& settings, Plan* plan);
 
 }  // namespace tidemark::simulation

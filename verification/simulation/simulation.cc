@@ -266,7 +266,8 @@ void Simulation::PassWork(Machine* machine, uint32_t boot_id) {
 }
 
 void Simulation::FeedAll(Machine* machine, std::vector<server::Input> inputs) {
-  // An input may restart the node, which then must not get the remaining inputs.
+  // An input may restart the node. The remaining inputs were meant for the old process, so they are
+  // dropped.
   const uint32_t boot_id = machine->boot_id;
   for (server::Input& input : inputs) {
     if (machine->boot_id == boot_id) Feed(machine, std::move(input));

@@ -109,7 +109,7 @@ TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   EXPECT_GT(sums.clients.pages, 20u);
 }
 
-TEST(Simulation, ServeOptionsApplyToAThirdOfTheSeedsOrWithAFlagToAllSeeds) {
+TEST(Simulation, AThirdOfTheSeedsUseTheOptionsOfServeUnlessASettingOverridesIt) {
   const server::Options serve = flags::DefaultServeOptions();
   const auto count = [&](Settings settings) {
     int seeds = 0;

@@ -1,4 +1,4 @@
-// The coverage points of what only `serve` has: a preferred leader, and a memory guard.
+// Coverage points for the features that only `serve` has: a preferred leader and a memory guard.
 #include <algorithm>
 #include <variant>
 
@@ -11,8 +11,8 @@ bool IsPreferred(const Observation& s, const NodeId& node) {
   return std::ranges::count(s.around.plan.options.raft.preferred_leaders, node) > 0;
 }
 
-// Returns whether this step reports a `Transfer` to a preferred voter, at a node that is not
-// preferred.
+// Returns whether, in this step, a node that is not a preferred leader emits a `Transfer` event
+// whose target is a preferred leader.
 template <typename Transfer>
 bool TransfersToPreferred(const Observation& s) {
   return std::ranges::any_of(s.out->events, [&](const server::Event& event) {
@@ -25,8 +25,8 @@ bool HasLimitForKeptReads(const Observation& s) {
   return s.machine.server->machine().max_kept_read_bytes() != 0;
 }
 
-// Only the error for forgotten reads leaves an executed transaction open without naming a reason or
-// a leader.
+// Returns whether the reply says that the values which a transaction read were dropped. For an
+// executed transaction, this is the only indefinite error that names neither a reason nor a leader.
 bool TellsOfDroppedReads(const Observation& s) {
   const auto* error = std::get_if<protocol::Error>(&s.reply->body);
   const Call& call = *s.around.clients.attempt(static_cast<uint32_t>(s.reply->to.request)).call;

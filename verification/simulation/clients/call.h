@@ -108,7 +108,8 @@ inline bool IsGreedyReader(const protocol::ClientRef& client) {
   return client.client == kGreedyReader;
 }
 
-// The client that sends the limits for kept reads. These requests are not calls either.
+// The client name under which the simulated memory guard sends LimitKeptReads. These requests have
+// no Call.
 inline constexpr std::string_view kMemoryGuard = "memory guard";
 
 inline bool IsMemoryGuard(const protocol::ClientRef& client) {

@@ -1,5 +1,6 @@
-// Plays the memory guard of `serve`, which limits the values that are kept for retried
-// transactions. The limits are so low that they drop values for which clients still wait.
+// Simulates the memory guard of `serve`, which limits how many bytes of transactions' read results
+// are kept for retries. The simulated limits are so low that nodes drop results for which clients
+// are still waiting.
 #include <variant>
 
 #include "common/base/concat.h"
@@ -9,8 +10,8 @@
 
 namespace tidemark::simulation {
 
-// Unlike the real guard, this guard also asks while the cluster's level is too low, and the leader
-// must refuse then.
+// Unlike the real guard, this one also requests a limit while the cluster level is too
+// low for the command. The leader must refuse such a request.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
   Random random = Chance(settings_.seed, 135, ordinal);

@@ -172,7 +172,8 @@ void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   NotifyOfConnections(machine);
 }
 
-// Plays the memory guard of a node that has no room for any old value.
+// Simulates the memory guard of a node with no spare memory: writes must wait as soon as a snapshot
+// in progress keeps the old value of any key.
 void Simulation::UpdateBackpressure(Machine* machine) {
   const kv::StateMachine& state = machine->server->machine();
   const bool on = state.copying() && state.data().memory().aside > 0;
@@ -211,14 +212,15 @@ void Simulation::Submit(Machine* machine, server::Output* out) {
   machine->disk.Write(out->sequence, std::move(out->records), out->log_first);
   if (machine->disk.NoteCommitted(out->committed)) PlanHint(machine);
   if (!machine->disk.idle() && !machine->disk.syncing()) BeginSync(machine);
-  // A failed load restarts the node, so it counts as a crash.
+  // Sometimes make a snapshot load fail. That restarts the node, so it is allowed only when crash
+  // faults are enabled.
   const bool may_fail = phase_ == Phase::kFaults && (settings_.faults & kCrash) != 0;
   if (std::ranges::any_of(out->load_decisions, &server::LoadDecision::load) && may_fail &&
       ChancePercent(&chance_, 20)) {
     machine->disk.LoseStoredSnapshot();
   }
   if (!machine->disk.BeginWork(*out)) return;
-  // A load takes long enough for elections and faults to come in between.
+  // Delay a snapshot load by up to 1.5 s, so that elections and faults can happen during it.
   if (!out->load_decisions.empty() && phase_ == Phase::kFaults) {
     machine->work_done_us =
         std::max(machine->work_done_us, now_us_) + chance_.Between(0, 1'500'000);

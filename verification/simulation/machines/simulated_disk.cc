@@ -293,7 +293,7 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                    if (taken.snapshot) note(*taken.snapshot);
                  },
                  [&](const server::SnapshotReceived& installed) {
-                   // Nothing damages this disk, but a load in place may fail in other ways.
+                   // This disk never corrupts data, so only loading a snapshot in place can fail.
                    TM_ASSERT(installed.machine != nullptr || loads_in_place_);
                    if (installed.machine != nullptr) note(installed.snapshot);
                  },

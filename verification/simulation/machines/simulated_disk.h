@@ -53,9 +53,10 @@ class SimulatedDisk {
   explicit SimulatedDisk(uint64_t segment_bytes);
   // As in storage::Options.
   void set_resident_log_bytes(uint64_t bytes) { resident_log_bytes_ = bytes; }
-  // No received snapshot fits into memory beside the node's state from now on.
+  // From the next Open on, the node has no memory for a second copy of its state. So it must drop
+  // its keys before it loads a received snapshot, which is called loading in place.
   void set_loads_in_place() { loads_in_place_ = true; }
-  // The file of the snapshot that waits to be loaded in place disappears.
+  // Deletes the received snapshot that is waiting to be loaded in place, so that the load fails.
   void LoseStoredSnapshot();
 
   // The incarnation to which the data belongs, including what is written but not synced yet. Zero

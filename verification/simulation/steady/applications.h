@@ -1,5 +1,5 @@
-// The readers of a Mix. Like Users, the readers send whether or not their earlier reads are
-// answered.
+// Sends the reads of the applications in a Mix (mix.h). As in Users, each application sends at its
+// own rate, whether or not its earlier reads have been answered.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_APPLICATIONS_H_
 
@@ -33,7 +33,7 @@ class Applications {
   // Returns false if the reply is for another client.
   bool Take(const protocol::Reply& reply);
 
-  // In the order in which the reads began. Reads for a process that was down are left out.
+  // All reads, in the order in which they began, except those addressed to a process that was down.
   const std::vector<Read>& reads() const { return reads_; }
 
  private:

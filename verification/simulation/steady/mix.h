@@ -1,4 +1,5 @@
-// Applications with different needs that read in the far region, and the backlog that they meet.
+// Describes a mixed workload: several applications that read in the far region in different ways,
+// and the event that makes that region fall behind the leader.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIX_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIX_H_
 
@@ -11,12 +12,13 @@
 
 namespace tidemark::simulation::steady {
 
-// What the link carries beside the values of a write or an answer, at most.
+// An upper bound on the overhead of a write or an answer on the link, in addition to its values.
 inline constexpr int64_t kBytesAroundMessage = 300;
 
 struct Application {
   enum class Query { kGet, kBatch, kScan };
-  // All options except the two with a bound send the token of the latest write.
+  // The read option that the application uses. With all except kBounded and kLinearizable, a read
+  // carries the session token of a recent write.
   enum class Option {
     kToken,
     kBounded,
@@ -33,11 +35,12 @@ struct Application {
   Option option = Option::kToken;
   int64_t keys = 1;  // a get reads one key, and the other queries read all keys
   int64_t value_bytes = 0;
-  Duration interval;       // between two reads, on average
-  bool overloads = false;  // the answers would need more than the link has to spare
+  Duration interval;       // the average time between two reads
+  bool overloads = false;  // its answers would need more bandwidth than the link has to spare
 
   int64_t answer_bytes() const;
-  // Whether the client has asked for the upstream's answer, so that no share holds the read back.
+  // Whether the read option explicitly asks for an answer from the upstream. Such reads do not wait
+  // when forwarded reads have used up their share of the link.
   bool chooses_upstream() const;
   bool forbids_upstream() const { return option == Option::kWait || option == Option::kFail; }
 };
@@ -46,15 +49,16 @@ struct Mix {
   enum class Backlog {
     kImport,
     kRestart,   // the far process is down during the import
-    kSlowDisk,  // of a follower, which lags although the link has room
+    kSlowDisk,  // a follower lags because of its disk, although the link has spare bandwidth
   };
 
-  // The applications that do not overload the link together need at most a fifth of the link.
+  // Together they need at most a fifth of the link's bandwidth, not counting an application that
+  // has `overloads` set.
   std::vector<Application> applications;
-  int64_t writes_percent = 0;  // of the link
+  int64_t writes_percent = 0;  // the share of the link's bandwidth that the writes use
   Backlog backlog = Backlog::kImport;
   int64_t imported_values = 0;
-  int64_t imported_bytes = 0;  // of each value
+  int64_t imported_bytes = 0;  // the size of each imported value
 };
 
 Mix DrawMix(int64_t link_bytes_per_second, int64_t writes_percent, bool has_disk, Random* random);

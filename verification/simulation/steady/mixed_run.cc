@@ -20,9 +20,10 @@ constexpr int64_t kTimeoutSeconds = 10;
 constexpr Duration kSlowSync = Duration::Millis(2'000);
 constexpr Duration kBetweenImports = Duration::Millis(2);
 constexpr Duration kServedWithin = Duration::Millis(3'000);
-// Beside the round trips and the time that the link needs for the answers.
+// The latency that a read may have on an idle link, in addition to the round trips and the transfer
+// time of the answers.
 constexpr Duration kIdleMargin = Duration::Millis(500);
-// The size of a frame of entries or of a page of the feed.
+// The size of one message of log entries to a follower, or of one page of changes to a replica.
 constexpr int64_t kFrameBytes = 256 << 10;
 constexpr int64_t kSmallAnswerBytes = 2'000;
 
@@ -54,7 +55,8 @@ class MixedRunner {
     MakeBacklog();
     if (with_reads) BeginReads(/*overloading=*/true);
     backlog_.from = began_at_ = now();
-    // No balancer sends reads to a follower that has not heard of its leader yet.
+    // A load balancer would send no reads to a restarted follower until it knows its leader, so the
+    // reads of the first two round trips are not checked.
     if (mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout == Layout::kFollower)
       backlog_.from = now() + scenario_.round_trip * 2;
     const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
@@ -67,14 +69,18 @@ class MixedRunner {
 
   Duration catch_up_time() const { return backlog_.to - began_at_; }
 
-  // `alone`: how long the catch-up takes without reads. Reads whose clients chose the upstream may
-  // take half of the link, because TCP gives these reads that share.
+  // Checks that the reads did not slow the catch-up too much. `alone` is how long it takes without
+  // reads. Skipped if the overloading application explicitly asks for the upstream's answers,
+  // because TCP may give those half of the link.
   Finding CheckCatchUp(Duration alone) const {
     const Application* const overload = Overload();
     if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
-    // "About half as long again", and the answers that are under way at both ends.
+    // Reads may make the catch-up about 50 % longer. Add a margin, and time for the answers that
+    // are in flight when the catch-up begins and ends.
     Duration allowed{alone.us * 17 / 10 + 2 * kSecondUs + TimeFor(2 * LargestAnswer()).us};
-    // Only the share protects a catch-up from reads that fit, and some reads bypass the share.
+    // With heavy writes, the catch-up depends on forwarded reads keeping to their share of the
+    // link. Reads that explicitly ask for the upstream may exceed that share, so allow extra time
+    // for them.
     if (mix_.writes_percent > 33) allowed.us += alone.us * ChosenPercent() / 10;
     if (scenario_.shape.layout == Layout::kHub) allowed.us += kHubMayAdd * kSecondUs;
     if (catch_up_time() <= allowed) return std::nullopt;
@@ -149,23 +155,27 @@ class MixedRunner {
 
   Finding Check(size_t number) const {
     const Application& one = mix_.applications[number];
-    // A replica that has no copy yet forwards every read.
+    // A restarted replica forwards every read until it has loaded the data, even a read that
+    // forbids forwarding.
     const bool loads =
         mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
     if (one.forbids_upstream()) return loads ? std::nullopt : CheckNotForwarded(number);
-    // Other applications' answers may be ahead of the read on the link.
+    // The latency allowed on an idle link. It includes time for other applications' answers, which
+    // may be ahead of this read's answer.
     const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 +
                         TimeFor(2 * AllAnswers()).us};
     constexpr char kIdle[] = "nothing is held back on an idle link";
     if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
-    // After each sync the leader sends a burst of entries, of which a frame may be ahead too.
+    // Each time the slow follower has synced, the leader sends it a burst of entries. So an answer
+    // may also wait behind a frame of entries.
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return Expect(kIdle, number, backlog_, 99, Duration{idle.us + TimeFor(2 * kFrameBytes).us});
 
-    // An answer that is larger than a frame has only half of the link, and other answers wait
-    // behind it.
+    // Allow extra time if an answer is larger than a frame: it gets only half of the link's
+    // bandwidth, and other answers wait behind it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
-    // While sidecars try their fallback, TCP gives each of their feeds as much as an answer.
+    // Also allow time for each sidecar. While it tries its fallback upstream, its feed crosses the
+    // link and gets as much bandwidth from TCP as an answer does.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
     const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
     if (Overload() == nullptr && mix_.writes_percent <= 33)
@@ -177,13 +187,14 @@ class MixedRunner {
     constexpr char kCheck[] = "no class is shut out";
     const Application& one = mix_.applications[number];
     const int64_t share = scenario_.bytes_per_second * (100 - mix_.writes_percent) / 300;
-    // What is left for each application if the other applications take all that they can.
+    // The bytes per second that each application still gets if the others take all that they can.
     const int64_t part = share / 4 / std::ssize(mix_.applications);
     const int64_t need = one.answer_bytes() * kSecondUs / one.interval.us;
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
       return Expect(kCheck, number, backlog_, 95, within);
     if (one.answer_bytes() > part * kTimeoutSeconds) return std::nullopt;
-    // The reads of the last seconds may be served from the copy.
+    // Ignore the reads that began shortly before the catch-up ended. They may have been served
+    // locally afterwards, which would hide that none was forwarded.
     const Duration timeout{kTimeoutSeconds * kSecondUs};
     const Served served = Count(number, {backlog_.from, backlog_.to - timeout}, timeout);
     if (served.begun < 20 || served.in_time > 0) return std::nullopt;
@@ -249,7 +260,7 @@ class MixedRunner {
   World world_;
   Span calm_;
   Span backlog_;
-  Time began_at_;  // the catch-up
+  Time began_at_;  // when the catch-up began
   Time imported_at_;
 };
 
@@ -260,7 +271,8 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
   Finding finding = check::Violation{"start", "not all processes have become ready"};
   if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
   if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
-    // The control run has no fallbacks either, so that their cost to the region counts.
+    // Repeat the run without reads, to measure the catch-up alone. Also remove the fallback
+    // upstreams, so that any delay which they cause counts against the first run.
     Scenario plain = scenario;
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));

@@ -1,6 +1,6 @@
-// A run in which applications with different needs read at a far process while that process catches
-// up. The run checks the four properties of sharing a link (docs/internals/replicas.md) for each
-// application.
+// A run in which several different applications read from a follower or replica in the far region
+// while it catches up. For each application, the run checks the four properties listed under
+// "Sharing a link" in docs/internals/replicas.md.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 
@@ -11,7 +11,7 @@
 
 namespace tidemark::simulation::steady {
 
-// As Run. REQUIRES: the scenario has a Mix.
+// Like Run in steady_run.h, for a mixed workload. REQUIRES: `scenario.mix` is set.
 Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline);
 
 }  // namespace tidemark::simulation::steady

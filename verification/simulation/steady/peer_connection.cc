@@ -8,8 +8,9 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-// The system asks for more when half of its limit is left, and the process then refills its own
-// buffer. So at least this much is ahead of any frame.
+// On a busy connection, a new frame cannot overtake this many buffered bytes. The kernel asks for
+// more data when its buffer is down to half of its limit, and the process then refills its own
+// buffer.
 constexpr auto kAcceptedBytes =
     static_cast<int64_t>(net::kAheadInSystem / 2 + net::kAheadInProcess);
 

@@ -40,7 +40,7 @@ class Regions {
   void Stop(int process);
   // Whether a replica has a fresh copy, or a voter knows a leader at home.
   bool IsReady(int process) const;
-  // Zero while the process is down, or has no copy.
+  // Returns the applied index, or zero if the process is down or is a replica without data yet.
   protocol::LogIndex Applied(int process) const;
   void SetSyncTime(int voter, Duration time);
   // The client is beside the process. Returns false if that is down.

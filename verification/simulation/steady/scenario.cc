@@ -71,7 +71,8 @@ void AddDisturbance(Scenario* scenario, Random* random) {
   scenario->slow_bytes_per_second = written * random->Between(40, 90) / 100;
 }
 
-// A frame of entries must cross the link in well under the three seconds that a read may take.
+// Turns the scenario into a mixed workload. The link gets at least 500 kB/s, so that a message of
+// log entries crosses it in well under the three seconds that a read may take.
 void UseMix(Scenario* scenario, Random* random) {
   const int64_t link = scenario->bytes_per_second = random->Between(500, 1'000) * 1'000;
   const int64_t writes_percent =

@@ -46,7 +46,8 @@ inline constexpr std::array kShapes = {
     Shape{"hub and sidecars", Layout::kHub, Reads::kBounded},
 };
 inline size_t ShapeOf(uint64_t seed) { return seed % kShapes.size(); }
-// A third of the seeds have mixed applications, except seeds with two upstreams.
+// Whether the seed runs a mix of applications (mix.h). A third of the seeds do, but none with the
+// layout kTwoUpstreams.
 inline bool IsMixed(uint64_t seed) {
   return seed / kShapes.size() % 3 == 0 && kShapes[ShapeOf(seed)].layout != Layout::kTwoUpstreams;
 }
@@ -87,14 +88,16 @@ struct Scenario {
   Duration span;                      // of the disturbance
   int64_t slow_bytes_per_second = 0;  // of kLinkIsSlow
 
-  bool prefers_leader = false;  // the first voter
-  // If set, these applications and their backlog replace the readers and the disturbance above.
+  bool prefers_leader = false;  // whether the first voter is the preferred leader
+  // If set, the mix's applications replace the readers above, and its backlog replaces the
+  // disturbance.
   std::optional<Mix> mix;
 
   // REQUIRES: there is a process with this name.
   const ProcessPlan& Find(std::string_view name) const;
   int voters() const;
-  // The follower, the replica or the hub, whose log or feed crosses the link.
+  // Returns the index of the first process in the far region: the follower, replica or hub that
+  // receives the writes across the link.
   int first_far() const;
 };
 

@@ -13,7 +13,7 @@
 
 namespace tidemark::simulation::steady {
 
-// The seconds by which a hub's region may recover later than a lone replica.
+// How many more seconds a hub and its sidecars may take to recover than a single replica.
 inline constexpr int64_t kHubMayAdd = 15;
 
 struct Outcome {

@@ -50,18 +50,19 @@ TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
+// Seeds that reach rare situations in the far region. Each comment names the situation.
 class SteadySeed : public ::testing::TestWithParam<uint64_t> {};
 INSTANTIATE_TEST_SUITE_P(
-    Telling, SteadySeed,
-    ::testing::Values(300695,     // sidecars leave a hub that is catching up
-                      800162,     // a reply about freshness waits behind a large answer
-                      800265,     // watchers lose their positions at a follower that lags
-                      1100095,    // a fallback's first round trip is measured behind pages
-                      1100119,    // sidecars try their fallback again while the hub loads
+    RareSituations, SteadySeed,
+    ::testing::Values(300695,     // sidecars switch away from a hub that is catching up
+                      800162,     // the reply to a freshness check waits behind a large answer
+                      800265,     // watchers lose their place in the changes at a lagging follower
+                      1100095,    // the first round trip to a fallback upstream waits behind pages
+                      1100119,    // sidecars retry their fallback upstream while the hub loads data
                       1100195,    // watchers fetch what they have missed during a replica's restart
-                      1102367));  // a hub that is cut off hides the rate of the writes
+                      1102367));  // sidecars measure no writes because their hub is cut off
 
-TEST_P(SteadySeed, Passes) {
+TEST_P(SteadySeed, PassesAllChecks) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
   EXPECT_FALSE(outcome.violation) << outcome.violation->text;
 }

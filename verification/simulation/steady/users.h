@@ -41,7 +41,8 @@ class Users {
   // REQUIRES: the writes of Fill are acknowledged.
   void Begin();
   void Take(const protocol::Reply& reply);
-  // Notes a violation if the answer is stale. Returns whether `process` has served the read itself.
+  // Records a violation if the answer is stale. Returns true if `process` served the read itself
+  // instead of forwarding it.
   bool CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
                    const protocol::Served& served);
   // Its clients lose their connections.

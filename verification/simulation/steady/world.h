@@ -1,4 +1,5 @@
-// What every run under steady load has: the regions, their users, and a record of each second.
+// The parts common to all runs under steady load: the regions, their clients, and the link's
+// traffic and log messages of each second.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
 
@@ -19,7 +20,8 @@ namespace tidemark::simulation::steady {
 
 class World {
  public:
-  // Bytes on the link since the start.
+  // The bytes that have crossed the link since the start: `outward` to the far region, and
+  // `homeward` back to the leader's region.
   struct Carried {
     int64_t outward = 0;
     int64_t homeward = 0;
@@ -33,10 +35,10 @@ class World {
   bool Start();
   void PassSecond();
   void Log(const std::string& text);
-  // A stale read takes the place of `violation`.
+  // Returns the run's result with `violation`. If a read was stale, reports that violation instead.
   Outcome OutcomeWith(std::optional<check::Violation> violation) const;
-  // A table with the logs and a row for each second, in which `columns` gives the columns that
-  // `heading` names.
+  // Returns a table with one row per second, each preceded by that second's log messages.
+  // `columns(second)` returns the caller's cells of a row, and `heading` has their titles.
   std::string Timeline(std::string_view heading,
                        const std::function<std::string(int64_t)>& columns) const;
 
