@@ -15,7 +15,8 @@ constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kMaxPause = Duration::Millis(1'000);
 // The next endpoint does not wait longer for a look-up or a connection.
 constexpr Duration kConnectTimeout = Duration::Millis(1'000);
-// Otherwise a long list would multiply the load of a cluster that is in trouble.
+// A call with many endpoints pauses each time it has got this many errors. Otherwise it would try
+// all endpoints in quick succession, and multiply the load on a struggling cluster.
 constexpr int kErrorsBeforePause = 5;
 
 Duration PauseAfter(int failures) {
@@ -53,7 +54,8 @@ void Attempts::Add(size_t endpoint, Time now) {
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
   Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
-  // Otherwise a short queue at each of many endpoints would send the request to all of them.
+  // Give each endpoint at least a fifth of the timeout. With many endpoints, an equal share would
+  // be so short that a small delay would send the request to all of them.
   if (router_ != nullptr) share = std::max(share, FifthOfTimeout());
   return from + std::min(plan_.attempt_timeout, share);
 }
@@ -87,7 +89,7 @@ Time Attempts::NextTime() const {
   const bool awaits_witnesses = follows_router_ && denial_ && !plan_.is_write && !asked_.empty() &&
                                 asked_.front().at >= denied_at_;
   if (awaits_witnesses && (held_refusal_ || candidates_.empty())) {
-    return std::min(next_turn_, plan_.deadline);  // FollowRouter has set when the wait ends
+    return std::min(next_turn_, plan_.deadline);  // FollowRouter set next_turn_ to the wait's end
   }
   if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();

@@ -34,14 +34,14 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
-  // The core's router chooses the endpoints, in place of `endpoints`, and learns how
-  // they fare. A refusal does not end the attempts while an earlier one may still succeed.
+  // If true, the router chooses the endpoints instead of `endpoints`, and is told which ones fail.
+  // A refusal then does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
   Duration history_timeout = {};
-  // The request is rare and must not wait behind a queue, like the renewal of a lock. So the
-  // request goes to further endpoints even in an overload.
+  // For rare requests that must not wait in a node's queue, such as the renewal of a lock. If an
+  // endpoint is slow, such a request is also sent to the next one, even while nodes are overloaded.
   bool is_urgent = false;
 };
 
@@ -81,10 +81,10 @@ struct AttemptsResult {
 class Attempts {
  public:
   // REQUIRES: the plan names at least one endpoint, and none twice. A routed plan needs a `router`,
-  // which names the endpoints after the first.
+  // which chooses the endpoints to try after the first one.
   Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
-  // One more endpoint may be asked. REQUIRES: `endpoint` is new.
+  // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new.
   void Add(size_t endpoint, Time now);
   // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
   // called until it returns nullopt, after each of the following functions and at NextTime().
@@ -104,7 +104,8 @@ class Attempts {
   std::vector<size_t> Awaited() const;
   // Ends the attempts. REQUIRES: it has not been called before.
   AttemptsResult Finish(Time now, bool cancelled);
-  // The endpoints that have failed although their connections are open.
+  // The endpoints that were too slow or returned an error. Their connections are still open, and
+  // should be replaced with new ones.
   const std::vector<size_t>& to_renew() const { return to_renew_; }
 
  private:
@@ -131,15 +132,16 @@ class Attempts {
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
 
-  // attempts_routing.cc: these functions need a router.
+  // The following functions need a router, and are defined in attempts_routing.cc.
   void FollowRouter(Time now);
-  // Sets the next turn. Returns whether an endpoint may be asked now.
+  // Returns whether another attempt may start now, and sets `next_turn_` in either case.
   bool TakeRoutedTurn(Time now);
   Duration FifthOfTimeout() const;
   Time OverdueAt(const Asked& asked) const;
   void NoteReply(const Asked& asked, const protocol::Reply& reply, Time now);
   void NoteFailure(const Asked& asked, Problem::Kind kind, Time now);
-  // Returns whether another endpoint is asked before this refusal of access becomes final.
+  // Returns true if `reply` refuses access and the call should ask another endpoint before it
+  // treats the refusal as final.
   bool DoubtDenial(const Reply& reply, Time now);
   bool AsksWitnesses() const;
   bool GivesUpOn(size_t unreachable, Time now) const;
@@ -157,12 +159,16 @@ class Attempts {
 
   Router* const router_;  // null unless the plan is routed
   const CallKind kind_;
-  // Most calls end at their first endpoint, so the router's order is taken only when it is needed.
+  // Whether `candidates_` is filled from the router. Most calls succeed at their first endpoint, so
+  // this begins only when a second attempt is needed.
   bool follows_router_ = false;
-  std::optional<Reply> denial_;      // the result, unless another endpoint decides
-  Time denied_at_;                   // first
-  std::optional<Reply> refusal_;     // the result if earlier attempts prove to have no effect
-  std::map<size_t, Time> suspects_;  // endpoints that gave an error; when first asked
+  // A refusal of access. It becomes the call's result unless another endpoint gives a final answer.
+  std::optional<Reply> denial_;
+  Time denied_at_;  // when access was first refused
+  // A refusal that becomes the call's result if the other attempts turn out to have had no effect.
+  std::optional<Reply> refusal_;
+  // The endpoints that returned an error, each with the start time of its first failed attempt.
+  std::map<size_t, Time> suspects_;
   std::vector<size_t> to_renew_;
   bool has_blamed_ = false;
   bool is_revoked_ = false;  // an endpoint has revoked access, so no other endpoint is asked

@@ -1,5 +1,5 @@
-// Attempts: takes the endpoints of a routed call from the router, and reports failed endpoints to
-// the router.
+// The part of Attempts that uses the router: it gets the endpoints to try from the router, and
+// reports failed endpoints back.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -29,14 +29,15 @@ Time Attempts::OverdueAt(const Asked& asked) const {
   return std::max(asked.at, plan_.quiet_until) + std::min(plan_.attempt_timeout, FifthOfTimeout());
 }
 
-// During a call, names may gain and lose addresses, and endpoints may turn out to be foreign.
+// Updates the endpoints to try from the router. During a call, DNS names may gain or lose
+// addresses, and an endpoint may turn out to belong to another cluster.
 void Attempts::FollowRouter(Time now) {
   if (result_.decided) return;
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  // If no attempt can have an effect, a refusal of access is final once the last witnesses are
-  // overdue.
+  // After a refusal of access, the call asks other endpoints ("witnesses") for a second opinion. A
+  // read stops waiting for them once their answers are overdue, and reports the refusal.
   const auto limit_wait_for_witnesses = [&] {
     if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
     if (!held_refusal_ && !candidates_.empty()) return;
@@ -71,10 +72,11 @@ void Attempts::FollowRouter(Time now) {
   limit_wait_for_witnesses();
 }
 
-// In an overload, each further attempt makes the queues longer.
+// Limits parallel attempts (hedges) while nodes are overloaded, because each extra attempt makes
+// their queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  // A call is charged to the router's hedge budget only once. Otherwise the call would fail at two
-  // endpoints that hang.
+  // Only a call's first hedge needs the router's permission. If later ones did too, a call that
+  // meets two hanging endpoints would time out before it reached a third.
   const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
   const bool is_first_hedge =
       asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
@@ -101,7 +103,8 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
     if (open.at >= asked.at) continue;
     Blame(open.candidate.endpoint, open.at, Router::Failure::kSlow, now);
   }
-  // If this endpoint has had an error too, the trouble was the whole cluster's.
+  // If this endpoint also returned an error earlier, the whole cluster had a problem, so the errors
+  // count against no endpoint.
   if (suspects_.contains(endpoint)) suspects_.clear();
   for (const auto& [suspect, asked_at] : suspects_) {
     Blame(suspect, asked_at, Router::Failure::kError, now);
@@ -109,8 +112,9 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
   if (has_blamed_) router_->Rescued(endpoint, now);
 }
 
-// Several endpoints may have an old tokens file, so a refused connection counts as the second
-// refusal only if no endpoint is left.
+// A second refusal of access is normally final. But several nodes may have an outdated tokens file,
+// so a token that is refused on connecting counts as the second refusal only if no endpoint is left
+// to try.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -126,8 +130,8 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
   const bool is_second = denial_.has_value();
-  // A replica's own access token may cover only a prefix. So this refusal need not be a revocation,
-  // even if the replica has served other keys.
+  // A replica's own access token may cover only some key prefixes. If it refuses a key outside
+  // them, the client's token may still be valid, so the call asks another endpoint.
   const bool is_outside =
       ErrorIn(reply.typed)->text.find(protocol::phrases::kOutsidePrefixes) != std::string::npos;
   const bool needs_witness =
@@ -138,17 +142,19 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// A write that may have had an effect is retried at all endpoints, until an endpoint reports the
-// write's outcome.
+// Returns whether the call is only seeking a second opinion on a refusal of access. That excludes a
+// write that may have been applied: it is retried at all endpoints until one reports its result.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
-// A witness that has served this kind of call may just be restarting.
+// After a refusal of access, an unreachable endpoint is not retried. The exception is one that has
+// served this kind of call before: it may just be restarting, so it gets kAwaitWitness to return.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// The newest attempt is blamed first, so that the home does not change if all endpoints are silent.
+// Reports overdue attempts to the router, newest first. The current endpoint is thus reported last,
+// so the router does not switch to an endpoint that was silent too.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

@@ -251,7 +251,7 @@ class Client {
     kNearest,  // one of those that are ready and answer fastest
   };
   struct RouteInUse {
-    std::string endpoint;  // as it stands in Options::endpoints
+    std::string endpoint;  // as written in Options::endpoints
     std::string reason;    // why the client went there: one of the words in docs/regions.md
   };
 
@@ -278,12 +278,11 @@ class Client {
 
   // Where calls go first.
   RouteInUse route() const;
-  // From now on, `on_change` is called whenever the client has moved. It runs in the client's own
-  // thread, and must not block.
+  // From now on, `on_change` is called whenever the client switches to another endpoint. It runs in
+  // the client's own thread, and must not block.
   void OnRouteChange(std::function<void(const RouteInUse&)> on_change);
-  // From now on, warnings go to this function instead of stderr. The client warns of an endpoint
-  // that belongs to another cluster. The function runs in the same way as the callback of
-  // OnRouteChange.
+  // From now on, warnings go to `on_warning` instead of stderr. The client warns if an endpoint
+  // belongs to another cluster. `on_warning` runs in the client's own thread, and must not block.
   void OnWarning(std::function<void(const std::string&)> on_warning);
 
  private:

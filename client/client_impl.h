@@ -43,7 +43,7 @@ class ClientImpl {
   // See Client::~Client.
   ~ClientImpl();
 
-  // `call` needs no plan, except for `is_urgent`. Zero as `timeout` means Options::timeout.
+  // `call.plan` is ignored, except for `is_urgent`. Zero as `timeout` means Options::timeout.
   // `session` is kept alive until the call has ended.
   void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
              Callbacks callbacks);

@@ -9,14 +9,15 @@ namespace tidemark::client {
 namespace {
 
 constexpr int kGoneAfterProbes = 2;
-// 30 s of calls. A timer would also run while the client is idle and learns nothing.
+// The chosen cluster may be replaced after this many rounds of probes without a leader, or 30 s of
+// activity. A timer would be wrong, because it would also run while an idle client sends no probes.
 constexpr int kLeaderlessRounds = 15;
 constexpr int kFounderVotes = 1'000'000;
 
 struct Tally {
   ClusterId cluster = {};
   int votes = 0;
-  size_t rank = SIZE_MAX;  // of the first endpoint that names the cluster
+  size_t rank = SIZE_MAX;  // list position of the first endpoint that reports this cluster
 };
 
 }  // namespace
@@ -48,7 +49,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   voice.is_heard = true;
   voice.is_nameless = !answer.cluster && answer.health == ProbeAnswer::Health::kReady;
   voice.has_leader = answer.cluster && answer.has_leader;
-  // An overloaded node names no cluster either, but it is not gone.
+  // Only silence counts as a miss. An overloaded node may answer without a cluster id, but it is
+  // still there.
   voice.misses = answer.health == ProbeAnswer::Health::kSilent ? voice.misses + 1 : 0;
   if (answer.cluster || voice.is_nameless) voice.cluster = answer.cluster;
   if (is_agreed_ && voice.has_leader && answer.cluster == cluster_) {
@@ -58,7 +60,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   }
 }
 
-// A restore gives a cluster a new id.
+// Returns whether the chosen cluster seems to be gone, so that the client must choose again. This
+// happens after a restore from a backup, which gives the cluster a new id.
 bool ClusterChoice::MustLetGo() const {
   return leaderless_rounds_ > kLeaderlessRounds ||
          std::ranges::none_of(voices_, [this](const auto& one) {
@@ -83,7 +86,8 @@ void ClusterChoice::Decide() {
     tally->votes += voice.votes;
     tally->rank = std::min(tally->rank, voice.rank);
   }
-  // All processes with the same list break a tie in the same way.
+  // Ties are broken by list position, so all clients with the same endpoint list choose the same
+  // cluster.
   std::sort(tallies.begin(), tallies.end(), [](const Tally& a, const Tally& b) {
     return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
   });

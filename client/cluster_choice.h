@@ -1,4 +1,5 @@
-// Which cluster a client with the route kNearest uses, if its endpoints name several.
+// Decides which cluster a client with Route::kNearest uses if its endpoints belong to different
+// clusters.
 #ifndef TIDEMARK_CLIENT_CLUSTER_CHOICE_H_
 #define TIDEMARK_CLIENT_CLUSTER_CHOICE_H_
 
@@ -13,7 +14,8 @@ namespace tidemark::client {
 class ClusterChoice {
  public:
   ClusterId cluster() const { return cluster_; }  // zero if there is no choice yet
-  // While false, the choice follows the majority, and writes wait.
+  // Whether the choice is final. Until then, it follows the majority of the endpoints that have
+  // answered, and writes wait.
   bool is_agreed() const { return is_agreed_; }
   // Returns the endpoint's cluster if it is not the chosen cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const;
@@ -21,9 +23,10 @@ class ClusterChoice {
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // The client has used this endpoint as its only endpoint, so later endpoints cannot outvote it.
+  // Prevents endpoints that are added later from outvoting this one. For an endpoint that the
+  // client has already used as its only endpoint.
   void MakeFounder(size_t at);
-  // A round of probes begins.
+  // To be called at the start of each round of probes.
   void Round();
   void Heard(size_t at, const ProbeAnswer& answer);
 
@@ -32,9 +35,9 @@ class ClusterChoice {
     size_t rank = 0;
     int votes = 1;
     bool is_heard = false;
-    ClusterId cluster = {};  // the cluster that the endpoint named last
+    ClusterId cluster = {};  // the cluster id that the endpoint last reported
     bool has_leader = false;
-    bool is_nameless = false;  // the endpoint is ready and names no cluster
+    bool is_nameless = false;  // the endpoint is ready but reports no cluster id
     int misses = 0;            // consecutive probes without an answer
   };
 

@@ -43,7 +43,7 @@ enum class LinkState { kDisconnected, kConnecting, kConnected, kDisconnecting };
 
 struct Connected {
   size_t endpoint = 0;
-  bool has_new_token = false;  // the file of the access token has changed
+  bool has_new_token = false;  // a new access token was read from the token file
 };
 // The connection has ended, or could not be established. Comes once for each Output::to_connect.
 struct Disconnected {
@@ -61,9 +61,9 @@ struct LineReceived {
 struct Found {
   size_t endpoint = 0;
   std::string name;  // for EndpointWords
-  size_t rank = 0;   // the first endpoint of that host
+  size_t rank = 0;   // the number of that host's first endpoint, used as its list position
 };
-// The host no longer resolves to this endpoint's address, and has another address.
+// The host name now resolves only to other addresses than this endpoint's.
 struct Lost {
   size_t endpoint = 0;
 };
@@ -104,7 +104,7 @@ struct Call {
   // It is a read that a node serves by itself if it has what the session needs.
   bool is_token_read = false;
   bool awaits_history = false;  // the plan's timeout is also its history_timeout
-  // If the call is routed, it waits for the choice of a cluster, as a write does.
+  // If true, a routed call waits until the router has chosen a cluster, as writes always do.
   bool awaits_cluster = false;
 };
 struct CallResult {
@@ -215,8 +215,11 @@ class ClientCore {
     ClusterId cluster = {};        // from the reply to that `status`
     std::string node = {};
     Time used_at = {};
-    bool has_failed = false;  // behind a balancer, a new connection may lead to a better node
-    bool is_closing = false;  // the link was idle; later requests wait for a new connection
+    // A call has failed here, so the connection is closed when idle. Behind a load balancer, a new
+    // connection may reach a healthier node.
+    bool has_failed = false;
+    // The client is closing this idle connection. New requests wait for the next connection.
+    bool is_closing = false;
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {

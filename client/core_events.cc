@@ -1,4 +1,4 @@
-// ClientCore: takes in what happens on the connections, and gives each reply to its call.
+// The part of ClientCore that handles connection events and passes each reply to its call.
 #include <charconv>
 #include <optional>
 #include <string>

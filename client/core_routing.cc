@@ -1,4 +1,5 @@
-// ClientCore: holds routed calls until their route is chosen, and keeps them to one cluster.
+// The part of ClientCore that delays routed calls until the router has chosen an endpoint, and
+// prevents them from reaching another cluster.
 #include <memory>
 #include <set>
 
@@ -9,7 +10,7 @@
 namespace tidemark::client {
 namespace {
 
-// After this time without a request, a connection is closed unless it leads to the home.
+// A connection that is idle for this long is closed, unless it leads to the current endpoint.
 constexpr Duration kMaxIdle = Duration::Millis(10'000);
 
 bool AwaitsCluster(const Call& call) {
@@ -28,7 +29,7 @@ void ClientCore::Route(Running* call, Time now) {
   const bool awaits_cluster = AwaitsCluster(call->call);
   routing_->OnCall(call->call.plan.deadline - call->call.wait - now, awaits_cluster, now, &output_);
   if (now >= closes_idle_at_) CloseIdleConnections(now);
-  ContinueRouted(now);  // so that this call overtakes no held call
+  ContinueRouted(now);  // start waiting calls first, so that this call does not overtake them
   if (!routing_->Holds(awaits_cluster)) return Launch(call, now);
   if (routing_->awaits_lookup()) Connect(0);
   call->stage = Stage::kAwaitsRoute;
@@ -54,7 +55,7 @@ void ClientCore::NoteEnd(const Running& call, Time now) {
   if (call.call.is_write) routing_->router().Wrote(now);
 }
 
-// Otherwise each process would in time hold a connection to every endpoint.
+// Without this, each client would eventually hold a connection to every endpoint.
 void ClientCore::CloseIdleConnections(Time now) {
   closes_idle_at_ = now + Duration::Millis(1'000);
   for (size_t i = 0; i < endpoints_.size(); ++i) {
@@ -68,8 +69,8 @@ void ClientCore::CloseIdleConnections(Time now) {
   }
 }
 
-// A call that is not routed goes to its first endpoint in any case, because a user has named that
-// endpoint.
+// Returns whether the call may use `endpoint` only if it belongs to the chosen cluster. The first
+// endpoint of an unrouted call is exempt, because the user asked for that endpoint.
 bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
   if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
   return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();
@@ -80,7 +81,8 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
   return KeepsToCluster(call, endpoint) && cluster && cluster != routing_->router().cluster();
 }
 
-// A foreign node is asked again, because a replica follows its upstream to a restored cluster.
+// Returns whether the client must ask for the node's cluster id before it sends the call. A node of
+// another cluster is asked again, because a replica's id changes when its upstream is restored.
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
   if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
   const Router& router = routing_->router();

@@ -26,7 +26,7 @@ struct ConnectionOptions {
   std::string token_file = {};  // may have a newer token when `token` is refused
 };
 
-// Whether the line is an error with this reason. The check is cheap for other lines.
+// Returns whether `line` is an error reply with this reason. Cheap for lines that are not errors.
 bool IsErrorWith(std::string_view line, std::string_view reason);
 
 class EndpointConnection final : public net::Connection {

@@ -78,8 +78,9 @@ void Host::AddLink(size_t link) {
               }});
 }
 
-// Another cluster may have taken over the address before the name changed. The client is about to
-// ask for a new id and to repeat its write, which that cluster would acknowledge.
+// Watches for errors which suggest that this address now belongs to another cluster. If a node
+// rejects the client id, the name is looked up before any further request is sent. Otherwise the
+// client would get a new id and repeat its write, and the wrong cluster would acknowledge it.
 void Host::NoteReply(std::string_view line) {
   has_served_ = has_served_ || Serves(line);
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
@@ -87,7 +88,8 @@ void Host::NoteReply(std::string_view line) {
   has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
 }
 
-// Holds the requests of calls until the name has been looked up.
+// Looks the name up again, and delays all requests except probes until the answer arrives, but at
+// most for `max_hold`.
 void Host::Confirm() {
   if (std::exchange(confirms_, true)) return;
   context_->io.loop->RunAfter(context_->max_hold, [this, lookup = lookups_] {
@@ -132,7 +134,7 @@ void Host::Send(size_t link, const std::string& body) {
   });
 }
 
-// While the name server fails, or even denies the name, the last addresses stay in use.
+// If the look-up fails, even with "no such name", the last known addresses stay in use.
 void Host::LookUp() {
   if (std::exchange(looks_up_, true)) return;
   context_->resolve(address_, [this](const absl::StatusOr<Addresses>& found) {
@@ -149,8 +151,8 @@ void Host::LookUp() {
   });
 }
 
-// A client that is in use renews its addresses between the two steps of expiry, so no request
-// waits.
+// Addresses expire in two steps. After their max age, the next request starts a look-up in the
+// background. After twice that age, requests wait for the look-up, which only an idle client sees.
 void Host::ExpireLater() {
   context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
     if (lookup != lookups_) return;

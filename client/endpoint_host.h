@@ -31,10 +31,10 @@ struct HostContext {
   std::function<void(Event)> on_event;
   std::function<void(const net::Address&, net::EventLoop::ResolveCallback)> resolve;
   std::vector<Host*> hosts = {};  // by endpoint
-  // A name is looked up again at the first request after this time.
+  // Once the addresses are this old, the next request triggers a new look-up.
   Duration max_age_of_addresses = Duration::Millis(50'000);
-  // How long requests wait for the name server if their connection may lead to another cluster or
-  // service.
+  // The longest that requests wait for a look-up when their connection's address may have been
+  // reassigned to another cluster or service.
   Duration max_hold = Duration::Millis(250);
 };
 
@@ -45,8 +45,8 @@ class Host {
   Host(HostContext* context, net::Address address);
   ~Host();
 
-  // `link` must be an endpoint of this host, or the ProbeLinkOf such an endpoint. Connect looks the
-  // name up again, except for a probe of an endpoint that has not failed.
+  // `link` must be an endpoint of this host, or ProbeLinkOf(endpoint). Connect looks the name up
+  // again, except for a probe link whose last Connect succeeded and whose address is still fresh.
   void Connect(size_t link);
   void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
   void Send(size_t link, const std::string& body);
@@ -74,17 +74,17 @@ class Host {
       waiting_;             // by link: the number of the Connect that awaits the look-up
   std::set<size_t> lost_;   // endpoints whose latest event is Lost
   std::set<size_t> sound_;  // links whose last Connect has succeeded
-  // The links and bodies of the requests that wait while `confirms_`.
+  // The requests (link and body) that are delayed until the look-up ends. See Confirm.
   std::vector<std::pair<size_t, std::string>> held_;
   uint64_t connects_ = 0;
-  uint64_t lookups_ = 0;  // that have ended
+  uint64_t lookups_ = 0;  // the number of finished look-ups
   bool is_fresh_ = false;
-  bool is_outdated_ = false;  // no request has renewed the addresses for twice their max age
+  bool is_outdated_ = false;  // the last look-up is older than twice max_age_of_addresses
   bool looks_up_ = false;
   bool confirms_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;
-  bool has_doubt_ = false;  // a refusal since the last look-up may be from another cluster
+  bool has_doubt_ = false;  // an error since the last look-up may have come from another cluster
 };
 
 }  // namespace tidemark::client

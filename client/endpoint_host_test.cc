@@ -16,8 +16,8 @@
 namespace tidemark::client {
 namespace {
 
-// The test is the name server, and runs the loop. Connections are accepted at 127.0.2.1 to .3,
-// where the test may play the node.
+// The test acts as the name server, and runs the event loop. It listens at 127.0.2.1 to 127.0.2.3,
+// where it can also act as a node.
 class HostTest : public ::testing::Test {
  protected:
   using Lines = std::vector<std::string>;
@@ -79,7 +79,7 @@ class HostTest : public ::testing::Test {
     ASSERT_EQ(send(node_, line.data(), line.size(), 0), std::ssize(line));
     ASSERT_EQ(Told(1).size(), 1u);
   }
-  // Returns the node's next bytes, or nothing if the connection ends first.
+  // Returns the next bytes that the node receives, or "" if the connection is closed first.
   std::string NodeGets() {
     char bytes[100];
     ssize_t count = -1;
@@ -91,7 +91,7 @@ class HostTest : public ::testing::Test {
     loop_.RunAfter(time, [&has_passed] { has_passed = true; });
     RunUntil([&] { return has_passed; });
   }
-  // The addresses expire in two steps.
+  // Connects, and then idles through both steps of the addresses' expiry (see Host::ExpireLater).
   void StayIdleForLong() {
     context_.max_age_of_addresses = Duration::Millis(1);
     ConnectToFirstAndStay();
@@ -140,7 +140,7 @@ TEST_F(HostTest, TheNameIsLookedUpAgainIfItsNodeIsSilent) {
   EXPECT_EQ(Told(2), (Lines{"1 is kv/127.0.2.2", "0 is lost"}));
 }
 
-TEST_F(HostTest, ARequestLooksTheNameUpAgainOnceItsAddressesAreOld) {
+TEST_F(HostTest, ARequestTriggersANewLookupOnceTheAddressesAreOld) {
   context_.max_age_of_addresses = Duration::Millis(1);
   const size_t probes = ProbeLinkOf(0);
   host_->Connect(probes);
@@ -160,7 +160,7 @@ TEST_F(HostTest, TheLastAddressIsUsedWhileTheNameServerIsSilent) {
   EXPECT_EQ(Told(1), Lines{"0 connected"});
 }
 
-TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDeniesTheName) {
+TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDoesNotKnowTheName) {
   ConnectToFirstAndLeave();
   host_->Connect(0);
   Answer(absl::UnavailableError("try again"));
@@ -191,7 +191,7 @@ TEST_F(HostTest, ALongIdleClientSendsNothingToAnAddressRemovedFromDns) {
   EXPECT_EQ(NodeGets(), "");
 }
 
-TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfTheNameIsUnchanged) {
+TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfDnsIsUnchanged) {
   context_.max_hold = Duration::Millis(60'000);
   StayIdleForLong();
   host_->Send(0, "{}");
@@ -199,7 +199,7 @@ TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfTheNameIsUnchanged
   EXPECT_EQ(NodeGets(), kRequest);
 }
 
-TEST_F(HostTest, ANodeThatLacksTheClientIdGetsNoMoreRequestsIfTheNameHasMoved) {
+TEST_F(HostTest, ANodeThatLacksTheClientIdGetsNoMoreRequestsIfItWasRemovedFromDns) {
   context_.max_hold = Duration::Millis(60'000);
   ConnectToFirstAndStay();
   NodeSays(kForgotten);
@@ -209,7 +209,7 @@ TEST_F(HostTest, ANodeThatLacksTheClientIdGetsNoMoreRequestsIfTheNameHasMoved) {
   EXPECT_EQ(NodeGets(), "");
 }
 
-TEST_F(HostTest, ANameServerThatHangsHoldsRequestsOnlyBriefly) {
+TEST_F(HostTest, AHangingNameServerDelaysRequestsOnlyBriefly) {
   ConnectToFirstAndStay();
   NodeSays(kForgotten);
   host_->Send(0, "{}");

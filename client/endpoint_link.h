@@ -39,7 +39,7 @@ class EndpointLink {
   void ConnectTo(std::vector<net::Endpoint> addresses);
   bool is_idle() const { return !connecting_ && connection_ == nullptr; }
   void Disconnect();
-  // Returns whether the link has taken another token from its file since the last call.
+  // Returns whether a new access token was read from the token file since this was last called.
   bool TakeHasNewToken() { return std::exchange(has_new_token_, false); }
   // Sends the body of a request. It is lost if there is no connection.
   void Send(const std::string& body);

@@ -1,4 +1,5 @@
-// What a client knows about one endpoint: a single address of an entry in the client's list.
+// What a client knows about the latency and health of one endpoint. An endpoint is a single address
+// of a host in the client's list.
 #ifndef TIDEMARK_CLIENT_EVIDENCE_H_
 #define TIDEMARK_CLIENT_EVIDENCE_H_
 
@@ -17,7 +18,8 @@ inline constexpr Duration kEndless{INT64_MAX / 4};
 inline constexpr Time kLongAgo{INT64_MIN / 4};
 // Endpoints whose round trips differ by no more are equally near.
 inline constexpr Duration kMargin = Duration::Millis(15);
-// Any endpoint with fresh data is better than a stale endpoint.
+// Added to the round trip of an endpoint that serves stale data, so that any endpoint with fresh
+// data is preferred.
 inline constexpr Duration kStaleHandicap = Duration::Millis(60'000);
 
 inline Duration Plus(Duration a, Duration b) { return std::min(Duration{a.us + b.us}, kEndless); }
@@ -29,7 +31,7 @@ enum class CallKind { kRead, kWrite, kOpen };
 struct ProbeAnswer {
   enum class Health {
     kReady,
-    kStale,  // the endpoint is ready only thanks to stale-if-error
+    kStale,  // the endpoint answers, but with stale data that stale-if-error allows
     kUnready,
     kSilent,
   };
@@ -40,7 +42,7 @@ struct ProbeAnswer {
   bool is_replica = false;
 };
 
-// A waiting period that doubles whenever it is restarted soon.
+// A waiting period that doubles, up to 32 s, each time it is restarted within a minute of its end.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -58,8 +60,8 @@ class Backoff {
 
 struct Evidence {
   size_t at = 0;
-  size_t rank = 0;  // the index of the endpoint's list entry
-  double lot = 0;   // random, drawn once, so that clients watch different endpoints
+  size_t rank = 0;  // the position of the endpoint's host in the client's list
+  double lot = 0;   // a fixed random tie-breaker, so that clients probe different endpoints
   // The round trips of the last two probes; kEndless unless the endpoint was ready.
   Duration older = kEndless;
   Duration newer = kEndless;
@@ -73,8 +75,8 @@ struct Evidence {
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};
-  // A delay that reads have shown and probes miss. The delay is added to the round trips during
-  // `handicapped`.
+  // Extra latency that shows in reads but not in probes. Added to the probes' round trips until
+  // `handicapped` expires.
   Duration handicap_of_reads = {};
   Backoff handicapped{Duration::Millis(16'000)};
   std::set<CallKind> accepted = {};

@@ -287,7 +287,8 @@ WriteResult LockHolder::CallUrgently(const WriteRequest& request, Time deadline)
   ClientImpl* const client = session_.client_;
   Call call = CallOf(request, session_.state_.get());
   call.plan.is_urgent = true;
-  // Shared, because set_value may still use the promise when the result has been taken.
+  // The callbacks share ownership of the promise, because set_value may still be using it after
+  // this function has returned.
   auto result = std::make_shared<std::promise<WriteResult>>();
   client->Start(
       std::move(call), TimeUntil(deadline), session_.state_,

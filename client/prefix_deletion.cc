@@ -10,8 +10,9 @@
 namespace tidemark::client {
 namespace {
 
-// Each page and each transaction takes a round trip to the node, and one to a majority. But a
-// node applies a transaction in one step, and among millions of keys a deletion takes up to 20 µs.
+// Large batches save round trips: each page and each transaction takes one to the node and one to a
+// majority. Transactions are smaller than pages, because a node does nothing else while it applies
+// one, and each deletion takes up to 20 µs among millions of keys.
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 

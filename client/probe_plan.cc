@@ -60,8 +60,9 @@ std::vector<size_t> ProbePlan::Probed(const Evidence& one, ProbeAnswer::Health h
   return closed;
 }
 
-// Another node behind a balancer may be healthy. But a handshake costs a node many times more than
-// a probe.
+// Returns whether to reconnect to an endpoint that stays unready. Behind a load balancer, a new
+// connection may reach a healthy node. Reconnects back off, because a handshake costs a node far
+// more than a probe.
 bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
   if (health == ProbeAnswer::Health::kReady) renewals_.erase(at);
   if (health == ProbeAnswer::Health::kReady || health == ProbeAnswer::Health::kSilent) return false;
@@ -71,7 +72,8 @@ bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
   return !is_first;
 }
 
-// Every other visit is to an endpoint that would be better than the home.
+// Picks the unwatched endpoint to probe next. Alternates between the one that was probed longest
+// ago and one that may be better than the current endpoint, `home`.
 const Evidence* ProbePlan::ChooseVisit(const Endpoints& others, const Evidence& home) {
   wants_better_ = !wants_better_;
   return std::ranges::min(others, {}, [&](const Evidence* one) {

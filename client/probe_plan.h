@@ -1,8 +1,8 @@
-// Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
+// Chooses which endpoints to probe, so that the cost of probing is bounded however many there are.
 //
-// An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in
-// each round. Now and then the client visits an unwatched endpoint, and then stops watching the
-// least useful endpoint.
+// An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints
+// are probed in every round. Occasionally the client also probes ("visits") an unwatched endpoint.
+// If too many endpoints are then watched, it closes the connection to the least useful one.
 #ifndef TIDEMARK_CLIENT_PROBE_PLAN_H_
 #define TIDEMARK_CLIENT_PROBE_PLAN_H_
 
@@ -16,7 +16,7 @@
 
 namespace tidemark::client {
 
-// Each Evidence must stay in its place until it is removed.
+// Keeps pointers to Evidence objects, so each must stay at its address until Remove is called.
 class ProbePlan {
  public:
   using Endpoints = std::vector<const Evidence*>;
@@ -26,9 +26,9 @@ class ProbePlan {
 
   bool Watches(size_t at) const { return watched_.contains(at); }
   void Remove(size_t at);
-  // Returns the candidates that get a probe.
+  // Starts a round of probes, and returns which of the `candidates` to probe.
   std::vector<size_t> Round(const Endpoints& candidates, const Evidence& home, Time now);
-  // Returns the endpoints whose connections are to be closed.
+  // Records a probe's result. Returns the endpoints whose probe connections should be closed.
   std::vector<size_t> Probed(const Evidence& one, ProbeAnswer::Health health, const Evidence& home,
                              const IsUsable& is_usable, Time now);
 
@@ -40,7 +40,7 @@ class ProbePlan {
   const bool is_nearest_;
   std::map<size_t, const Evidence*> watched_;
   Time connect_at_ = kLongAgo;
-  bool wants_better_ = false;  // whether the last visit sought an endpoint better than the home
+  bool wants_better_ = false;  // whether ChooseVisit last looked for a better endpoint
   std::map<size_t, Time> probed_at_;
   std::map<size_t, Backoff> renewals_;  // for reconnecting to endpoints that are not ready
 };

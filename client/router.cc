@@ -82,7 +82,7 @@ void Router::Add(size_t at, size_t rank, Time now) {
   const bool replaces = all_.contains(at);
   if (is_nearest_ && is_settled_ && size() == 1 && !replaces) clusters_.MakeFounder(home_);
   plan_.Remove(at);
-  // In a plain list, an endpoint counts as ready until it fails.
+  // Without "nearest", an endpoint counts as ready until it fails.
   const Duration time = is_nearest_ ? kEndless : Duration{0};
   all_[at] = {.at = at, .rank = rank, .lot = random_(), .older = time, .newer = time};
   clusters_.Add(at, rank);
@@ -195,7 +195,8 @@ void Router::Measured(size_t at, Duration round_trip) {
 
 std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time now) {
   Evidence* const one = Find(at);
-  // The probe may have been sent before the client returned to an earlier endpoint of its list.
+  // Ignore the probe if its endpoint was removed, or if the client has meanwhile returned to an
+  // endpoint that is at least as early in its ordered list.
   if (one == nullptr || (!is_nearest_ && one->rank >= Home().rank)) return {at};
   one->Probed(answer, now);
   if (is_nearest_) {
@@ -242,13 +243,13 @@ void Router::Compare(const Evidence& probed, Time now) {
   }
 }
 
-// All clients see the same queue, so each client leaves only at random. The queue's growth shows
-// which share of the clients is too much for the node, and a queue that shrinks needs nobody else
-// to leave.
+// Decides whether to leave a slow endpoint. All clients see the same queue, and would overload the
+// next node if they left together, so each leaves only with some probability. The probability is
+// higher the faster the queue grows, and zero while the queue shrinks.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
-  // Random choices may overload a node. The node's few new clients then leave at once, before the
-  // queue is long.
+  // The periodic random choice of an endpoint may send too many clients to one node. So a client
+  // that has just arrived that way leaves after a single slow probe, before the queue grows long.
   if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
     Endpoints better = Watched(now);
     std::erase_if(better, [&home](const Evidence* one) {
@@ -270,8 +271,9 @@ void Router::ConsiderFleeing(Time now) {
   has_fled_ = true;
 }
 
-// Two homes in a row rarely hang. More likely, many clients are moving together from queue to
-// queue.
+// Called when the client leaves an endpoint that did not answer. Twice in a short time counts as an
+// overload: two nodes rarely hang in a row, so more likely many clients are switching together and
+// overloading each node in turn.
 void Router::LeftSilence(Time now) {
   if (now < left_silence_at_ + kOverloadLasts) FoundQueue(now);
   left_silence_at_ = now;
@@ -345,7 +347,8 @@ void Router::Handicap(Duration handicap, Time now) {
   if (HasBetter(now)) Choose(Reason::kUnready, Watched(now), now);
 }
 
-// The client leaves only if another endpoint is about as fast as the forwarded reads.
+// Leaves an endpoint that forwards most reads, but only if another endpoint is about as fast as the
+// forwarded reads.
 void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Endpoints others = Usable(now);
   std::erase(others, &Home());

@@ -34,12 +34,12 @@ class Router {
   };
   enum class Failure {
     kBroken,  // the connection has ended, or could not be made
-    kSlow,    // a later attempt or the timeout has ended the call
-    kError,   // the endpoint has answered with an error that another endpoint did not give
+    kSlow,    // no answer came before a later attempt succeeded or the call timed out
+    kError,   // the endpoint returned an error, and another endpoint then served the call
   };
 
-  // Each of the list's `count` entries begins as one endpoint. Without `is_nearest`, the entries
-  // are in the order of priority. `random` returns a number from 0 to below 1.
+  // `count` is the number of hosts in the client's list, and each starts as one endpoint. Without
+  // `is_nearest`, earlier hosts are preferred. `random` returns a number in [0, 1).
   Router(size_t count, bool is_nearest, std::function<double()> random);
   ~Router();
   Router(const Router&) = delete;
@@ -49,15 +49,15 @@ class Router {
   size_t home() const { return home_; }
   size_t rank_of_home() const { return Home().rank; }
   Reason reason() const { return reason_; }
-  // While false, calls wait for probes.
+  // Whether the first endpoint has been chosen. Until then, calls wait for probe results.
   bool is_settled() const { return is_settled_; }
-  // While false, writes wait for probes.
+  // Whether the cluster has been chosen. Until then, writes wait for probe results.
   bool is_agreed() const { return !probes_all() || clusters_.is_agreed(); }
   bool WantsSample(Time now) const { return now >= sample_at_; }
 
   // --- Endpoints ---
 
-  // `at` stands for a new address of the entry at this place in the list.
+  // Adds or replaces the endpoint `at`, a new address of the host at position `rank` in the list.
   void Add(size_t at, size_t rank, Time now);
   // The last remaining endpoint is never removed.
   void Remove(size_t at, Time now);
@@ -70,30 +70,32 @@ class Router {
   ClusterId cluster() const { return clusters_.cluster(); }
   // Returns the endpoint's cluster if it is not the client's cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
-  // Whether an attempt must first ask for the endpoint's cluster, and tell Checked.
+  // Whether an attempt must first ask for the endpoint's cluster id, and pass the answer to
+  // Checked.
   bool NeedsCheck(size_t at, Time now) const;
   void Checked(size_t at, const ProbeAnswer& answer, Time now);
-  // The first write has waited long enough for probes.
+  // Makes the choice of a cluster final, because the first write has waited long enough for probes.
   void Agree() { clusters_.Agree(); }
 
   // --- Probes ---
 
-  // Returns the endpoints to probe now. A call invokes Due before it reads the home.
+  // Returns the endpoints to probe now. May switch endpoints, so call it before reading home().
   std::vector<size_t> Due(Time now);
   // How long to wait for the answer to a probe that is sent now.
   Duration SilentAfter(Time now) const;
-  // A probe has shown the endpoint's distance, but not yet its health.
+  // Records the round trip of a probe that has not yet shown whether the endpoint is ready.
   void Measured(size_t at, Duration round_trip);
-  // Returns the endpoints whose connections for probes are to be closed.
+  // Records a probe's result. Returns the endpoints whose probe connections should be closed.
   std::vector<size_t> Probed(size_t at, const ProbeAnswer& answer, Time now);
   // The first call has waited long enough for probes.
   void Settle(Time now);
 
   // --- Calls ---
 
-  // Whether silence may be a long queue, to which further attempts would add.
+  // Whether the nodes seem overloaded. A missing answer then probably means a long queue, which
+  // extra attempts would only make longer.
   bool IsOverloaded(Time now) const { return now < overloaded_until_ && probes_all(); }
-  // A read was served, but only after its attempt was overdue.
+  // Reports a sign of overload, such as a read that was answered only after it was overdue.
   void FoundQueue(Time now);
   // Whether a call may start another attempt beside its slow attempt at this endpoint.
   bool AllowHedge(size_t at, Time now);
@@ -101,21 +103,22 @@ class Router {
   // This endpoint has served a call that another one had failed.
   void Rescued(size_t at, Time now);
   void Wrote(Time now) { wrote_at_ = now; }
-  // A reply was marked as stale.
+  // Reports that this endpoint has sent a reply that is marked as stale.
   void FoundStale(size_t at, Time now);
-  // A token read got a fresh answer after `took`. The node spent `waited` of that time waiting.
+  // Reports a read with a session token that got fresh data. It took `took` in total, of which the
+  // node spent `waited` waiting to catch up.
   void Sampled(size_t at, Duration took, Duration waited, bool is_forwarded, Time now);
 
   // --- Access ---
 
   void Accepted(size_t at, CallKind kind);
   bool HasAccepted(size_t at, CallKind kind) const;
-  // The endpoint has refused access, perhaps as the second to do so in a call. Returns whether the
-  // refusal is final.
+  // Reports that the endpoint has refused access. `is_second` means that another endpoint has
+  // already refused the same call. Returns whether the refusal is final.
   bool Denied(size_t at, CallKind kind, bool is_second, Time now);
-  // Returns the endpoints to ask after a refusal of access, in that order.
+  // Returns the endpoints to ask for a second opinion after a refusal of access, best first.
   std::vector<size_t> Witnesses(CallKind kind, Time now) const;
-  // The client has another access token.
+  // Forgets which endpoints accepted or refused access. For when the access token has changed.
   void ForgetAccess();
 
  private:
@@ -136,7 +139,8 @@ class Router {
   }
   Endpoints Own() const;
   Endpoints Usable(Time now) const;
-  // Returns the usable endpoints whose round trips are recent.
+  // Returns the usable endpoints that are probed regularly, so that their round trips are up to
+  // date.
   Endpoints Watched(Time now, const Evidence* just_probed = nullptr) const;
   bool HasBetter(Time now) const;
   bool MayMove(Time now) const { return now >= staying_.until(); }
@@ -149,9 +153,9 @@ class Router {
   void LeaveForwarder(Duration fastest_forwarded, Time now);
   void LeaveCongestedLink(Time now);
   void PlanDraw(Time now);
-  // Takes a new home even if no endpoint is usable.
+  // Chooses the endpoint for calls anew, and picks one even if none is usable.
   void Leave(Time now);
-  // Picks at random among the best of these endpoints. Keeps the home if `among` is empty.
+  // Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty.
   void Choose(Reason reason, Endpoints among, Time now);
   void Move(const Evidence& to, Reason reason, Time now);
 
@@ -171,12 +175,14 @@ class Router {
   Time left_silence_at_ = kLongAgo;
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
-  double chance_;          // probability of leaving a slow home at the next probe
-  bool has_fled_ = false;  // the client left its last home because that home was slow
-  // At a near endpoint, because the way to the others is congested.
+  double chance_;          // probability of leaving a slow endpoint at its next probe
+  bool has_fled_ = false;  // the client left its previous endpoint because it was slow
+  // While this lasts, the client stays at a near endpoint that lags, because the network path to
+  // the other endpoints is congested.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
-  std::vector<Duration> waits_;  // waits of the last sampled reads, if all were long
+  // How long the latest sampled reads waited at the node. A short wait clears the list.
+  std::vector<Duration> waits_;
   std::map<CallKind, Time> denied_twice_at_;
 };
 

@@ -33,7 +33,8 @@ const protocol::Served* ServedIn(const protocol::Reply& reply) {
   return error != nullptr && error->served ? &*error->served : nullptr;
 }
 
-// Only the probe's read can show that the node is ready.
+// A status reply alone counts as unready. Only the read that follows it in a probe can show that
+// the node is ready.
 ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
   return {.health = ProbeAnswer::Health::kUnready,
           .cluster = status.cluster,
@@ -156,8 +157,8 @@ void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members
       {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
-// A connection that comes too late gets its probe too, so that the router keeps track of the
-// connection.
+// Sends the probe even if connecting took longer than the probe's deadline. Otherwise the router
+// would not learn that this connection is open, and would never close it.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   probes_.at(endpoint).link = LinkState::kConnected;
@@ -179,7 +180,7 @@ void Routing::On(const LineReceived& event, Time now, ClientCore::Output* out) {
   if (probe.step == Probe::Step::kIdle) return;
   const std::optional<json::Json> body = BodyOfMessage(event.line);
   const std::optional<uint64_t> request = body ? UintOf(*body, "in_reply_to") : std::nullopt;
-  if (request && *request != probe.request) return;  // the read of an earlier probe
+  if (request && *request != probe.request) return;  // a late reply to an earlier probe
   const std::optional<protocol::Reply> reply = request ? protocol::ReadReply(*body) : std::nullopt;
   if (reply && probe.step == Probe::Step::kAsksStatus) {
     return TakeStatus(endpoint, *reply, now, out);
@@ -216,7 +217,7 @@ void Routing::Conclude(size_t endpoint, bool is_ready, Time now, ClientCore::Out
   SettleIfDue(now);
 }
 
-// A probe that is under way there ends without a result.
+// Closes the endpoint's probe connection. A probe in progress on it ends without a result.
 void Routing::Close(size_t endpoint, ClientCore::Output* out) {
   Probe& probe = probes_[endpoint];
   if (probe.link != LinkState::kConnected) return;

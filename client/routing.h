@@ -30,14 +30,15 @@ class Routing {
   bool wants_nearest() const { return wants_nearest_; }
   // Returns the name of the node that has answered the endpoint's probe; empty if none has.
   const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
-  // Whether a call has to wait before it takes its endpoint.
+  // Whether a call must wait because the router has not yet chosen an endpoint or, with
+  // `awaits_cluster`, a cluster.
   bool Holds(bool awaits_cluster) const {
     return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
   }
   // Whether calls wait for the look-up of the only host, which may have several addresses.
   bool awaits_lookup() const { return awaits_lookup_; }
 
-  // Returns a sentence for each endpoint that has newly turned out to be of another cluster.
+  // Returns a warning for each endpoint that was newly found to belong to another cluster.
   std::vector<std::string> TakeWarnings(const EndpointWords& words);
 
   void OnFound(const Found& found, Time now, ClientCore::Output* out);
@@ -47,7 +48,8 @@ class Routing {
   void StartProbes(Time now, ClientCore::Output* out);
   // A connection for calls was made or has failed, so its host has been looked up.
   void OnLookedUp(Time now);
-  // A request sent at `sent_at` has been answered. `node` got the request, and is empty if unknown.
+  // Reports the reply to a request sent at `sent_at`. `node` is the name of the node that received
+  // the request, or empty if that is unknown.
   void OnReply(const Reply& reply, bool is_token_read, const std::string& node, Time sent_at,
                Time now);
   void OnStatus(size_t endpoint, const protocol::StatusOk& status, Time now);
@@ -71,9 +73,10 @@ class Routing {
     Time since;  // of the step
     Time deadline;
     uint64_t request = 0;  // the id of the last request
-    ProbeAnswer answer;    // as far as it is known
+    ProbeAnswer answer;    // what the current probe has found so far
     std::string node;
-    Backoff denied{Duration::Millis(4'000)};  // delays reconnects, which cost a handshake each
+    // Delays reconnecting after the access token was refused, because each try costs a handshake.
+    Backoff denied{Duration::Millis(4'000)};
     ClusterId warned_of;
   };
 
@@ -91,7 +94,7 @@ class Routing {
   bool awaits_lookup_;
   bool has_found_ready_ = false;
   Time settle_at_ = Time::Never();  // only while a call is held
-  Time agree_at_ = Time::Never();   // only while a write is held
+  Time agree_at_ = Time::Never();   // when waiting writes stop waiting for the cluster choice
   bool may_warn_ = false;
 };
 

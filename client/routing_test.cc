@@ -34,11 +34,11 @@ struct ModelNode {
   int64_t probe_waits_ms = 0;  // the read of a probe takes so much longer
   int64_t forwards_ms = 0;     // if not zero, another node serves reads, in so much more time
   int applied_index = 7;
-  std::string cluster = {};      // empty: the node names no cluster
+  std::string cluster = {};      // if empty, the node reports no cluster id
   bool denies = false;           // refuses the access token, so no connection is made
   std::string write_error = {};  // the node's answer to `open` and `write`
   int64_t lags_ms = 0;           // each read waits this long
-  std::string calls_reach = {};  // the node that calls reach, if probes reach another node
+  std::string calls_reach = {};  // if set, calls reach this node instead of the probed one
   int calls = 0;
   int probes = 0;
   int writes = 0;
@@ -172,7 +172,7 @@ class RoutedCalls : public ::testing::Test {
   SessionState session_;
   std::optional<ClientCore> core_;
   std::multimap<Time, Event> events_;
-  std::set<size_t> links_;  // that are connected
+  std::set<size_t> links_;  // the links that are connected
   int connects_ = 0;
   std::map<uint64_t, AttemptsResult> results_;
   Time now_;
@@ -281,7 +281,8 @@ TEST_F(RoutedCalls, TheNearEndpointIsLeftWhileItIsUnwell) {
     Begin(kNearest, {{1}, {80}});
     KeepReading(1'000);
     nodes_[0] = fault;
-    // The moves that a crowd would make together are made by chance, within nine rounds of probes.
+    // So that clients do not all switch at once, each leaves a slow endpoint at a random time
+    // within nine rounds of probes.
     const bool is_by_chance = fault.round_trip_ms > 0;
     KeepReading(is_by_chance ? 24'000 : 8'000);
     EXPECT_EQ(Home(), why);
@@ -322,7 +323,7 @@ TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
   EXPECT_EQ(nodes_[0].calls, 0);
 }
 
-TEST_F(RoutedCalls, AnAddressRemovedFromDnsIsLeftAndDisconnected) {
+TEST_F(RoutedCalls, TheClientStopsUsingAndDisconnectsFromAnAddressRemovedFromDns) {
   for (const Client::Route route : {kOrdered, kNearest}) {
     Begin(route, {{1}});
     Get();
@@ -337,7 +338,7 @@ TEST_F(RoutedCalls, AnAddressRemovedFromDnsIsLeftAndDisconnected) {
   }
 }
 
-TEST_F(RoutedCalls, TheAddressesOfANameComeBeforeLaterEntriesAndNeedNoProbes) {
+TEST_F(RoutedCalls, UsesAnotherAddressOfANameBeforeTheNextListedHostWithoutProbing) {
   Begin(kOrdered, {{.is_down = true}, {}});
   nodes_.push_back({});
   core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
@@ -350,7 +351,7 @@ TEST_F(RoutedCalls, TheAddressesOfANameComeBeforeLaterEntriesAndNeedNoProbes) {
 
 // --- What probes cost ---
 
-TEST_F(RoutedCalls, FiftyAddressesCostAboutAsMuchAsFive) {
+TEST_F(RoutedCalls, ProbingFiftyAddressesCostsAboutAsMuchAsProbingFive) {
   Begin(kNearest, std::vector<ModelNode>(50, {.round_trip_ms = 1, .cluster = kOurs}));
   KeepReading(3'000);
   for (ModelNode& node : nodes_) node.probes = 0;
@@ -366,7 +367,7 @@ TEST_F(RoutedCalls, FiftyAddressesCostAboutAsMuchAsFive) {
   EXPECT_LE(connects_, kSeconds / 10 + kSeconds / 45) << "and one for calls at each draw";
 }
 
-TEST_F(RoutedCalls, AnEndpointThatAnswersButDoesNotServeGetsFewConnections) {
+TEST_F(RoutedCalls, TheClientRarelyReconnectsToAReachableEndpointThatCannotServe) {
   for (const ModelNode& unwell : {ModelNode{.error = kUnavailableNow},
                                   ModelNode{.probe_waits_ms = 3'000}, ModelNode{.denies = true}}) {
     Begin(kNearest, {{40}, unwell});
@@ -379,9 +380,9 @@ TEST_F(RoutedCalls, AnEndpointThatAnswersButDoesNotServeGetsFewConnections) {
   }
 }
 
-// --- Evidence ---
+// --- Which failures make the client switch endpoints ---
 
-TEST_F(RoutedCalls, AFullDiskDoesNotMoveTheReads) {
+TEST_F(RoutedCalls, ReadsStayAtTheNearestEndpointWhenWritesFailOnAllNodes) {
   Begin(kNearest, {{1}, {40}, {80}});
   for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
   EXPECT_FALSE(Put().decided);
@@ -396,7 +397,7 @@ TEST_F(RoutedCalls, WritesSucceedDespiteANearReplicaWithReadOnlyAccess) {
   }
 }
 
-TEST_F(RoutedCalls, OldTokenFilesArePassedOverButARevocationIsFinal) {
+TEST_F(RoutedCalls, SkipsNodesWithOutdatedTokenFilesButStopsIfTheTokenIsRevoked) {
   Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
   EXPECT_EQ(Get().reply->endpoint, 2U);
   nodes_[2].denies = true;
@@ -413,7 +414,7 @@ TEST_F(RoutedCalls, TheClientLeavesAFollowerThatDelaysEveryRead) {
   EXPECT_EQ(Home(), "1 unready");
 }
 
-TEST_F(RoutedCalls, ABalancerIsNotTakenForANodeThatForwards) {
+TEST_F(RoutedCalls, ALoadBalancerIsNotMistakenForANodeThatForwardsReads) {
   Begin(kNearest, {{.cluster = kOurs, .calls_reach = "other"}, {.cluster = kOurs}});
   nodes_[1].is_down = true;
   Get();
@@ -422,7 +423,7 @@ TEST_F(RoutedCalls, ABalancerIsNotTakenForANodeThatForwards) {
   EXPECT_EQ(Home(), "0 nearest");
 }
 
-TEST_F(RoutedCalls, TheConnectionToASilentBalancerIsRenewed) {
+TEST_F(RoutedCalls, TheClientReconnectsToALoadBalancerAfterACallGetsNoAnswer) {
   Begin(kOrdered, {{.is_silent = true}});
   EXPECT_FALSE(Get().decided);
   nodes_[0] = {};
@@ -460,7 +461,7 @@ TEST_F(RoutedCalls, NoWriteGoesToAnAddressThatAnotherClusterHasJustTaken) {
   EXPECT_EQ(nodes_[0].writes, 0);
 }
 
-TEST_F(RoutedCalls, ACallFollowsARestoreThatLeavesOneNodeDown) {
+TEST_F(RoutedCalls, AWriteReachesTheRestoredClusterEvenIfOneOldNodeStaysDown) {
   Begin(kNearest, std::vector<ModelNode>(3, {.round_trip_ms = 1, .cluster = kOurs}));
   EXPECT_TRUE(IsOk(Put()));
   nodes_ = {{.cluster = kTheirs}, {.cluster = kTheirs}, {.is_down = true}};

@@ -19,7 +19,8 @@
 namespace tidemark::client {
 namespace {
 
-// What a reply to one copy of a write proves. The test does not ask CertaintyOf, which it checks.
+// What a reply to one attempt (copy) of a write proves about the write. The test has its own table
+// instead of calling CertaintyOf, because CertaintyOf is part of the code under test.
 enum class Proof { kApplied, kNeverApplied, kThisCopyHadNoEffect, kNothing };
 struct PossibleReply {
   const char* members;
@@ -48,7 +49,7 @@ class ErraticEndpoints {
     }
   }
 
-  // Counts each result in `outcomes`, by its index in WriteResult.
+  // Runs six writes amid random events. `outcomes` counts their results by WriteResult::index().
   void Play(std::map<size_t, int>* outcomes) {
     constexpr size_t kWrites = 6;
     while (ended_ < kWrites) {
@@ -73,7 +74,7 @@ class ErraticEndpoints {
   struct WriteRecord {
     uint64_t call = 0;
     std::string once;
-    int live_copies = 0;  // sent copies whose effect no reply has ruled out
+    int live_copies = 0;  // attempts that were sent and, judging by the replies, may take effect
     bool is_applied = false;
     bool is_never_applied = false;
     bool has_ended = false;
@@ -137,7 +138,7 @@ class ErraticEndpoints {
 
   std::string ReplyToWrite(WriteRecord* write) {
     PossibleReply reply = kPossibleReplies[Below(std::size(kPossibleReplies))];
-    // The cluster gives all copies the same outcome.
+    // A real cluster never reports one write as both applied and never applied.
     if (reply.proof == Proof::kNeverApplied && write->is_applied) reply = kPossibleReplies[0];
     if (reply.proof == Proof::kApplied && write->is_never_applied) reply = kPossibleReplies[1];
     write->is_applied |= reply.proof == Proof::kApplied;

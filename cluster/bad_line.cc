@@ -12,11 +12,11 @@ namespace {
 
 constexpr std::string_view kOnlyMessages = "a node may print only messages, and logs on stderr";
 
-// Quoting only the beginning of a long line could miss the fault.
+// Returns the text around `offset`. Quoting only the start of a long line could miss the error.
 std::string TextAround(std::string_view line, size_t offset) {
   constexpr size_t kBytes = 40;
   size_t begin = offset - std::min(offset, kBytes);
-  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;  // inside a character
+  while (begin > 0 && (line[begin] & 0xC0) == 0x80) --begin;  // back to a UTF-8 character's start
   return Concat(begin > 0 ? "..." : "", OneLine(line.substr(begin), offset - begin + kBytes));
 }
 
@@ -34,7 +34,8 @@ std::string WhyNoMessage(std::string_view line) {
     return Concat("a message is a JSON object with the strings src and dest and the object body: ",
                   kOnlyMessages);
   }
-  // A line of a log may quote messages, and a message may contain another message.
+  // Two "dest" fields alone do not prove that two messages were joined: a log line may quote
+  // messages, and a valid message may contain another one.
   const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
   return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",
                 TextAround(line, error.offset), "`): ",

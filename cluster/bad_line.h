@@ -7,8 +7,8 @@
 
 namespace tidemark::cluster {
 
-// Returns one line that is safe to print: the parser's reason, the text around the fault, and the
-// likely cause. Returns an empty text if the line is a message.
+// Returns a one-line explanation that is safe to print: the parser's error, the text around the
+// error, and the likely cause. Returns "" if `line` is a valid message.
 std::string WhyNoMessage(std::string_view line);
 
 }  // namespace tidemark::cluster

@@ -11,9 +11,9 @@ std::string MessageWithText(const std::string& text) {
   return R"({"src": "n1", "dest": "c1", "body": {"text": ")" + text + R"("}})";
 }
 
-TEST(BadLine, MessageNeedsNoExplanation) { EXPECT_EQ(WhyNoMessage(MessageWithText("a")), ""); }
+TEST(BadLine, ValidMessageGetsNoExplanation) { EXPECT_EQ(WhyNoMessage(MessageWithText("a")), ""); }
 
-TEST(BadLine, TwoLongMessagesAreQuotedWhereTheyMeet) {
+TEST(BadLine, QuotesTheBoundaryBetweenTwoLongMessagesOnOneLine) {
   const std::string message = MessageWithText(std::string(1000, 'a'));
   const std::string why = WhyNoMessage(message + message);
   EXPECT_NE(why.find("at byte " + std::to_string(message.size())), why.npos) << why;
@@ -22,7 +22,7 @@ TEST(BadLine, TwoLongMessagesAreQuotedWhereTheyMeet) {
   EXPECT_LT(why.size(), 400);
 }
 
-TEST(BadLine, LogLineIsNotBlamedOnThreads) {
+TEST(BadLine, LogLineGetsAdviceAboutStderrRatherThanThreads) {
   for (const std::string& line : {"got " + MessageWithText("a") + MessageWithText("b"),
                                   std::string("\x1b[2J"), std::string("[1]"), std::string()}) {
     const std::string why = WhyNoMessage(line);

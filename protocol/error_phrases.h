@@ -1,6 +1,6 @@
-// The phrases for which our own programs search the text of an error. Released clients and replicas
-// search for them too, so each must stay as it is, in the errors that have it (testdata/released).
-// Give a new kind of error a reason instead of a phrase.
+// Phrases that Tidemark's own programs look for in error texts. Released clients and replicas look
+// for them too, so an error that contains one must keep it unchanged (see testdata/released). To
+// identify a new kind of error, add a Reason instead of a phrase.
 #ifndef TIDEMARK_PROTOCOL_ERROR_PHRASES_H_
 #define TIDEMARK_PROTOCOL_ERROR_PHRASES_H_
 
@@ -8,8 +8,8 @@
 
 namespace tidemark::protocol::phrases {
 
-// Each of these says what has become of the request. The rest of the text is advice for programs,
-// which the client may replace with advice for its user.
+// Each of these phrases ends the part of an error text that says what happened to the request. The
+// rest is advice for programs, which the CLI may replace with advice for its user.
 inline constexpr char kNothingDone[] = "nothing was done:";
 inline constexpr char kNothingDoneSentence[] = "nothing was done.";
 inline constexpr char kMayStillHappen[] = "may still happen:";
@@ -22,11 +22,15 @@ inline constexpr std::string_view kBeforeAdvice[] = {
     kNothingDone,       kNothingDoneSentence, kMayStillHappen, kMayHaveHappened,
     kMayHaveBeenBefore, kNotExecuted,         kNeverWill,      kHistoryFlag};
 
-// In `data_full`: the node names the client's command, so the client adds no advice.
+// Appears in a `data_full` error that already suggests the CLI's `limit` command. The CLI then adds
+// no advice of its own.
 inline constexpr char kLimitCommand[] = " limit BYTES`";
-// Ends the refusal of an access token by a node that asks for none. A replica then goes on.
+// Ends the error that a node returns if it is sent an access token but does not use tokens. A
+// replica ignores this error and keeps using the connection.
 inline constexpr char kWithoutTokens[] = "without --tokens";
-// In `access_denied`: the token is valid, but not for this key. A client then blames no endpoint.
+// Appears in an `access_denied` error if the token is valid but does not cover the key. A client
+// then asks a second endpoint, because a replica's own token may cover fewer keys than the
+// client's.
 inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
 
 }  // namespace tidemark::protocol::phrases

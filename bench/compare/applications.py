@@ -62,7 +62,7 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
 
 
 def write_files(folder: pathlib.Path, keys: int) -> None:
-    """The same sessions for both stores: keys of 40 bytes, JSON objects of 100 to 500 bytes, and a lifetime."""
+    """Writes the same web sessions for both stores: 40-byte keys, JSON objects of 100 to 500 bytes, and a TTL."""
     draw = random.Random(1)
     items = [f'{{"count":{draw.randint(1, 4)},"sku":"item-{draw.randrange(100_000):05}"}}' for _ in range(100_000)]
     with open(folder / "keys.jsonl", "w", encoding="ascii") as lines, open(folder / "keys.resp", "wb") as resp:

@@ -1,4 +1,4 @@
-"""Puts three voters and a replica with many sessions through every operation that is slow at that size."""
+"""Fills three voters and a replica with many web sessions, and runs each operation that is slow with that much data."""
 import contextlib
 import functools
 import re
@@ -16,17 +16,17 @@ LEADER, UPSTREAM, RESTARTED, REPLICA = range(4)
 LONGEST_STEP_MS = 50
 SMALL_SESSIONS = SESSIONS | {"session_bytes": 100}
 STEADY_LOAD: Json = {"work": "session", "reading": "token", "connections": 16, "rate": 1_000, "reads": 4}
-# The processes share one machine, so each is told its memory. That memory has room for a second copy too.
+# The processes share one machine, so each gets an explicit memory limit. The limit fits two copies of the data.
 GUARD_BYTES, GUARD_BYTES_PER_KEY = 256 << 20, 700
 
 
 class Cluster(TidemarkWithHttp):
-    """Begins with one voter, because writing the sessions at each node takes much longer than a snapshot."""
+    """Starts with one voter, because sending the others a snapshot is much faster than replicating every write."""
 
     def __init__(self, settings: Settings, keys: int) -> None:
         super().__init__(settings, size=1)
         self.keys = keys
-        self.lasting = keys - keys // 5  # the other keys expire
+        self.lasting = keys - keys // 5  # the number of keys that do not expire during the run
         self.phases: list[Json] = []
 
     def command(self, node: int) -> list[object]:
@@ -44,7 +44,7 @@ class Cluster(TidemarkWithHttp):
         return float(found[1])
 
     def catch_up(self) -> None:
-        """The second round waits for what was written during the first."""
+        """Waits until all nodes have caught up with the leader, and then again for the writes made meanwhile."""
         def have(index: int) -> bool:
             return all(self.status(node).applied >= index for node in self.processes)
 
@@ -53,7 +53,7 @@ class Cluster(TidemarkWithHttp):
 
     @contextlib.contextmanager
     def phase(self, title: str) -> Iterator[Json]:
-        """Keeps the steady load up during a `with` statement, and until all processes have caught up."""
+        """Runs the background load during a `with` statement and until all nodes have caught up, and records it."""
         say(title)
         phase: Json = {"title": title, "errors": 0}
         reader = REPLICA if REPLICA in self.processes else LEADER
@@ -77,7 +77,7 @@ class Cluster(TidemarkWithHttp):
                                                 "batch": 500, "write_port": self.ports[LEADER]} | flags)
 
     def take_snapshot(self, node: int) -> None:
-        """Asks patiently, because each further request would wait for a newer snapshot."""
+        """Uses a long timeout, because a repeated request would have to wait for a newer snapshot."""
         self.until(lambda: self.ask(node, TIMEOUT_S, type="backup")["type"] == "backup_ok", "a snapshot", TIMEOUT_S)
 
     def add_voter(self) -> None:
@@ -102,8 +102,8 @@ def grow(cluster: Cluster) -> None:
 
 
 def miss_a_snapshot(cluster: Cluster) -> float:
-    """Returns the seconds that it took to overwrite a key."""
-    keys = cluster.keys // 10  # more than the leader keeps in its log for a member that is down
+    """Keeps a follower down while the leader takes a snapshot. Returns the mean seconds per overwritten key."""
+    keys = cluster.keys // 10  # more writes than the leader's log keeps for a member that is down
     with cluster.phase("a follower is down, and a tenth is overwritten") as phase:
         cluster.kill(RESTARTED)
         overwritten = cluster.in_bulk("fill", cluster.lasting, keys)

@@ -14,7 +14,7 @@ Contender = Callable[[], Json]  # measures one round
 # Of each contender, by name. It is a list, because a tool that sorts the keys of saved results would invert the ratios.
 Rounds = list[tuple[str, list[Json]]]
 DAY_MS = 86_400_000
-# Flags of the generator for sessions: keys of 40 bytes, JSON objects of 100 to 500 bytes, and a lifetime.
+# Generator flags for data that resembles web sessions: 40-byte keys, JSON objects of 100 to 500 bytes, and a TTL.
 SESSIONS: Json = {"bytes": 100, "session_bytes": 500, "ttl_ms": DAY_MS}
 
 
@@ -30,7 +30,7 @@ def generator_command(store: Store, flags: Json) -> list[str]:
 
 
 def checked(store: Store, flags: Json, output: str, complaint: str) -> Json:
-    """A wrong value ends the run, and so does a stale one where the read promises otherwise."""
+    """Parses the generator's output. Fails on a wrong value, or on a stale value unless the reads were local."""
     result: Json = json.loads(output)
     if result["wrong"] or (result["stale"] and flags.get("reading", "local") != "local"):
         raise Failed(f"{store.protocol} has answered with {result['wrong']} wrong and {result['stale']} stale values. "
@@ -47,7 +47,7 @@ def generate(store: Store, flags: Json) -> Json:
 
 @contextlib.contextmanager
 def generating(store: Store, flags: Json) -> Iterator[Json]:
-    """Runs the generator during a `with` statement. Afterwards the dictionary holds the generator's result."""
+    """Runs the generator during a `with` statement. Afterwards the yielded dictionary holds its result."""
     result: Json = {}
     command = generator_command(store, flags | {"ms": DAY_MS, "until_eof": 1})
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,

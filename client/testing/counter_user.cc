@@ -1,5 +1,5 @@
-// Runs `increment KEY` and `get KEY` as the command line does, with the options of the environment.
-// See verification/network/one_name_test.py.
+// Reads `increment KEY` and `get KEY` from stdin and runs them with the C++ library, which takes
+// its options from environment variables. Used by verification/network/one_name_test.py.
 #include <chrono>
 #include <iostream>
 #include <string>

@@ -1,4 +1,4 @@
-// A crowd of clients with the library's Router and Attempts, in virtual time.
+// Simulates many clients that use the library's Router and Attempts, in virtual time.
 // clients/testing/crowd.py describes the model.
 //
 //   crowd FIRST_SEED COUNT [LOAD_PERCENT]
@@ -45,7 +45,7 @@ struct Response {
 struct Node {
   enum class State { kWell, kDown, kHung, kUnready };
   size_t region = 0;
-  double cost = 0;  // of a read, in seconds
+  double cost = 0;  // the time that the node needs for one read, in seconds
   State state = State::kWell;
   Duration late = {};
   Time busy_until = {};
@@ -62,7 +62,7 @@ struct Node {
   }
 };
 
-// The clock, the random numbers and the measurement.
+// Holds the simulation's virtual clock, its random numbers and the measured read latencies.
 class World {
  public:
   explicit World(uint64_t seed) : random_(seed) {}
@@ -75,7 +75,8 @@ class World {
     if (began >= measured_from_ && began < measured_from_ + kMeasured) times_.push_back(took);
   }
 
-  // Returns the sorted times of the measured reads; kEndless for a failed read.
+  // Runs the simulation. Returns the sorted latencies of the measured reads, with kEndless for each
+  // failed read.
   std::vector<Duration> Run(Time measured_from) {
     measured_from_ = measured_from;
     while (events_.begin()->first <= measured_from + kMeasured + kTimeout) {
@@ -187,7 +188,7 @@ class Reader {
   World* const world_;
   const size_t region_;
   std::vector<Node*> nodes_;
-  const double gap_;  // between reads, in seconds
+  const double gap_;  // the mean time between reads, in seconds
   Router router_;
   std::set<size_t> probing_;
 };
@@ -214,7 +215,7 @@ class Crowd {
     }
   }
 
-  // Returns a line of JSON.
+  // Runs the simulation, and returns its results as a line of JSON.
   std::string Run() {
     const std::string what = Disturb();
     const std::vector<Duration> times = world_.Run(calm_at_ + kGrace);
@@ -226,7 +227,7 @@ class Crowd {
   }
 
  private:
-  // Returns a description of the disturbance.
+  // Schedules a random fault or the addition of nodes, and returns a description of it.
   std::string Disturb() {
     const std::pair<std::string, Node::State> kinds[] = {
         {"hiccup", Node::State::kWell},     {"hiccup", Node::State::kWell},
@@ -259,7 +260,7 @@ class Crowd {
     });
   }
 
-  // Each client learns of the node at its next look-up.
+  // Adds a node, which each client discovers at a random time, as if by its next DNS look-up.
   void AddNodeLike(const Node& model) {
     Node* const added = &nodes_.emplace_back(Node{model.region, model.cost});
     for (Reader& reader : readers_) {

@@ -96,7 +96,7 @@ class User {
   }
 
  private:
-  // For the verbs that have a result.
+  // Handles the commands that return a result. Returns nullopt for any other command.
   std::optional<std::string> Ask(const std::string& verb, std::istream& words) {
     if (verb == "due") return Listed(router_->Due(now_));
     if (verb == "order") return Listed(router_->Order(now_));

@@ -41,7 +41,7 @@ class Importer {
         if_missing_(if_missing),
         window_(kMaxSentBatches, timeout) {}
 
-  // The client's router then chooses the endpoint of the first write.
+  // If true, the client's router chooses the endpoint for the first write.
   void set_routed(bool is_routed) { is_routed_ = is_routed; }
   // Does nothing if the import has failed.
   void Take(const KeyText& object);

@@ -21,8 +21,8 @@ struct Duration {
   constexpr Duration operator/(int64_t n) const { return Duration{us / n}; }
 };
 
-// Returns the wait after so many `failures`: `first`, multiplied by `factor` for each failure, and
-// at most `longest`.
+// Returns how long to wait after `failures` failures: `first`, multiplied by `factor` for each
+// failure, but at most `longest`.
 constexpr Duration ExponentialBackoff(Duration first, Duration longest, uint64_t failures,
                                       int64_t factor = 2) {
   for (; failures > 0 && first < longest; --failures) first = first * factor;

@@ -33,7 +33,7 @@ struct Period {
   std::time_t end = 0;
 };
 
-// Returns when the certificate of `authority` is valid.
+// Returns the validity period of the CA's certificate.
 absl::StatusOr<Period> PeriodOf(const Authority& authority);
 
 inline constexpr int kDaysOfCertificate = 365;

@@ -31,8 +31,8 @@ struct Request {
   size_t client = 0;
   Verb verb = Verb::kRead;
   Reading reading = Reading::kLocal;
-  std::vector<Pair> pairs;  // more than one only in kWrite and kSetTtl, as a transaction
-  uint64_t ttl_ms = 0;      // of kWrite and kSetTtl; zero: the keys do not expire
+  std::vector<Pair> pairs;  // only kWrite and kSetTtl may have several, sent as a transaction
+  uint64_t ttl_ms = 0;      // for kWrite and kSetTtl; zero means that the keys do not expire
   std::string token;        // with kToken: that of the last reply, kept by the dialect
   int64_t index = 0;        // that of the last write, likewise
 };
@@ -77,7 +77,7 @@ inline std::string_view Before(std::string_view text, char end) {
   return text.substr(0, text.find(end));
 }
 
-// Appends the lowest 32 bits.
+// Appends the lowest 32 bits of `number` as eight hex digits.
 inline void AppendHex(uint64_t number, std::string& to) {
   for (int shift = 28; shift >= 0; shift -= 4) to += "0123456789abcdef"[number >> shift & 15];
 }
@@ -88,7 +88,7 @@ inline void AppendValue(std::string_view value, std::string& out) {
   out.append(quote).append(value).append(quote);
 }
 
-// The reverse of AppendValue. `text` may continue after the value.
+// Returns the value that AppendValue wrote at the start of `text`. Ignores any text after it.
 inline std::string_view ValueAtStart(std::string_view text) {
   if (text.starts_with('"')) return Before(text.substr(1), '"');
   const size_t end = text.find(kEndOfObject);

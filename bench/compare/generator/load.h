@@ -18,7 +18,7 @@ enum class Work {
   kFill,       // writes each key, and ends
   kThin,       // deletes all keys but each tenth, and ends
   kIncrement,  // random keys
-  kExpire,     // gives all keys one deadline, which is `ttl_ms` after the start, and ends
+  kExpire,     // sets all keys to expire together, `ttl_ms` after the start, and ends
 };
 
 struct Plan {
@@ -33,13 +33,14 @@ struct Plan {
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
   uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
-  uint64_t session_bytes = 0;  // if not 0, the data are sessions of `bytes` to this many bytes
-  uint64_t ttl_ms = 0;         // of each key that is written; 0: none
-  uint64_t batch = 1;          // keys in a write of kFill or kExpire
-  uint64_t reads = 1;          // after each write of kSession
-  uint64_t rate = 0;           // writes a second of kWrite or kSession; 0: as many as possible
-  uint64_t first_key = 0;      // of kWrite, kFill and kExpire
-  int until_eof = 0;           // if not 0, Run also ends with the standard input
+  // If not 0, the values resemble web sessions, and their sizes range from `bytes` to this.
+  uint64_t session_bytes = 0;
+  uint64_t ttl_ms = 0;     // the TTL of each written key; 0 means no expiry
+  uint64_t batch = 1;      // keys per request, for kFill and kExpire
+  uint64_t reads = 1;      // after each write of kSession
+  uint64_t rate = 0;       // writes per second, for kWrite and kSession; 0 means no limit
+  uint64_t first_key = 0;  // the lowest key number, for kWrite, kFill and kExpire
+  int until_eof = 0;       // if not 0, Run also stops when stdin is closed
 };
 
 // What the checks have found since the start.
@@ -93,7 +94,7 @@ class Load {
   }
   std::string_view Padding(uint32_t version) const;
   void SetPair(uint64_t key, Verb verb, uint32_t version, Pair& pair) const;
-  // Returns nullopt if `value` was never written to `key`.
+  // Returns the version in `value`, or nullopt if `value` is not a valid value for `key`.
   std::optional<uint32_t> VersionOf(uint32_t key, std::string_view value);
   uint64_t TtlOf(Verb verb) const;
   void Prepare(Client& client, Verb verb, uint64_t key, uint64_t count = 1);

@@ -11,10 +11,11 @@ namespace tidemark::generator {
 
 inline constexpr uint64_t kLeastSessionBytes = 100;
 
-// The key has 40 bytes. The keys of consecutive numbers are far apart.
+// Sets `key` to the 40-byte key for `number`. Consecutive numbers are hashed to unrelated keys.
 void SetSessionKey(uint32_t number, std::string& key);
 
-// Makes JSON objects with a random text and a list, which follow from a key's number and a version.
+// Generates session values: JSON objects with a random-looking string and a list of items. The
+// key's number and a version determine the whole value, so a reader can verify it.
 class SessionValues {
  public:
   // REQUIRES: kLeastSessionBytes <= least_bytes <= most_bytes.
@@ -22,7 +23,8 @@ class SessionValues {
       : least_bytes_(least_bytes), most_bytes_(most_bytes) {}
 
   void Set(uint32_t number, uint32_t version, std::string& value) const;
-  // Returns nullopt unless `value`, without its spaces, is a value of that key.
+  // Returns the version in `value`, or nullopt if Set cannot have generated `value` for the key
+  // `number`. Spaces in `value` are ignored.
   std::optional<uint32_t> VersionOf(uint32_t number, std::string_view value);
 
  private:
