@@ -32,7 +32,8 @@ namespace {
 constexpr std::array<std::string_view, 8> kMayTakeLong = {
     "check", "explore", "merge", "replay", "report", "rerun", "shrink", "simulate"};
 
-// The parser may stop before it has reached --junit.
+// If the command line is invalid, replaces an earlier JUnit report with the error. Searches argv
+// itself, because the parser may have stopped before it reached --junit.
 void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view why) {
   constexpr std::string_view kFlag = "--junit", kFlagWithValue = "--junit=";
   for (int i = 2; i < argc && std::string_view(argv[i]) != "--"; ++i) {

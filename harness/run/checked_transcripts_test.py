@@ -125,15 +125,16 @@ class Transcripts(unittest.TestCase):
             start = {"start": [f"n{number + 1}" for number in range(size)]}
             self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
 
-    def test_a_schedule_that_did_not_happen_is_reported_as_not_carried_out(self):
+    def test_a_step_that_waits_in_vain_for_a_change_of_leader_is_reported_as_not_carried_out(self):
         begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
             self.assertRegex(self.replay(0, [*begin, step]), f"t.jsonl:6: {words}.* not carried out")
-        patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}  # n1 does not notice silent followers
+        # The election timeout is so long that n1 does not step down when its followers fall silent.
+        patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}
         self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
-    def test_a_split_vote_is_not_carried_out_if_a_candidate_gives_up_waiting(self):
+    def test_a_split_vote_is_reported_as_not_carried_out_if_a_candidate_starts_another_election(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
         self.replay(0, [*split, {"read_back": True}], "--strict")
         late = [{"advance_ms": 5000}, {"read_back": True}]
@@ -142,11 +143,11 @@ class Transcripts(unittest.TestCase):
         self.assertIn("campaigned again", self.replay(0, [*split, *old_heartbeats, *late]))
 
     def test_a_split_vote_is_not_carried_out_if_only_one_node_campaigns(self):
-        """Only the node that has the write gets the other's pre-vote."""
+        """$A misses a write, so $B refuses its pre-vote, and only $B starts a real election."""
         lines = [START, CHECK, ROLES, {"partition": [["$A"]]}, WRITE, {"heal": True}, {"split_vote": ["$A", "$B"]}]
         self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(0, [*lines, {"read_back": True}]))
 
-    def test_a_new_await_ignores_a_message_that_is_held_already(self):
+    def test_await_with_the_option_new_ignores_messages_that_are_already_held(self):
         link = ["$L", "$A"]
         held = [START, CHECK, ROLES, WRITE, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]
         self.replay(0, [*held, {"await": link}], "--strict")

@@ -3,9 +3,10 @@
 
     harness/run/raft_mistakes.py [--timeout SECONDS] [--combinations N,N...] [--quick] FOLDER [NAME...]
 
-Each mistake is planted in the example itself, which is combination 0, and in six combinations of harmless traits that
-other Rafts have. The scenarios that are meant for the mistake are played first, one at a time. A whole run follows only
-if they all pass. The exit status is 1 if a mistake is missed, or if a correct node does not pass with `--strict`.
+Each mistake is planted in the example itself (combination 0) and in six variants of it. Each variant combines traits:
+harmless design choices of other Rafts, such as pre-vote. The scenarios that are meant to find the mistake are played
+first, one at a time. A full `harness run` follows only if none of them finds it.
+The exit status is 1 if a mistake is missed, or if a correct node does not pass with `--strict`.
 
 Run it at the top of the tree. FOLDER gets each node, and the results of its run.
 """
@@ -111,7 +112,8 @@ VARIANTS = {
     "followers_refuse": (FORWARDS, "if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
     "followers_stay_silent": (FORWARDS, "return\n        if False:", MAY_SERVE, 'self.role == "leader" and ' + MAY_SERVE),
 }
-# Harmless differences between Rafts. The example keeps its waiting clients, is fast, and sends 16 entries at a time.
+# Harmless ways in which other Rafts differ from the example. The example keeps its pending requests when it steps down,
+# appends without delay, and sends up to 16 entries per message.
 TRAITS = {
     "drops_clients": (STEPS_DOWN, STEPS_DOWN + "        self.pending.clear()\n"),
     "slow": (APPENDS, "        time.sleep(0.005)\n" + APPENDS),
@@ -120,7 +122,8 @@ TRAITS = {
     "no_op": NO_OP,
     "pre_vote": PRE_VOTE,
 }
-# For any two traits, the last six have both, neither, and each without the other.
+# The last six combinations cover each pair of traits in all four ways: both, neither, and each alone. The exception is
+# one_entry with all_entries, which exclude each other.
 COMBINATIONS = [
     (),
     ("all_entries",),
@@ -130,26 +133,30 @@ COMBINATIONS = [
     ("one_entry", "pre_vote", "drops_clients", "slow"),
     ("all_entries", "drops_clients", "slow"),
 ]
-# With these traits, a mistake cannot give a wrong answer. If every message ends with an entry of the leader's term,
-# whatever a follower accepts is on two of three nodes in the current term, and is never replaced.
+# HARMLESS_WITH lists the traits with which a mistake cannot cause a wrong answer. With the two traits below, every
+# batch ends with an entry of the leader's term. So whatever a follower accepts is stored on two of three nodes in the
+# current term, and is never overwritten.
 ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
 HARMLESS_WITH = {
     "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
     "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
     "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
-    # The first message that a follower accepts then always removes what is left of the follower's own entries.
+    # With a no-op, the first batch that a follower accepts always truncates its stale entries, so its log length is a
+    # correct acknowledgement.
     "acknowledges_its_log_length": {"no_op"},
-    # A follower then gets stuck at its first conflict, and never wins an election. Of the two entries at that index, the
-    # newer is a no-op, and the client of the older gets no reply. So the cluster stops, but no client misses a write.
+    # With these traits, a follower gets stuck at its first conflicting entry, and never wins an election. Of the two
+    # entries at that index, the newer is a no-op, and the client of the older gets no reply. So the cluster stops, but
+    # no acknowledged write is lost.
     "never_truncates": {"one_entry", "no_op", "drops_clients"},
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
-# These mistakes include the no-op, so the combinations would only repeat other rows.
+# These are tested only in combination 0. The mistakes among them already add a no-op, so other combinations would only
+# repeat other tests.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
-# The scenarios that are meant for each mistake.
+# The scenarios that are meant to find each mistake.
 SCENARIOS = {
     "votes_for_any_log": "short_log_candidate",
     "compares_only_log_lengths": "long_log_candidate",
@@ -179,9 +186,10 @@ SCENARIOS = {
     "leader_ignores_the_index": "leader_paused",
     "compares_before_appending": "rival_updates",
 }
-# The other mistakes are tried with lin-kv first, where they hide more easily, because followers forward every read.
+# These mistakes are tried only with the ryw workload. The others are tried with lin-kv first, where they are harder to
+# find, because followers forward every read to the leader.
 ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
-TRIES = 4  # of a scenario that is not carried out, as in `harness run`
+TRIES = 4  # attempts for a scenario that could not be carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")
 
 
@@ -199,7 +207,8 @@ def plant(name: str, folder: Path, traits: Iterable[str] = ()) -> str:
 
 
 def play(node: str, scenario: str, workload: str, store: Path) -> str:
-    """Returns the output. `harness run --only` would start two more clusters first, which takes most of its time."""
+    """Plays one scenario, and returns the output. Uses `harness replay`, because `harness run --only` would spend most
+    of its time on starting two more clusters first."""
     (source,) = Path("harness/run/scenarios").glob(f"??_{scenario}.jsonl")
     text, path = source.read_text(), store / f"{scenario}.{workload}.jsonl"
     if workload == "lin-kv":
@@ -216,7 +225,8 @@ def play(node: str, scenario: str, workload: str, store: Path) -> str:
 
 
 def run(node: str, store: Path, *flags: str) -> tuple[int, str]:
-    """Returns the status and the output. Does not wait for the test of a failure."""
+    """Returns the exit status and the output of `harness run`. Interrupts it at the first failure, so that it spends no
+    time on making a regression test."""
     said = ""
     with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), "--init-seconds=60", *flags], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:

@@ -11,7 +11,8 @@ namespace tidemark::run {
 // Shows progress on stderr, prints the verdicts on stdout, and returns the exit status.
 int RunWorkloads(Options options);
 
-// Reports why the run cannot start, also in place of an earlier JUnit report. Returns `status`.
+// Prints why the run cannot start, and replaces any earlier JUnit report with that error. Returns
+// `status` as an exit status.
 int RefuseRun(const Options& options, const std::string& why, Status status = Status::kWrongUsage);
 
 // These print the built-in scenarios, and return the exit status too.

@@ -120,7 +120,8 @@ USES_A_SERVICE = """
 
 
 def example(name: str) -> str:
-    """A run starts many nodes, and Python starts much faster without `env` and `site`."""
+    """Returns the command for an example node. It bypasses `env` and Python's `site` module, because a run starts many
+    nodes, and each starts much faster that way."""
     return f"'{sys.executable}' -S '{EXAMPLES / name}'"
 
 
@@ -154,7 +155,8 @@ class Case(unittest.TestCase):
         said = self.verdict(1, node, *flags)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # A run ends at its first violation. An answer that admits an older index is a violation, whatever the key.
+        # A run ends at its first violation. That may be a read of any key, if its reply reports an applied index below
+        # the index of the client's last write.
         if "says that it had not applied the client's last write" in " ".join(said.split()):
             self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
         else:
@@ -387,7 +389,7 @@ class Scenarios(Case):
         self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
 
-    def test_a_node_is_said_to_need_all_nodes_only_if_it_acknowledged_no_write_while_a_node_was_away(self) -> None:
+    def test_the_advice_about_majorities_appears_only_if_no_write_succeeded_while_a_node_was_down(self) -> None:
         advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
         self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))
@@ -405,7 +407,7 @@ class Scenarios(Case):
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
 
-    def test_a_crash_and_two_messages_on_one_line_are_explained_without_a_rule(self) -> None:
+    def test_a_crash_or_two_messages_on_one_line_are_explained_without_a_hint_about_raft_rules(self) -> None:
         joins = """print(json.dumps({"src": self.name, "dest": read["client"], "body": {"text": "a" * 600}}) * 2, flush=True)"""
         for mistake, words in ("self.typo", "AttributeError"), (joins, r'aaa"}}{"src".*hold a lock'):
             node = self.variant(f"""
@@ -417,7 +419,7 @@ class Scenarios(Case):
             self.assertRegex(said, words)
             self.assertNotIn("Hint", said)
 
-    def test_a_scenario_whose_schedule_did_not_happen_is_tried_again(self) -> None:
+    def test_a_scenario_is_retried_if_its_steps_could_not_be_carried_out(self) -> None:
         node = self.variant(f"""
     def write(self, request):
         if request["key"] == "x" and request["value"] == "new" and not os.path.exists("{self.folder}/once"):
@@ -428,7 +430,7 @@ class Scenarios(Case):
         self.assertIn("1 of 1 scenario passed", said)
         self.assertIn("missed_writes again, because no write was acknowledged", self.progress)
 
-    def test_a_failed_start_replaces_the_last_report(self) -> None:
+    def test_a_command_that_cannot_start_replaces_the_old_junit_report_with_an_error(self) -> None:
         green = '<testsuites><testsuite><testcase name="old"/></testsuite></testsuites>'
         for words in (["run", "--bin=./nothing"], ["run", "--bin", NODE, "--only=none"], ["run", "--rate=0"],
                       ["replay", "none.jsonl"]):
@@ -543,7 +545,8 @@ class Regression(Case):
 
 
 class Traits(Case):
-    """Traits of other Rafts hide no mistake. raft_mistakes.py runs all mistakes in all combinations."""
+    """Checks that a planted bug is still found if the Raft differs in harmless ways (traits) from the example. These
+    are samples; raft_mistakes.py tries all bugs with all its combinations of traits."""
 
     def loses_a_write(self, mistake: str, scenario: str, *traits: str) -> None:
         node = raft_mistakes.plant(mistake, self.folder, traits) + " 0.6"
@@ -552,13 +555,13 @@ class Traits(Case):
         said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
         self.assertIn("An acknowledged write was not found", said)
 
-    def test_a_wrong_commit_is_found_although_waiting_clients_are_dropped(self) -> None:
+    def test_a_commit_bug_is_found_even_if_a_deposed_leader_drops_its_pending_requests(self) -> None:
         self.loses_a_write("checks_the_term_of_its_last_entry", "figure_8_with_a_new_entry", "drops_clients")
 
-    def test_an_old_acknowledgement_is_found_although_the_leader_is_slow(self) -> None:
+    def test_a_bug_that_counts_acknowledgements_of_old_terms_is_found_even_if_the_leader_is_slow(self) -> None:
         self.loses_a_write("counts_acknowledgements_of_old_terms", "acknowledgement_of_an_old_term", "slow", "all_entries")
 
-    def test_a_late_vote_is_found_despite_pre_vote(self) -> None:
+    def test_a_bug_that_counts_votes_of_old_terms_is_found_even_with_pre_vote(self) -> None:
         self.loses_a_write("counts_votes_of_old_terms", "late_vote", "pre_vote")
 
 

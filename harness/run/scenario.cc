@@ -80,7 +80,8 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    // A condition with an `else` should be met by every node.
+    // Only an `if_served` without `else` makes the later steps optional. With `else`, the request
+    // is expected to succeed in every implementation.
     const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
     conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
@@ -90,7 +91,8 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
     if (std::holds_alternative<transcript::DropAfterWrites>(line.step) ||
         std::holds_alternative<transcript::Elect>(line.step))
       kinds.insert(FaultKind::kPartition);
-    // `await_step_down` holds messages too, but only briefly, and inside a partition.
+    // `split_vote` holds messages, which counts as lag. `await_step_down` does not count, because
+    // it holds messages only briefly, during a partition.
     if (std::holds_alternative<transcript::SplitVote>(line.step)) kinds.insert(FaultKind::kLag);
   }
   if (kinds.contains(FaultKind::kRestart)) kinds.erase(FaultKind::kKill);

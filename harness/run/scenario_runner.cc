@@ -48,7 +48,8 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
                 what, stderr_of(mismatch.node));
 }
 
-// On a busy machine, the nodes' start may take longer than the scenario.
+// Returns the scenario's duration from its first successful reply on. The startup is left out,
+// because on a busy machine it may take longer than the scenario itself.
 Duration TimeAfterStart(const Outcome& outcome) {
   const auto first = std::ranges::find_if(outcome.result.calls, &Call::ok);
   return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
@@ -123,8 +124,9 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   return play;
 }
 
-// A schedule often fails by chance. But in a design without elections the schedule fails each time,
-// and only after a long wait.
+// A scenario's steps often cannot be carried out just because of unlucky timing, so another try
+// helps. But with nodes that have no elections, every try would fail after a long wait. So a slow
+// try is repeated only if some scenario has shown that the nodes can replace their leader.
 bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
   constexpr int kMaxTries = 4;
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;

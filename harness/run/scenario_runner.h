@@ -41,7 +41,8 @@ class ScenarioRunner {
   // A scenario that was not carried out may be played again, and only its last try is returned.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
-  // From now on, nothing is announced or tried again, and nothing goes on for longer than this.
+  // Sets a deadline `limit` from now for all further scenarios. They are also no longer announced
+  // in the status line, or retried.
   void LimitTo(Duration limit) { deadline_ = Time() + status_.Elapsed() + limit; }
   bool OutOfTime() const;
   size_t jobs() const;
@@ -52,7 +53,7 @@ class ScenarioRunner {
   struct Try {
     const Scenario* scenario = nullptr;
     int number = 1;
-    Duration took = {};  // by all tries that have ended
+    Duration took = {};  // the total time of the finished tries
   };
 
   bool IsLimited() const { return deadline_ != Time::Never(); }

@@ -14,8 +14,8 @@ namespace tidemark::run {
 
 // Errors: InvalidArgument if the run reads a file that it would remove or write.
 absl::Status CheckOutputsSpareInputs(const Options& options);
-// Old results would be mistaken for this run's results. REQUIRES: CheckOutputsSpareInputs has
-// passed.
+// Removes the results of an earlier run, which could be mistaken for this run's.
+// REQUIRES: CheckOutputsSpareInputs has passed.
 void RemoveOldResults(const Options& options);
 
 // Prints the scenario's title, and the command that plays it alone.

@@ -27,7 +27,8 @@ struct Place {
   bool own_folder = true;  // nodes run in a folder below `scratch`
 };
 
-// Returns the trouble with a line that a node has printed; empty if the line is a message.
+// Returns an error text that says why a line printed by `node` is not a valid message. Returns an
+// empty string if the line is valid.
 std::string BadLineTrouble(const std::string& node, std::string_view line);
 
 class Testbed final : public workload::Transport, private cluster::Network::Observer {

@@ -105,8 +105,8 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-// Returns whether the leader got the write while the only fault was a follower's absence, and had
-// not acknowledged the write by the end of that fault.
+// Returns whether the write seems to have waited for a follower: it was sent to the leader while
+// the only fault was one unreachable follower, and was not acknowledged before that fault ended.
 bool WaitedForFollower(const Outcome& outcome, const Call& write) {
   const auto faults = outcome.result.faults.During(write.invoked, write.invoked);
   const std::string leader = outcome.FirstLeader();
@@ -114,7 +114,8 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
          write.node == leader && (!write.ok || write.ended > faults[0]->to);
 }
 
-// Only a scenario shows that a write waits: a random fault may end before the reply is due.
+// Returns whether writes seem to succeed only while all nodes are reachable. A waiting write counts
+// only in a scenario that was not carried out, because a random fault may be too short to tell.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {
@@ -128,7 +129,8 @@ bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   return waited;
 }
 
-// Says what the nodes lack for the scenarios that were not carried out; empty if that is not known.
+// Returns advice on which missing ability of the nodes kept scenarios from being carried out.
+// Returns an empty string if the cause is unknown.
 std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
   if (outcomes.back().result.names.size() < 3) return "";
   if (NeedsAllNodes(outcomes)) {

@@ -34,14 +34,15 @@ size_t Count(const std::vector<Result>& results, bool errors) {
   }));
 }
 
-// Returns the attributes that name each case. CI systems would merge cases with the same
-// attributes.
+// Returns the XML attributes `classname` and `name` for each test case. Makes them unique, because
+// CI systems merge test cases that have the same attributes.
 std::vector<std::string> CaseNames(const std::vector<Result>& results) {
   const auto attributes = [](const std::filesystem::path& path, const std::string& name) {
     return Concat("classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
                   Escaped(name));
   };
-  std::map<std::string, std::set<std::string>> paths;  // by their names without an extension
+  // keyed by the attributes without the file extension
+  std::map<std::string, std::set<std::string>> paths;
   for (const Result& result : results)
     paths[attributes(result.path, std::filesystem::path(result.path).stem())].insert(result.path);
   std::vector<std::string> names;
@@ -101,7 +102,8 @@ std::string JunitXml(const std::vector<Result>& results, std::string_view suite)
 absl::Status BeginJunit(const std::string& path, std::string_view suite) {
   if (path.empty()) return absl::OkStatus();
   if (!IsJunitStream(path)) return WriteJunitError(path, suite, "The tests did not finish.");
-  // Opening a named pipe would end its reader's input.
+  // Check the permission without opening the file: opening and closing a named pipe would send its
+  // reader an end-of-file.
   if (!DescriptorNamed(path, STDOUT_FILENO) && access(path.c_str(), W_OK) == 0)
     return absl::OkStatus();
   return AtomicFile(path, 0644).status();

@@ -24,13 +24,15 @@ struct Result {
 // name.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
-// To be called before the tests begin, so that an earlier report does not stay if the tests never
-// end. Writes a report whose only case is an error. A stream can get only one report, so nothing is
-// written to a stream here. Does nothing if `path` is empty. Errors: the file cannot be written.
+// Call before the tests begin. Writes a placeholder report with a single error, so that an earlier
+// run's report does not remain if the tests never finish. A stream, such as a pipe, cannot be
+// overwritten later, so it gets no placeholder. Does nothing if `path` is empty. Returns an error
+// if the file cannot be written.
 absl::Status BeginJunit(const std::string& path, std::string_view suite);
 
-// For a command that cannot start: replaces an earlier report by a report with this error. Any
-// other file is left alone, because it may be an input of the command.
+// Call if a command cannot start. If `path` holds an earlier JUnit report, replaces it with a
+// report of the error `why`. Any other file is left alone, because it may be an input of the
+// command.
 void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view why);
 
 }  // namespace tidemark::transcript

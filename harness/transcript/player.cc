@@ -16,8 +16,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Goes through the lines. Carries out the directives for nodes and the network, and hands the other
-// lines to GoldenSteps and CheckedSteps.
+// Plays a transcript line by line. Carries out the directives for nodes and the network itself, and
+// passes the other lines to GoldenSteps and CheckedSteps.
 class Player {
  public:
   Player(const Script& script, const PlayOptions& options)
@@ -145,8 +145,8 @@ class Player {
     if (!play_.stopped()) golden_.End();
   }
 
-  // Returns whether the directive is to be carried out. The directive is not recorded, because how
-  // time passes shows in the times of what happens.
+  // Prepares for a directive, and returns whether to carry it out. Does not add the directive to
+  // the recording, whose timestamps already show how much time has passed.
   bool BeginDirective() {
     play_.Anchor();
     golden_.set_after_request(false);

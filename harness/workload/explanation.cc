@@ -191,9 +191,9 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
   return needed;
 }
 
-// Returns an update among `conflicting` that was acknowledged before `call` began, and that `call`
-// has missed: `call` found nothing, or a value that was written before that update began. May be
-// null.
+// Returns an update in `conflicting` that `call` failed to see, although it was acknowledged before
+// `call` began: `call` found either no value, or one written before that update began. Returns null
+// if there is no such update.
 const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicting,
                          const Call& call) {
   const auto precedes = [&](const Call& update) {

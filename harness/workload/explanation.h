@@ -20,7 +20,8 @@ struct Explanation {
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;
-  // Says what is wrong with these particular answers, even if the headline is general.
+  // One sentence that names the specific wrong answer. `headline` may name only the kind of
+  // violation.
   std::string sentence = {};
 };
 

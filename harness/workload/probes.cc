@@ -31,7 +31,8 @@ struct Traffic {
 
 }  // namespace
 
-// A longer number that contains a mark, such as a time, is not a mark.
+// Matches only whole numbers: a probe's value inside a longer number, such as a timestamp, is
+// ignored.
 std::vector<std::string> MarksIn(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789";
   const std::string first = Concat(kFirstProbeValue);

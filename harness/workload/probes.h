@@ -12,7 +12,8 @@
 
 namespace tidemark::workload {
 
-// Returns the marks of the probes that show in a text (Probes::NextMark).
+// Returns the values of the probe writes that occur in `text`. These values are called marks (see
+// Probes::NextMark).
 std::vector<std::string> MarksIn(std::string_view text);
 
 // Each probe has a client and a key of its own, so it says nothing about any other request.
@@ -30,9 +31,9 @@ class Probes {
 
   // Returns the text by which the next write can be recognized in a message between nodes.
   std::string NextMark() const;
-  // Returns the marks of the writes that were acknowledged, oldest first.
+  // Returns the values of the probe writes that were acknowledged, oldest first.
   std::vector<std::string> AcknowledgedMarks() const;
-  // When the harness last began to follow a write to find the leader.
+  // The time at which the last search for the leader began.
   Time last_search() const { return last_search_; }
   // Does not wait for the reply.
   const Call& Write(const std::string& node);

@@ -53,7 +53,8 @@ class Checker final : private workload::Transport {
   Time Send(const std::string& client, const std::string& node, const json::Json& body) override;
   void Pass(Time until) override { play_.TakeStep(until); }
 
-  // Returns true if the message needs no expected line.
+  // Handles a message from a node. Returns true if the transcript need not list the message as an
+  // expected line.
   bool Hear(const cluster::Line& line);
   void AwaitReply(const LastRequest& last);
   bool MustRecover() const;

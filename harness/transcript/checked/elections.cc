@@ -12,13 +12,14 @@ namespace tidemark::transcript {
 
 using cluster::Link;
 
-// Records the messages that are sent during this object's lifetime. Only one Watch may exist, and
-// no search for the leader may run meanwhile, because the network has one tap.
+// Records the messages that are sent during this object's lifetime. The network has only one
+// callback for sent messages (its tap), so only one Watch may exist at a time, and no search for
+// the leader may run meanwhile.
 class Elections::Watch : public Heartbeats {
  public:
   explicit Watch(Elections* elections)
       : Heartbeats(elections->names_, elections->world_.Now()), world_(elections->world_) {
-    elections->trial_.clients().set_leader("");  // an election may begin
+    elections->trial_.clients().set_leader("");  // the leader may be about to change
     world_.network().set_tap([this](const Link& link, std::string_view line) {
       Add(link, world_.Now());
       if (on_send) on_send(link, line);
@@ -28,7 +29,8 @@ class Elections::Watch : public Heartbeats {
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;
 
-  // May be null. A fault that the callback injects applies to this message.
+  // Called with each message that is sent; may be null. If the callback injects a fault, the fault
+  // already affects that message.
   std::function<void(const Link&, std::string_view line)> on_send;
 
  private:
@@ -79,7 +81,8 @@ absl::StatusOr<std::vector<std::string>> Elections::FindRoles(std::vector<std::s
     for (const std::string& from : names_) {
       for (const std::string& to : names_) {
         if (from == leader || to == leader || from == to) continue;
-        // In some designs followers talk to each other, and have done so during the last probe.
+        // Skip links that were used during the search for the leader: in some designs followers
+        // talk to each other even without an election.
         const auto last = last_arrival_.find({from, to});
         if (last == last_arrival_.end() || last->second < probes_.last_search())
           unused_links_.emplace_back(from, to);
@@ -158,8 +161,9 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
 
 // --- Changes of the leader ---
 
-// A message is held only when it would arrive. The second Pass also takes the messages that the
-// first Pass has missed.
+// Waits until the messages already sent on these links are held. The network holds a message only
+// when it is due to arrive, so this waits for the links' delay. The second Pass collects any
+// messages that the first one missed.
 void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
@@ -175,8 +179,9 @@ void Elections::LetThrough(const std::vector<Link>& links) {
   }
 }
 
-// Some nodes campaign as soon as they have stepped down. If they got their votes, there would be no
-// silence between the two terms. So the node gets the refusals of its heartbeats, and nothing more.
+// A step-down is detected as a pause in the node's messages. Some nodes campaign right after they
+// step down, and would never pause if they won at once. So messages to the node are held, and are
+// let through in rounds: the node learns that its heartbeats were refused, but gets no votes yet.
 absl::Status Elections::AwaitStepDown(const std::string& node) {
   constexpr int kRounds = 3;
   std::vector<Link> links;
@@ -186,7 +191,8 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   for (const auto& [from, to] : links) play_.Inject(cluster::Hold{{from, to}});
   Watch watch(this);
   const auto silent = [&] { return watch.Silence(node, world_.Now()) * 2 >= interval_ * 5; };
-  // The first message to the node may be a pre-vote, which deposes nobody.
+  // Wait for two messages each way, because a peer's first message may be a pre-vote request, which
+  // does not make a leader step down.
   const auto refused = [&] {
     return std::ranges::any_of(links, [&](const Link& link) {
       return watch.Count({node, link.first}) >= 2 && watch.Count(link) >= 2;
@@ -204,8 +210,9 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   return absl::DeadlineExceededError(Concat(node, " did not step down"));
 }
 
-// The two nodes get each other's first requests, and then the replies. Without pre-vote they refuse
-// each other. With pre-vote they grant each other a real election, whose requests stay held.
+// Delivers only the two nodes' first requests to each other, and then the replies. Without
+// pre-vote, each refuses the other its vote. With pre-vote, each grants the other's pre-vote, so
+// both start a real election, and those vote requests stay held.
 absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
   const Link there = {one, other}, back = {other, one};
   play_.Inject(cluster::Hold{});
@@ -221,18 +228,20 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
         Concat(one, " and ", other, " did not both campaign within ", workload::Seconds(limit_)));
   }
   const Duration election_timeout = world_.Now() - began;
-  // The node that has campaigned more often has a later term, and would get the other's vote.
+  // Wait until both have campaigned equally often. Otherwise one node has a later term, and would
+  // get the other's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Either both nodes have sent more than their requests and replies, or neither has.
+  // Returns true if both nodes or neither have sent a message beyond the requests so far and the
+  // replies to them. If only one has, it has won or started another election alone.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };
   LetThrough({there, back});
   const Time asked = world_.Now();
-  // A node need not send its refusal.
+  // This wait may time out, because a node may refuse a vote without replying.
   const bool replies = trial_.Until(replied, election_timeout / 3);
-  // On a busy machine, the nodes' next messages will take longer too.
+  // Estimate the nodes' reaction time from how long the replies took, to allow for a busy machine.
   constexpr Duration kMinReaction = Duration::Millis(30);
   const Duration reaction = {
       std::min((world_.Now() - asked).us * 2 + kMinReaction.us, election_timeout.us / 5)};
@@ -251,7 +260,8 @@ absl::Status Elections::CheckSplitVote() const {
   return split_ ? split_->Check(play_.tracer().trace(), names_) : absl::OkStatus();
 }
 
-// Whoever has the only up-to-date log among a majority wins, with any timers and with pre-vote.
+// Makes `node` the only node with an up-to-date log in a connected majority. Then only `node` can
+// win, whatever the election timeouts are, and with or without pre-vote.
 absl::Status Elections::Elect(const std::string& node) {
   constexpr int kAttempts = 3;
   std::string leader;
@@ -275,8 +285,9 @@ absl::Status Elections::Elect(const std::string& node) {
                      : Concat(leader, " was elected instead of ", node));
 }
 
-// Commits a write on the smallest majority with these two nodes, and cuts off the rest of that
-// majority. Returns the nodes that are left; none if the write failed.
+// Commits a write on only the smallest majority that includes `node` and `leader`, then cuts off
+// all of that majority except `node`. Returns the nodes that stay connected, which are to elect the
+// next leader. Returns an empty list if the write failed.
 std::vector<std::string> Elections::Favour(const std::string& node, const std::string& leader) {
   const size_t majority = names_.size() / 2 + 1;
   std::vector<std::string> have_it = {leader}, voters = {node};
@@ -286,7 +297,8 @@ std::vector<std::string> Elections::Favour(const std::string& node, const std::s
   }
   play_.Inject(cluster::Partition{{{voters.begin() + 1, voters.end()}}});
   if (!trial_.Await(probes_.Write(leader), limit_ / 3)) return {};
-  // An even number of nodes needs one more voter, which may then win.
+  // With an even cluster size, the remaining nodes are one short of a majority. Add a node that has
+  // the write, although that node may then win instead of `node`.
   if (voters.size() < majority && have_it.size() > 1) {
     voters.push_back(have_it.back());
     have_it.pop_back();

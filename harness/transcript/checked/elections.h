@@ -1,5 +1,6 @@
-// Watches and steers the elections of any Raft from outside. This class knows who sends to whom and
-// when, and in which messages the harness's own writes show, but not what a message means.
+// Observes and controls the elections of any Raft implementation without parsing its messages. This
+// class knows only who sends to whom and when, and which messages contain the values that the
+// harness has written.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_ELECTIONS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_ELECTIONS_H_
 
@@ -21,37 +22,42 @@
 
 namespace tidemark::transcript {
 
-// docs/transcripts.md describes the steps. Errors: DeadlineExceeded if a step cannot be carried
-// out, which is no fault of the nodes. Unavailable if the nodes cannot be tested.
+// Carries out the transcript steps that concern elections (docs/transcripts.md). The methods return
+// DeadlineExceeded if a step cannot be carried out, which does not mean that the nodes have a bug.
+// They return Unavailable if the nodes cannot be tested at all.
 class Elections {
  public:
-  // All must outlive this object.
+  // The arguments must outlive this object.
   Elections(Playback* playback, workload::Trial* trial, workload::Probes* probes);
   ~Elections();
 
   // Returns the group with its leader first. An empty group stands for all nodes.
   absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
-  // An error if a follower of the first FindRoles has been a candidate since then.
+  // Returns an error if a node that the first FindRoles found to be a follower seems to have
+  // started an election since then.
   absl::Status CheckFirstRoles() const;
   void NoteLeader(const std::string& node) { leaders_.insert(node); }
   bool LeaderHasChanged() const { return leaders_.size() > 1; }
   void NoteBurst(const std::string& node, std::vector<std::string> marks);
 
   absl::Status AwaitMessage(const cluster::Link& link, bool only_new);
-  // The first call measures the interval of the heartbeats.
+  // Waits until `node` sends heartbeats as the leader. The first call must name the current leader,
+  // and measures the heartbeat interval.
   absl::Status AwaitLeader(const std::string& node);
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
   absl::Status SplitVote(const std::string& one, const std::string& other);
-  // Checks the last SplitVote. REQUIRES: no message is held any more.
+  // Returns an error unless the last SplitVote, if any, really produced a split vote.
+  // REQUIRES: all held messages have been released or dropped.
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
   // Waits until the link has delivered the first `count` writes of its sender's last burst, and
   // cuts it at that moment. If its messages stop showing that burst, cuts it after the next one.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
-  // Like DropAfterWrites, but in a new term of the sender. With a `count` of 0, the link delivers
-  // no new write.
+  // Like DropAfterWrites, but counts only the writes that the sender delivers after it has won a
+  // new election. If `count` is 0, cuts the link before it delivers a write that the receiver
+  // lacks.
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
 
@@ -61,15 +67,17 @@ class Elections {
   void Arrived(const Tracer::Delivery& message);
   // Returns the node other than `node` whose heartbeats reach `node`; empty if there is none.
   std::string Rival(const Heartbeats& heartbeats, const std::string& node) const;
-  // Waits until `done`, for which `node` must win an election. `what` ends the text of a timeout.
+  // Waits until `done` returns true, which requires `node` to win an election. Fails early if
+  // another node wins. The error for a timeout reads "<node> <what> within <limit>".
   absl::Status AwaitWin(const Heartbeats& heartbeats, const std::string& node,
                         const std::function<bool()>& done, const std::string& what);
   void AwaitHeld(const std::vector<cluster::Link>& links);
-  // Delivers what has been sent on these held links, and holds later messages.
+  // Delivers the messages that are held on these links, and keeps holding later messages.
   void LetThrough(const std::vector<cluster::Link>& links);
   std::vector<std::string> Favour(const std::string& node, const std::string& leader);
   void Cut(const cluster::Link& link);
-  // Cuts the link when it has delivered these marks in their order, or else the next message.
+  // Arranges to cut the link once it has delivered the writes with these marks, in this order. If
+  // `marks` is empty, the link is cut after its next message.
   void CutAfter(const cluster::Link& link, std::vector<std::string> marks, bool in_new_term);
   bool IsCut(const cluster::Link& link) const { return world_.faults().state().IsCut(link); }
   bool IsOpen(const cluster::Link& link) const;
@@ -81,14 +89,15 @@ class Elections {
   const std::vector<std::string> names_;
   const Duration limit_;           // the longest wait for an election
   std::set<std::string> leaders_;  // so far
-  Duration interval_;              // of a leader's heartbeats; 0 until measured
+  Duration interval_;              // the heartbeat interval; 0 until measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
-  std::optional<Split> split_;  // of the last SplitVote
+  std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  std::vector<cluster::Link> unused_links_;  // between the first followers
-  // Set by CutAfter. Is called with each message that arrives on a link, and is null once that link
-  // is cut.
+  // The links between the initial followers that were idle. A message on one suggests an election.
+  std::vector<cluster::Link> unused_links_;
+  // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
+  // is to be cut now. Reset to null after the cut.
   std::function<bool(const Tracer::Delivery&)> cuts_after_;
 };
 

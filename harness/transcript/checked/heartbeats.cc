@@ -13,8 +13,10 @@ Duration Heartbeats::Silence(const std::string& node, Time now) const {
   return now - last;
 }
 
-// Short gaps lie between messages that belong together, and the longest gap may be due to a busy
-// machine. So the second longest gap counts, once the longest is similar or clearly an exception.
+// Uses the second longest gap between messages as the interval. Short gaps come from related
+// messages, such as those of one write, and the longest gap may be a stall of a busy machine. The
+// result is trusted only if the longest gap is at most twice as long, or is at most a quarter of
+// the observed time.
 std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) const {
   constexpr Duration kMinWatch = Duration::Millis(100);
   if (now - begin_ < kMinWatch) return std::nullopt;
@@ -30,8 +32,9 @@ std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) 
   return std::nullopt;
 }
 
-// A follower replies as often as its leader sends, but only to the leader. The follower may have
-// sent to all other nodes just before, as a candidate.
+// A steady stream of messages to one peer is not enough, because a follower replies to every
+// heartbeat. The node must also have sent to all peers well after that stream began, because a
+// follower may have sent to all of them just before, as a candidate.
 bool Heartbeats::Leads(const std::string& node, Duration interval) const {
   const Duration max_gap = {interval.us * 3 / 2 + Duration::Millis(10).us};
   return std::ranges::any_of(nodes_, [&](const std::string& peer) {

@@ -1,5 +1,5 @@
-// Tells from the times of the messages between nodes which node leads, without reading the
-// messages. Only a leader keeps sending to all other nodes, and a candidate sends much less often.
+// Infers which node is the leader from the timing of the messages between nodes, without parsing
+// them. Only a leader sends to all other nodes frequently; a candidate does so much less often.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_HEARTBEATS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_HEARTBEATS_H_
 
@@ -17,19 +17,21 @@ namespace tidemark::transcript {
 
 class Heartbeats {
  public:
-  // Knows only the messages from `begin` on.
+  // `begin` is the time at which the observation starts.
   Heartbeats(std::vector<std::string> nodes, Time begin)
       : nodes_(std::move(nodes)), begin_(begin) {}
 
-  // To be called for each message when it is sent, whatever becomes of it.
+  // Call for each message when it is sent, even if it is later dropped or held.
   void Add(const cluster::Link& link, Time now) { sent_[link].push_back(now); }
 
   size_t Count(const cluster::Link& link) const { return TimesOf(link).size(); }
   // Returns how long the node has sent nothing to the other nodes.
   Duration Silence(const std::string& node, Time now) const;
-  // Returns the interval at which an idle node sends; nullopt if that cannot be told yet.
+  // Returns the heartbeat interval of `node`, or nullopt if too little has been observed so far.
+  // Assumes that the node is idle, and sends mostly heartbeats.
   std::optional<Duration> Interval(const std::string& node, Time now) const;
-  // Returns whether the node's last messages are the heartbeats of a leader with this interval.
+  // Returns whether the node's latest messages look like a leader's heartbeats, sent every
+  // `interval`.
   bool Leads(const std::string& node, Duration interval) const;
 
  private:

@@ -22,7 +22,7 @@ class HeartbeatsTest : public testing::Test {
   Heartbeats heartbeats_{{"n1", "n2", "n3"}, Time()};
 };
 
-TEST_F(HeartbeatsTest, MessagesOfOneWriteAreNotTakenForTheInterval) {
+TEST_F(HeartbeatsTest, IntervalIgnoresShortGapsBetweenTheMessagesOfOneWrite) {
   SendToAll({1, 2, 3});
   EXPECT_EQ(heartbeats_.Interval("n1", At(500)), std::nullopt);
   SendToAll({1003});
@@ -36,14 +36,14 @@ TEST_F(HeartbeatsTest, OneStallDoesNotLengthenTheInterval) {
   EXPECT_EQ(heartbeats_.Interval("n1", At(640)), Duration::Millis(60));
 }
 
-TEST_F(HeartbeatsTest, CandidateLeadsOnlyOnceItSendsSteadily) {
+TEST_F(HeartbeatsTest, CandidateCountsAsLeaderOnlyOnceItSendsAtRegularIntervals) {
   SendToAll({300, 302, 650, 652, 654});
   EXPECT_FALSE(Leads());
   SendToAll({714, 774});
   EXPECT_TRUE(Leads());
 }
 
-TEST_F(HeartbeatsTest, CandidateThatBecomesAFollowerDoesNotLead) {
+TEST_F(HeartbeatsTest, CandidateThatBecomesAFollowerDoesNotCountAsLeader) {
   SendToAll({300});
   SendTo("n2", {310, 370, 430, 490});
   EXPECT_FALSE(Leads());

@@ -8,18 +8,21 @@
 namespace tidemark::transcript {
 namespace {
 
-// When each of these events first happened to a candidate after the split.
+// The first time after the split at which each of these events happened to one candidate.
 struct Candidacy {
-  Time asked = Time::Never();    // a message of the candidate reached a voter
-  Time replied = Time::Never();  // a message arrived that a voter sent after it was asked
-  Time met = Time::Never();      // a message of the rival arrived
-  Time ended = Time::Never();    // the candidate sent to its rival, as the winner or in a new term
+  Time asked = Time::Never();    // a message from the candidate reached a voter
+  Time replied = Time::Never();  // a voter's reply reached the candidate
+  Time met = Time::Never();      // a message from the rival reached the candidate
+  // The candidate sent a message to its rival, so it has either won or started another election.
+  Time ended = Time::Never();
 
-  // A voter need not send its refusal.
+  // Returns whether the candidacy lasted until the candidate heard from its rival or a voter, or
+  // until a reply was overdue. The last case is needed because a voter may refuse silently.
   bool AwaitedReply(Duration reaction) const {
     return ended >= met || ended >= replied || (ended >= asked && ended - asked >= reaction * 2);
   }
-  // To the rival, a win looks like another campaign.
+  // Returns whether the candidate sent to its rival right after a voter's reply. That suggests a
+  // win, but by its timing alone, a first heartbeat looks the same as a new vote request.
   bool MayHaveWon(Duration reaction) const {
     return ended < met && ended >= replied && ended - replied < reaction;
   }
@@ -60,7 +63,8 @@ absl::Status Split::Check(const workload::Trace& trace,
     has_loser = has_loser || !candidacy.MayHaveWon(reaction);
   }
   if (has_loser) return absl::OkStatus();
-  // If both candidates have won and no answer has shown that, another try is just as useful.
+  // Either a candidate started another election too early, or both won. No wrong answer has
+  // revealed two winners, so in both cases the scenario is worth another try.
   return absl::DeadlineExceededError(
       Concat(one, " or ", other, " campaigned again before the vote was decided"));
 }

@@ -1,5 +1,5 @@
-// Tells from the times of the messages whether a voter has really chosen between two candidates of
-// one term.
+// Checks from the timing of the messages that a split vote really happened: that a voter had to
+// choose between two candidates of the same term.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_SPLIT_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_SPLIT_H_
 
@@ -12,13 +12,15 @@
 
 namespace tidemark::transcript {
 
-// A split vote, at the moment when the requests of both candidates to the voters are held.
+// The state of a split vote at the time `at`, when both candidates have sent their vote requests
+// and the network is holding them.
 struct Split {
   std::string one;
   std::string other;
   Time at;
   Duration reaction;  // the time within which a node acts on a message
-  bool even = false;  // neither candidate has won or campaigned without the other
+  // False if one candidate has won, or has started an election, without the other doing the same.
+  bool even = false;
 
   // Returns DeadlineExceeded unless both candidates stayed in one term until the voters' decision.
   absl::Status Check(const workload::Trace& trace, const std::vector<std::string>& nodes) const;

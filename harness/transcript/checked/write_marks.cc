@@ -13,7 +13,8 @@ void WriteMarks::Arrived(const cluster::Link& link, std::string_view line) {
   for (const std::string& mark : marks) {
     std::set<cluster::Link>& links = links_[mark];
     links.insert(link);
-    // A follower passes a write on to one node only.
+    // Only a leader sends the same write to several nodes. A follower that forwards a client's
+    // write sends it to just one, which does not prove that values are recognizable in log entries.
     visible_ = visible_ || std::ranges::count(links, link.first, &cluster::Link::first) > 1;
   }
 }
@@ -50,7 +51,8 @@ std::vector<std::string> WriteMarks::Needed(const cluster::Link& link, int64_t c
   marks.resize(std::min(marks.size(), static_cast<size_t>(count)));
   const auto missed = first_missed_.find(link);
   if (missed == first_missed_.end()) return marks;
-  // What the sender itself has delivered since then may have been refused.
+  // The missed write is still needed unless another node has delivered it. A delivery by the sender
+  // itself does not count, because the receiver may have refused that message.
   const auto links = links_.find(missed->second);
   const bool from_another =
       links != links_.end() && std::ranges::any_of(links->second, [&](const cluster::Link& one) {

@@ -1,5 +1,5 @@
-// Follows the harness's own writes through the messages between nodes. Each write has a mark: a
-// value that can be recognized in a message's text (workload::Probes).
+// Tracks which messages between nodes carry the harness's own writes. Each such write has a unique
+// value, called its mark, that can be found in a message's text (workload::Probes).
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_WRITE_MARKS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_WRITE_MARKS_H_
 
@@ -17,22 +17,25 @@ namespace tidemark::transcript {
 class WriteMarks {
  public:
   void Arrived(const cluster::Link& link, std::string_view line);
-  // `earlier` has the marks of the writes that were acknowledged before this burst.
+  // Records a burst: a series of writes sent to `node` without waiting for replies. `marks` has
+  // their values, and `earlier` has the values of the writes acknowledged before the burst.
   void NoteBurst(const std::string& node, std::vector<std::string> marks,
                  const std::vector<std::string>& earlier, const std::vector<std::string>& nodes);
 
-  // Whether some leader's messages have shown a write. Messages may be encoded.
+  // Whether a written value has been found in a leader's messages. Stays false if the nodes encode
+  // their messages so that the values cannot be recognized.
   bool visible() const { return visible_; }
-  // Returns whether the line shows a write that the node has never seen.
+  // Returns whether the message `line` contains a write that `node` has neither sent nor received.
   bool ShowsNewWrite(std::string_view line, const std::string& node) const;
-  // Returns whether the line shows a write of the node's last burst.
+  // Returns whether the message `line` contains a write from the last burst sent to `node`.
   bool ShowsBurst(std::string_view line, const std::string& node) const;
-  // Returns the marks that the link must deliver, in this order, until its receiver stores the
-  // first `count` writes of its sender's last burst. A follower refuses those writes while it lacks
-  // an earlier write.
+  // Returns the marks that the link must deliver, in order, for its receiver to store the first
+  // `count` writes of the sender's last burst. If the receiver missed earlier writes, the first of
+  // those comes first, because a follower refuses entries that would leave a gap in its log.
   std::vector<std::string> Needed(const cluster::Link& link, int64_t count) const;
-  // Returns whether the link has delivered a message without any write since its sender's last
-  // burst. Until the sender has been a candidate again, its messages are leftovers of its old term.
+  // Returns whether the link has delivered a message that contains no write since the sender's last
+  // burst. Such a message is taken for a vote request, and so for the start of a new term: the
+  // messages left over from the old term all contain writes.
   bool HadMessageWithoutWrites(const cluster::Link& link) const {
     return without_writes_.contains(link);
   }
@@ -42,7 +45,9 @@ class WriteMarks {
 
   std::map<std::string, std::set<cluster::Link>> links_;    // the links that delivered each mark
   std::map<std::string, std::vector<std::string>> bursts_;  // each node's last one
-  std::map<cluster::Link, std::string> first_missed_;       // before the sender's last burst
+  // For each link, the first acknowledged write that the receiver lacked at the sender's last
+  // burst.
+  std::map<cluster::Link, std::string> first_missed_;
   std::set<cluster::Link> without_writes_;
   bool visible_ = false;
 };

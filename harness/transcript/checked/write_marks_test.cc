@@ -7,7 +7,7 @@ namespace {
 
 using Marks = std::vector<std::string>;
 
-// n3 misses the write before a burst of three.
+// n3 misses one write, and then n1 gets a burst of three more writes.
 WriteMarks MarksAfterBurst() {
   WriteMarks marks;
   marks.Arrived({"n1", "n2"}, "[734000001, 734000002]");
@@ -26,7 +26,7 @@ TEST(WriteMarks, FollowerNeedsTheWriteThatItMissedBeforeTheBurst) {
   EXPECT_EQ(marks.Needed({"n1", "n3"}, 1), (Marks{"734000003"}));
 }
 
-TEST(WriteMarks, LeftoversOfTheOldTermAllShowWrites) {
+TEST(WriteMarks, DetectsAMessageWithoutWritesAfterABurst) {
   WriteMarks marks = MarksAfterBurst();
   marks.Arrived({"n1", "n3"}, "[734000002, 734000003]");
   EXPECT_FALSE(marks.HadMessageWithoutWrites({"n1", "n3"}));
@@ -34,7 +34,7 @@ TEST(WriteMarks, LeftoversOfTheOldTermAllShowWrites) {
   EXPECT_TRUE(marks.HadMessageWithoutWrites({"n1", "n3"}));
 }
 
-TEST(WriteMarks, ForwardedWriteDoesNotShowThatEntriesAreReadable) {
+TEST(WriteMarks, WritesCountAsVisibleOnlyOnceANodeSendsOneToSeveralPeers) {
   WriteMarks marks;
   marks.Arrived({"n2", "n1"}, "734000001");
   EXPECT_FALSE(marks.visible());

@@ -35,7 +35,8 @@ void CheckedSteps::Do(const AwaitLeader& await) {
   Require(checker().elections().AwaitLeader(play_.ValueOf(await.node)));
 }
 
-// A candidate that repeats its requests never falls silent, and the later steps may still work.
+// A failure here does not skip the later steps, which may still work: the node may have stepped
+// down without falling silent, if it keeps repeating its vote requests as a candidate.
 void CheckedSteps::Do(const AwaitStepDown& await) {
   CarriedOut(checker().elections().AwaitStepDown(play_.ValueOf(await.node)));
 }
@@ -83,7 +84,8 @@ bool CheckedSteps::Skips(const ScriptLine& line) const {
   return skips_ && (read_back == nullptr || !read_back->nodes.empty());
 }
 
-// The fault may then hit a different role than intended, which is still worth playing.
+// At the first fault, reports if an election has begun since the roles were assigned. The later
+// steps are played anyway: the fault may hit a node in the wrong role, but can still reveal a bug.
 void CheckedSteps::BeforeFault() {
   if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
   CarriedOut(checker_->elections().CheckFirstRoles());

@@ -1,6 +1,6 @@
-// Plays the steps that fit any correct node: the steps that wait for the nodes, and the requests
-// whose replies the history checker judges. Decides what follows if such a step cannot be carried
-// out.
+// Plays the transcript steps that work with any correct implementation: steps that wait for an
+// event in the cluster, and requests whose replies are judged by the history checker. Also decides
+// what happens if such a step cannot be carried out.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_CHECKED_STEPS_H_
 
@@ -17,7 +17,7 @@ class CheckedSteps {
   // `playback` must outlive this object.
   explicit CheckedSteps(Playback* playback) : play_(*playback) {}
 
-  // All REQUIRE: the playback has a world.
+  // REQUIRES, for each of these: the cluster has been created (Playback::has_world).
   void Do(const CheckedRequest& request);
   void Do(const Burst& burst);
   void Do(const DropAfterWrites& step);
@@ -36,15 +36,16 @@ class CheckedSteps {
   // To be called before each fault of the script.
   void BeforeFault();
   void AwaitReplies();
-  // Stops the playback if a reply is wrong. Finish makes the mismatch.
+  // Stops the playback if a reply is wrong. The mismatch is recorded later, by Finish.
   void Judge();
-  // To be called last, also if the playback has stopped.
+  // Call this last, even if the playback has stopped early.
   void Finish();
 
  private:
   Checker& checker();
   void EndFaults();
-  // Skips the rest of the schedule if the step was not carried out.
+  // If `status` says that the step was not carried out, skips all later steps except a `read_back`
+  // from all nodes.
   void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
   bool CarriedOut(const absl::Status& status);
 

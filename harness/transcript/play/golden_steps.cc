@@ -172,7 +172,8 @@ void GoldenSteps::TakeUnexpected() {
   }
 }
 
-// Notes a mismatch. An update continues instead, if a transcript can expect what came.
+// Records a mismatch. While a transcript is being updated, does nothing if the output can be
+// written into the transcript as an expected line.
 void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
   const absl::StatusOr<Step> step = ParseStep(arrival.text, script_.run);
   const bool expectable = step.ok() && std::holds_alternative<Expected>(*step);

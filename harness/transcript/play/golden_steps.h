@@ -1,5 +1,5 @@
-// Plays the lines of a golden transcript: sends its inputs, and compares its expected lines with
-// what comes.
+// Plays the lines of a golden transcript: sends its inputs to the nodes, and compares their output
+// with its expected lines.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_GOLDEN_STEPS_H_
 
@@ -22,10 +22,12 @@ class GoldenSteps {
   void Do(const Expected& expected);
   void Do(const RetryMs& retry) { retry_for_ = Duration::Millis(retry.ms); }
   void Do(const InTurn& in_turn) { in_turn_ = in_turn.on; }
-  // To be called at other lines that do something. Requests in a row count as one input.
+  // Tells this class whether a line that was played elsewhere was a request. Between consecutive
+  // requests, there is no check for unexpected output.
   void set_after_request(bool after) { after_request_ = after; }
 
-  // Takes what has come and no line expects, which is a mismatch except in an update.
+  // Consumes the output that no transcript line expects. Such output is a mismatch, unless the
+  // transcript is being updated.
   void TakeUnexpected();
   // To be called after the last line.
   void End();
@@ -62,7 +64,7 @@ class GoldenSteps {
   bool in_turn_;
   Duration wait_;              // how long to wait for an expected line
   std::vector<size_t> group_;  // expected lines that are compared together with the next one
-  // The line of each client's last request. Checked requests are not here.
+  // The line index of each client's last request, except requests that the history checker judges.
   std::map<std::string, size_t> last_request_;
 };
 

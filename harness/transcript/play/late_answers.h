@@ -1,4 +1,5 @@
-// An update must also learn the answers that come after the last line of its transcript.
+// Waits for replies that arrive after a transcript's last line, so that updating the transcript
+// records them too.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_LATE_ANSWERS_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_LATE_ANSWERS_H_
 
@@ -7,8 +8,8 @@
 
 namespace tidemark::transcript {
 
-// Lets time pass until all requests are answered, except those that the script calls unanswered.
-// PlayOptions::tolerant says what else ends the wait.
+// Lets time pass until all requests are answered, except those that the transcript declares
+// `unanswered`. See PlayOptions::tolerant for the other conditions that end the wait.
 void AwaitLateAnswers(Playback* playback, GoldenSteps* golden);
 
 }  // namespace tidemark::transcript

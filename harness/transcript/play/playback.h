@@ -1,5 +1,5 @@
-// What all kinds of step share while a transcript is played: the cluster, the conversation with the
-// cluster, and the reason why the replay has stopped.
+// The state that all steps share while a transcript is played: the cluster, the messages exchanged
+// with it, and the reason why the replay stopped.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PLAYBACK_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_PLAY_PLAYBACK_H_
 
@@ -19,7 +19,7 @@ namespace tidemark::transcript {
 
 class Playback {
  public:
-  // Both must outlive this object.
+  // Both arguments must outlive this object.
   Playback(const Script& script, const PlayOptions& options);
   ~Playback();
 
@@ -37,29 +37,31 @@ class Playback {
 
   // --- The cluster ---
 
-  // Makes the world, in which no node runs yet.
+  // Creates the cluster (the "world"), without starting any node.
   void Begin(const Start& start);
   bool has_world() const { return world_ != nullptr; }
-  // Stops the replay unless has_world().
+  // Returns has_world(). If that is false, also stops the replay with an error.
   bool NeedWorld();
-  // Both REQUIRE: has_world().
+  // REQUIRES, for both accessors: has_world().
   cluster::World& world() { return *world_; }
   Tracer& tracer() { return *tracer_; }
-  // Injects a fault that is not a line of the script.
+  // Injects a fault that a step needs, but that has no line of its own in the transcript.
   void Inject(const cluster::Fault& fault);
 
   // Lets time pass until something happens, at most until `limit`.
   void TakeStep(Time limit);
   // Takes what the nodes have said since the last call.
   void Listen();
-  // Is offered each message, and returns true if the message needs no expected line. May be null.
+  // Called with each message from a node. Returns true if the transcript need not list the message
+  // as an expected line. May be null.
   std::function<bool(const cluster::Line&, const Arrival&)> on_message;
 
-  // Makes the `never` of the current line hold from now on.
+  // Activates the current line's `never` directive: from now on, a matching message is a mismatch.
   void Forbid() { never_.push_back(line_); }
   // Notes a mismatch if a message came that the transcript says never comes.
   void CheckNever(const Arrival& arrival);
-  // From now on, a message may answer a request that the checker does not judge.
+  // Records that a request was sent that the history checker does not judge. From now on, a message
+  // that the checker does not know may be the reply, so it is not reported as unexpected at once.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
 
   // --- Captures ---
@@ -81,7 +83,7 @@ class Playback {
 
   bool stopped() const { return stopped_; }
   void Stop() { stopped_ = true; }
-  // Stops if the status is an error, which means that the nodes cannot be run. Returns status.ok().
+  // Returns status.ok(). An error means that the nodes cannot be run, and stops the replay.
   bool Check(const absl::Status& status);
   // Stops with this mismatch, unless there was one before. `number` is the position of the first
   // exchange that does not belong to those before it.

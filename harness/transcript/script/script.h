@@ -96,7 +96,7 @@ struct Roles {
 struct Await {
   std::string from;
   std::string to;
-  bool only_new = false;  // a message that is held already does not count
+  bool only_new = false;  // if true, ignores messages that are already held
 };
 // The history checker judges the replies. The steps below are only for such a transcript.
 struct CheckReplies {
@@ -120,9 +120,10 @@ struct Burst {
 struct DropAfterWrites {
   cluster::Drop drop;
   int64_t writes = 0;
-  bool once_elected = false;  // in a new term of the sender; only then `writes` may be 0
+  // If true, first waits until the sender wins a new election. Only then may `writes` be 0.
+  bool once_elected = false;
 };
-// Waits until the node sends a leader's heartbeats.
+// Waits until the node sends heartbeats as the leader.
 struct AwaitLeader {
   std::string node;
 };
@@ -130,7 +131,7 @@ struct AwaitLeader {
 struct AwaitStepDown {
   std::string node;
 };
-// Holds all messages, and makes both nodes candidates of one term.
+// Holds all messages between nodes, and makes these two nodes candidates in the same term.
 struct SplitVote {
   std::string one;
   std::string other;
