@@ -34,7 +34,7 @@ ports:
         "app.kubernetes.io/component" (last .) | toJson }}
 {{- end }}
 
-{{/* Selects the voters and the replicas, but no backup's pod. */}}
+{{/* Labels that select the voter and replica pods, but not the backup pods. */}}
 {{- define "tidemark.serverLabels" -}}
 {{ dict "app.kubernetes.io/name" "tidemark" "app.kubernetes.io/instance" .Release.Name "tidemark/server" "true" | toJson }}
 {{- end }}

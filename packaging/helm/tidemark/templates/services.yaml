@@ -18,7 +18,8 @@ kind: Service
 {{ include "tidemark.metadata" (list . "server" "-all") }}
 spec:
   clusterIP: None
-  # Tidemark's clients judge each address by themselves, and need the name most during an outage.
+  # Tidemark's clients check the health of each address themselves, and need this name to resolve even when no pod is
+  # ready.
   publishNotReadyAddresses: true
   selector: {{ include "tidemark.serverLabels" . }}
   {{- include "tidemark.portsForClients" . | nindent 2 }}
@@ -29,7 +30,8 @@ kind: Service
 {{ include "tidemark.metadata" (list . $readers "-stale") }}
 spec:
   # Without a majority no pod is ready, but each can still serve the reads that allow stale_if_error.
-  # All pods count as ready here, so with trafficDistribution a zone's clients would get only its broken pod.
+  # This Service has no trafficDistribution: all pods count as ready here, so clients would be kept on a broken pod
+  # in their own zone.
   publishNotReadyAddresses: true
   selector: {{ include "tidemark.labels" (list . $readers) }}
   {{- include "tidemark.portsForClients" . | nindent 2 }}

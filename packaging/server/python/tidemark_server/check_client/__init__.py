@@ -1,1 +1,2 @@
-"""Checks anybody's client against the rules of docs/any-language.md: `python -m tidemark_server.check_client`."""
+"""Checks a client library in any language against the rules of docs/any-language.md. Run it with `python -m
+tidemark_server.check_client`."""

@@ -15,7 +15,7 @@ _PAGE = "docs/any-language.md"
 
 
 def _print(line: str) -> None:
-    """A driver's text must not reach the terminal as control characters."""
+    """Prints a line with its control characters escaped, because it may contain output of the driver."""
     print("".join(char if char.isprintable() else ascii(char)[1:-1] for char in line) + "\n", end="", flush=True)
 
 
@@ -54,11 +54,11 @@ def main() -> int:
         if options.verbose:
             _print(f"    {text}")
 
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the driver is ended too
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # treat SIGTERM like Ctrl-C, which also stops the driver
     counts: collections.Counter[str] = collections.Counter()
     try:
         with Cluster(lazy_replicas=1) as cluster:
-            for name in dict.fromkeys(names):  # a second run would find the keys of the first run
+            for name in dict.fromkeys(names):  # skip duplicates: a repeated scenario would find its keys already set
                 verdict, text = _run(by_name[name], cluster, command, trace)
                 counts[verdict] += 1
                 _print(f"{verdict:7} {name}: {text}")

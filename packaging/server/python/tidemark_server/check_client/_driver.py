@@ -1,4 +1,4 @@
-"""The author's program, which takes operations on stdin and answers on stdout."""
+"""Runs the driver: a program that wraps the client under test, reads operations from stdin, and answers on stdout."""
 
 import contextlib
 import json
@@ -20,11 +20,12 @@ class DriverError(Exception):
 
 class Driver:
     def __init__(self, command: Sequence[str], trace: Callable[[str], None]) -> None:
-        # The user's variables must not point a client at a real cluster, or send it through a proxy.
+        # Remove the environment variables that could point the client at a real cluster, or send it through a proxy.
         environment = {name: value for name, value in os.environ.items()
                        if not name.startswith("TIDEMARK_") and not name.lower().endswith("_proxy")}
         try:
-            # The driver gets its own process group, because `go run` and shell scripts leave the work to a child.
+            # Start a new process group, so that `close` also kills child processes, such as those of `go run` or a
+            # shell script.
             self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment,
                                              start_new_session=True)
         except OSError as error:

@@ -28,7 +28,7 @@ class Reply:
 
 
 def problem(status: int, code: int, reason: str, effect: str = "none") -> Reply:
-    """Returns an error as a node sends it."""
+    """Returns an error reply in the format that a node uses."""
     body = {"status": status, "code": code, "reason": reason, "effect": effect, "detail": "made up by check_client"}
     return Reply(status, {"Content-Type": "application/problem+json"}, json.dumps(body).encode())
 
@@ -60,7 +60,7 @@ class Request:
 
     @property
     def once(self) -> list[str]:
-        """The parts of the write's id, if it has one."""
+        """The fields of the Tidemark-Once header, which is the write's idempotency key. Empty without that header."""
         return self.headers["Tidemark-Once"].split(":") if self.headers["Tidemark-Once"] else []
 
     def names(self, key: str) -> bool:
@@ -72,7 +72,7 @@ class Request:
         return self.reply
 
 
-# Decides what the client gets. None closes the connection without a reply.
+# A function that returns the reply to send to the client. If it returns None, the connection is closed without a reply.
 Fault = Callable[[Request], Reply | None]
 
 

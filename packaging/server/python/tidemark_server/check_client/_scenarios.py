@@ -1,4 +1,4 @@
-"""The scenarios. Each scenario checks one rule, from the headers of the client's requests and the results of its
+"""The scenarios. Each checks one rule by inspecting the headers of the client's requests and the results of its
 calls."""
 
 import base64
@@ -19,7 +19,7 @@ Run = Callable[[Trial], None]
 @dataclasses.dataclass
 class Scenario:
     name: str
-    section: str  # the anchor in the manual's page
+    section: str  # the anchor of the rule's section in docs/any-language.md
     rule: str
     run: Run
 
@@ -55,7 +55,8 @@ def _cut_reply(request: Request) -> Reply | None:
 
 
 def _expect_token(trial: Trial, token: str, op: str, session: str = "ada", **fields: object) -> object:
-    """Makes a call whose requests must all carry at least `token`, and returns the call's value."""
+    """Makes a call, checks that each of its requests carries a session token at least as new as `token`, and returns
+    the call's value."""
     before = len(trial.naming(str(fields["key"])))
     value = trial.value(op, session, **fields)
     for request in trial.naming(str(fields["key"]))[before:]:
@@ -78,7 +79,8 @@ def _expect_counted_once(trial: Trial) -> None:
 
 
 def _start_with_a_used_connection(trial: Trial, *urls: str, timeout: float = TIMEOUT) -> None:
-    """Some HTTP libraries repeat a request by themselves only if its connection has been used before."""
+    """Starts the driver and makes one call, because some HTTP libraries retry a request automatically only on a reused
+    connection."""
     trial.start(*urls, timeout=timeout)
     trial.call("put", key=trial.other_key, value=0)
 
@@ -139,7 +141,7 @@ def _overlap(trial: Trial, meanwhile: Callable[[], object] = lambda: None) -> st
         replies.append(reply)
         is_written.set()
         may_return.wait()
-        return replies[0]  # the reply to a retry might have a later token
+        return replies[0]  # always the first reply, because a retry's reply might have a newer token
 
     trial.fault = hold
     first = trial.driver.send("put", session="ada", key=trial.key, value="slow")
@@ -315,7 +317,7 @@ def forged_cookie(trial: Trial) -> None:
     for number, cookie in enumerate([_signed(token, "another secret"), token, f"{token}.", "none", "", "%ff.é"]):
         trial.value("verify", f"user{number}", cookie=cookie)
         trial.value("get", f"user{number}", key=trial.key)
-        # A client may first fetch a token with a linearizable read.
+        # Check only the first request, because a client may get a valid token from an initial linearizable read.
         if sent := next((one.token for one in trial.requests if one.target.startswith("/v1/")), ""):
             raise Failure(f"with the cookie {cookie!r}, `get` carried the token {sent}")
         trial.requests.clear()

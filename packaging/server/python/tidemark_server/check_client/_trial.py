@@ -1,4 +1,4 @@
-"""What one scenario works with: a driver, its proxies, and the requests that have passed through them."""
+"""The state of one running scenario: the driver, the proxies, and the requests that have passed through them."""
 
 import contextlib
 import json
@@ -12,7 +12,7 @@ from ._driver import Answer, Driver, DriverError
 from ._proxy import Fault, Proxy, Reply, Request, send
 
 SECRET = "s3cret"
-TIMEOUT = 10  # of the client's calls, in seconds
+TIMEOUT = 10  # the timeout of the client's calls, in seconds
 _START_SECONDS = 120  # the driver's command may compile the driver first
 _GRACE_SECONDS = 20
 
@@ -40,7 +40,7 @@ class Trial(contextlib.ExitStack):
         self.cluster = cluster
         self.key, self.other_key = f"{name}.a", f"{name}.b"
         self.requests: list[Request] = []
-        self.fault: Fault = Request.forward  # for the requests that name `key`
+        self.fault: Fault = Request.forward  # handles the requests that mention `self.key`
         self.ended = threading.Event()
         self.callback(self.ended.set)
         self._command, self._trace = command, trace
@@ -82,7 +82,7 @@ class Trial(contextlib.ExitStack):
         return [request for request in self.requests if request.names(key)]
 
     def last_token(self, key: str) -> str:
-        """Returns the last token that a node has given for this key."""
+        """Returns the session token of the latest reply from a node to a request for this key."""
         tokens = [request.reply.token for request in self.naming(key) if request.reply and request.reply.token]
         expect(tokens, f"no request for the key {key} has reached a node")
         return tokens[-1]
@@ -92,12 +92,12 @@ class Trial(contextlib.ExitStack):
         self.fault = lambda request: (left.pop(0) if left else Request.forward)(request)
 
     def stored(self, key: str) -> Any:
-        """Reads linearizably, past the client and the lazy replica."""
+        """Reads the key linearizably from the leader, bypassing the client under test and the lazy replica."""
         reply = self._ask_leader("GET", key)
         return json.loads(reply.body) if reply.status == 200 else None
 
     def store(self, key: str, value: Any) -> str:
-        """Writes as another user, and returns the write's token."""
+        """Writes directly to the leader, bypassing the client under test, and returns the write's session token."""
         return self._ask_leader("PUT", key, json.dumps(value).encode()).token
 
     def _ask_leader(self, method: str, key: str, body: bytes = b"") -> Reply:
