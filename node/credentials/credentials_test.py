@@ -69,7 +69,7 @@ class Credentials(unittest.TestCase):
         self.run_here("openssl", "x509", "-in", f"c/{ca}.pem", "-signkey", f"c/{ca}.key", "-days", str(days), "-out", "short.pem")
         (self.dir / "short.pem").replace(self.dir / f"c/{ca}.pem")
 
-    def test_an_expired_ca_issues_nothing_and_the_advice_revives_its_certificates(self):
+    def test_an_expired_ca_issues_nothing_and_renewing_it_makes_old_certificates_valid_again(self):
         for command in CERTS_COMMANDS:
             for ca, untouched in ("peer-ca", "n2"), ("client-ca", "n2-client"):
                 with self.subTest(command=command, ca=ca):
@@ -93,7 +93,7 @@ class Credentials(unittest.TestCase):
             self.assertNotRegex(said, "a year|peer-ca")
             self.verify("n3-client", "client-ca")
 
-    def test_the_script_takes_an_ipv6_address_in_brackets_too(self):
+    def test_the_certs_script_accepts_an_ipv6_address_in_brackets(self):
         self.run_here(TOP / "tools/certs", "c", "n1=[fd00::2],db1")
         self.verify("n1-client", "client-ca", "-verify_ip", "fd00::2")
 

@@ -111,8 +111,8 @@ std::string DateOf(absl::Time time) {
   return absl::FormatTime("%F %T UTC", time, absl::UTCTimeZone());
 }
 
-// No certificate works for longer than its CA. Returns the end of a sentence that says how long new
-// certificates work, or an error if they would not work now.
+// A certificate is valid only while its CA is valid. Returns the end of a message that says how
+// long new certificates will be valid, such as "for a year", or an error if a CA is not valid now.
 absl::StatusOr<std::string> Lifetime(const std::string& directory, const net::Authority& peers,
                                      const net::Authority& clients) {
   const absl::Time now = absl::Now();

@@ -47,7 +47,8 @@ class Workers {
   // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
   // and reads, the snapshots to keep, log_first and committed.
   void Submit(server::Output* out);
-  // For the pieces that are submitted from now on; see storage::SnapshotStore.
+  // Sets the memory limit for loading the snapshot pieces that are submitted from now on. See
+  // storage::SnapshotStore::SetSpareMemory.
   void set_spare_memory(uint64_t bytes) { spare_memory_ = bytes; }
 
   // Returns what has been done since the last call. Call this when wake_fd() is readable or ready()

@@ -87,7 +87,8 @@ absl::StatusOr<std::string> WithQuotes(std::string_view text, std::vector<std::s
     const char c = rest.front();
     std::string_view piece = rest.substr(0, 1);
     bool bare = false;
-    const size_t address = LengthOfBracketedAddress(rest);  // is no list
+    // The "[" of an IPv6 address such as [::1] does not start a list.
+    const size_t address = LengthOfBracketedAddress(rest);
     std::string wrong;
     if (c == '#') {
       piece = rest.substr(0, rest.find('\n'));

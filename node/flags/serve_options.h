@@ -1,5 +1,5 @@
-// The options that `serve` gives to the core. The simulators take the options from here too, in
-// order to run what users run.
+// Builds the server::Options that `serve` runs with. The simulators use these functions too, so
+// that they test the same configuration that users run.
 #ifndef TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
 #define TIDEMARK_NODE_FLAGS_SERVE_OPTIONS_H_
 
@@ -10,7 +10,8 @@ namespace tidemark::flags {
 
 struct NodeFlags;
 
-// `serve` has shorter timeouts than a node on stdin.
+// Returns the default flags of `serve`, which has shorter timeouts than a node that runs on stdin
+// and stdout.
 NodeFlags DefaultServeFlags();
 
 // `max_staleness` is the value of --http-max-staleness-ms. The caller adds the node's addresses,

@@ -64,7 +64,8 @@ bool IsRangeOfDurations(const CLI::Option* option) {
          UnitOfFlag(NameOf(*option)) == BaseUnit::kMilliseconds;
 }
 
-// A list takes all arguments up to the next flag.
+// Applies ProtectBrackets to the values of list options. All arguments between a list option and
+// the next flag are values of that option.
 void ProtectLists(const CLI::App& app, std::vector<std::string>* arguments) {
   bool in_list = false;
   for (std::string& argument : *arguments) {

@@ -1,4 +1,4 @@
-// Prepares the texts of options that have several values, which CLI11 would split in wrong places.
+// Preprocesses the values of multi-value options, which CLI11 would otherwise split incorrectly.
 #ifndef TIDEMARK_NODE_FLAGS_TYPED_LISTS_H_
 #define TIDEMARK_NODE_FLAGS_TYPED_LISTS_H_
 
@@ -9,15 +9,16 @@
 
 namespace tidemark::flags {
 
-// Returns the length of the IPv6 address in brackets with which `text` begins, or 0.
+// If `text` starts with an IPv6 address in brackets, returns its length with the brackets, else 0.
 size_t LengthOfBracketedAddress(std::string_view text);
 
-// CLI11 takes a text in brackets for a list, so it would read [::1] as ::1. Returns the same
-// comma-separated values in a form that CLI11 leaves whole. [a,b] is still a list.
+// CLI11 treats any value in brackets as a list, so it would read [::1] as ::1. Rewrites the
+// comma-separated `list` so that IPv6 addresses keep their brackets. [a,b] is still read as a list.
 std::string ProtectBrackets(std::string_view list);
 
-// Splits a text such as "1s 500ms 2 s" into its durations, here "1s 500ms" and "2 s". A duration
-// goes on as long as its units get smaller, but two words are always two durations.
+// Splits a text such as "1s 500ms 2 s" into durations, here "1s 500ms" and "2 s". A number belongs
+// to the previous duration if it has a smaller unit. As an exception, a text with exactly two
+// numbers is always two durations.
 std::vector<std::string> SplitDurations(std::string_view text);
 
 }  // namespace tidemark::flags

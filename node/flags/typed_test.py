@@ -116,7 +116,7 @@ class Units(InAFolder):
                 values = ["1s", "2s"] if is_range else [{"ms": "0.1s", "bytes": "2MiB", "guard": "2GiB"}[kind]]
                 self.assertEqual(run(NODE, command, "--print-config", "--http-listen=127.0.0.1", flag, *values)[::2], (0, ""))
 
-    def test_the_two_election_timeouts_may_have_spaces_in_a_variable_or_a_file(self):
+    def test_the_election_timeout_range_may_contain_spaces_in_the_environment_or_a_config_file(self):
         for typed, least, most in [("300 600", 300, 600), ("300 ms 600 ms", 300, 600), ("1s 1500ms", 1000, 1500),
                                    ("1s 500ms 2s", 1500, 2000), ("500ms 1s 500ms", 500, 1500), ("300 1 s 5 ms", 300, 1005),
                                    ("1s 500ms 1600", 1500, 1600), ("'1min 30s' \"2 min\"", 90_000, 120_000)]:
@@ -154,7 +154,7 @@ class Units(InAFolder):
 
 class Addresses(InAFolder):
     def printed(self, command, name, typed):
-        """Yields the printed value of a setting as a flag, a variable, and a line of a file with and without quotes."""
+        """Gives a setting by flag, environment variable and config file, and yields what --print-config shows each time."""
         base = NODE, command, "--print-config", *(["--http-listen=127.0.0.1"] if name == "http-hosts" else [])
         for status, out, said in (run(*base, f"--{name}", typed), run(*base, f"--{name}={typed}"),
                                   run(*base, **{"TIDEMARK_" + name.upper().replace("-", "_"): typed}),
@@ -163,7 +163,7 @@ class Addresses(InAFolder):
             self.assertEqual(status, 0, (name, typed, said))
             yield json.loads(re.search(rf"^{name} = (.*)  #", out, re.MULTILINE)[1])
 
-    def test_every_address_of_the_servers_may_be_ipv6_with_or_without_a_port(self):
+    def test_every_address_setting_accepts_ipv6_with_or_without_a_port(self):
         for command in "serve", "replica":
             names = re.findall(r"^  --(\S+) HOST", run(NODE, command, "--help")[1], re.MULTILINE)
             self.assertGreater(len(names), 3)
@@ -209,7 +209,7 @@ class PrintConfig(InAFolder):
             self.assertIn('\n# follower-wait-ms = "100"  # default\n', run(NODE, command, "--config", saved, "--print-config")[1])
             self.assertIn('\nfollower-wait-ms = "100"', run(NODE, command, "--follower-wait-ms=100", "--print-config")[1])
 
-    def test_a_saved_copy_lets_the_history_of_changes_grow(self):
+    def test_the_default_history_size_is_commented_out_so_a_saved_config_does_not_pin_it(self):
         for command in "serve", "replica":
             self.assertIn('\n# change-history-bytes = "16777216"', run(NODE, command, "--print-config")[1])
 

@@ -237,7 +237,8 @@ void LocalNode::BeginAfterRemoval(Time now) {
   ResetIncarnation(start_->Open(), now);
 }
 
-// The disk still has the node's snapshot and log, so this is an ordinary start.
+// Restarts the node after it has dropped its keys and then failed to load a received snapshot. Its
+// own snapshot and log are still on disk, so this is an ordinary start.
 void LocalNode::BeginAfterFailedLoad(Time now) {
   server::Input stopping = server::Stopping{};
   host_->Step(now, absl::MakeSpan(&stopping, 1));

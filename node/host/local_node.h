@@ -59,11 +59,12 @@ class LocalNode final : private Ports {
   // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
   // the cluster which it is to join has removed it while it was down, it begins with an empty
   // directory. If it wins a bootstrap with a restored backup, it begins again with the first
-  // snapshot of that cluster. If the node fails to load a snapshot in place, it begins again with
-  // its own data. server() then refers to another object.
+  // snapshot of that cluster. If the node drops its keys to load a received snapshot and the load
+  // fails, it restarts from its own disk. server() then refers to another object.
   void Step(Time now, absl::Span<server::Input> inputs);
   // Whether the next step may begin again like that, which ends the threads of the disk. The step
-  // that finds a rollback or removal, or drops the keys, never does: it first waits for the disk.
+  // that finds a rollback or removal, or that drops the keys to load a snapshot, never restarts the
+  // node itself, because the node first waits for the disk.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
            !server().has_keys();
@@ -86,8 +87,8 @@ class LocalNode final : private Ports {
   Time deadline() const { return host_->deadline(); }
 
   // Whether the disk has done something that TakeFromDisk should pass to the node. Check this
-  // before waiting for wake_fd() to become readable. REQUIRES, also for the next five: status() is
-  // OK.
+  // before waiting for wake_fd() to become readable. REQUIRES, for this and the next five
+  // functions: status() is OK.
   bool disk_ready() const { return workers_->ready(); }
   int wake_fd() const { return workers_->wake_fd(); }
   void TakeFromDisk(Time now);

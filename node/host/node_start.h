@@ -71,8 +71,8 @@ class NodeStart {
   // storage::IsOtherCluster(error), only the owner's node_ids are wrong: a start with others may
   // succeed.
   absl::StatusOr<storage::NodeStorage> Open();
-  // Opens the directory again after the node has closed it. The flags of the start have had their
-  // effect.
+  // Opens the directory again after the node has closed it. Unlike Open, does not act on startup
+  // flags such as --force-new-cluster, which have already taken effect.
   absl::StatusOr<storage::NodeStorage> Reopen() { return OpenDirectory(/*forces=*/false); }
   // Continues after a running node has found that its storage was rolled back, with an empty
   // directory or with an error, as Open does. `mark` must be on disk, and the storage that Open

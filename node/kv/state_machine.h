@@ -123,8 +123,9 @@ class StateMachine : public Keyspace {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Moves the keys into the result, which is only good for freeing the keys. This state goes on
-  // answering about its history, members and writers, but must not apply or be copied any more.
+  // Moves all keys into the returned object, whose only use is to free them when it is destroyed.
+  // Afterwards this state can still be asked about its history, members and writers, but must not
+  // apply entries or be copied.
   std::shared_ptr<StateMachine> TakeKeys();
 
  private:

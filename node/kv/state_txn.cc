@@ -65,7 +65,8 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  // Deletions alone change each key at most once, so there is nothing to merge.
+  // `existed` serves to merge several changes of one key. A transaction that only deletes changes
+  // each key at most once, so it can skip that work.
   const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {

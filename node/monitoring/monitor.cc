@@ -49,14 +49,14 @@ void FinishProbe(const Parts* parts, Readiness wanted, protocol::Reply&& reply,
                  http::Exchange* exchange) {
   std::optional<protocol::Error> failure;
   if (auto* const error = std::get_if<protocol::Error>(&reply.body)) {
-    // An overloaded core is not given more to do.
+    // Fail at once, so as not to queue another task for a server that is already overloaded.
     if (error->reason == protocol::Reason::kOverloaded) return exchange->Fail({503, *error});
     http::SetStaleHeader(error->bounds, exchange);
     if (error->code != protocol::ErrorCode::kKeyMissing) failure = std::move(*error);
   } else if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) {
     http::SetStaleHeader(ok->bounds, exchange);
   }
-  // After the read, so that the leader and the configuration are fresh too.
+  // Look up the leader and the membership after the probe's read, so that they are up to date too.
   parts->core->Put([parts, wanted, failure, resume = exchange->Suspend()] {
     const server::Server& server = parts->node->server();
     resume(

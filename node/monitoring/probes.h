@@ -33,7 +33,8 @@ struct Probes {
 
 void AddProbeRoutes(const Probes& probes, std::vector<http::Route>* routes);
 
-// Adds the headers by which clients keep to one cluster. Either value may be unknown.
+// Adds the Tidemark-Cluster and Tidemark-Leader headers, which let clients check that they reach
+// the right cluster. Omits the leader if it is unknown, and both if the cluster is unknown.
 void SetClusterHeaders(ClusterId cluster, const NodeId& leader, http::Exchange* exchange);
 // Answers a probe that has succeeded.
 void RespondWith(std::string_view status, http::Exchange* exchange);

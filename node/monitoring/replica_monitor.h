@@ -24,7 +24,7 @@ struct ReplicaParts {
   net::Mailbox* core = nullptr;                // for tasks
   replica::LazyReport* lazy_report = nullptr;  // null unless the replica is lazy
   const TimeHistogram* steps = nullptr;
-  std::function<uint64_t()> data_capacity;  // null if the memory is not to be looked at
+  std::function<uint64_t()> data_capacity;  // null with --memory-guard=off
   const Duration* longest_step_cpu = nullptr;
 };
 

@@ -1,4 +1,4 @@
-// A histogram of the times of steps or syncs.
+// A histogram of durations, such as those of event loop steps or disk syncs.
 #ifndef TIDEMARK_NODE_MONITORING_TIME_HISTOGRAM_H_
 #define TIDEMARK_NODE_MONITORING_TIME_HISTOGRAM_H_
 

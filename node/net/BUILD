@@ -309,7 +309,7 @@ bundled_tests(
     ],
 )
 
-# The order in which messages leave a full connection. The node and the simulator both run it.
+# Schedules the messages that wait on a congested peer connection. Shared with the simulator.
 cc_library(
     name = "waiting_frames",
     hdrs = ["peers/waiting_frames.h"],

@@ -1,5 +1,5 @@
-// Finds the most CPU time that one step has taken. Unlike a step's duration, CPU time does not
-// depend on what else the machine runs.
+// Tracks the maximum CPU time of a single event loop step. Unlike wall-clock time, CPU time does
+// not depend on what else the machine runs.
 #ifndef TIDEMARK_NODE_NET_LONGEST_STEP_H_
 #define TIDEMARK_NODE_NET_LONGEST_STEP_H_
 
@@ -11,8 +11,8 @@
 
 namespace tidemark::net {
 
-// Reading a thread's CPU time takes a system call, so most steps start from an earlier reading. The
-// result may therefore be too high by kPrecision.
+// Reading a thread's CPU time takes a system call, so the reading at the start of a step is reused
+// for up to kPrecision. The result may therefore be too high by up to kPrecision.
 class LongestStep {
  public:
   static constexpr Duration kPrecision = Duration::Millis(1);

@@ -18,7 +18,7 @@ void UseCpuFor(int64_t ms) {
   }
 }
 
-TEST(LongestStepTest, KeepsTheMostCpuTimeOfAnyThreadsStep) {
+TEST(LongestStepTest, ReportsTheMaximumCpuTimeOfAStepAcrossThreads) {
   LongestStep longest;
   longest.Measure([] { UseCpuFor(2); });
   std::thread([&] { longest.Measure([] { UseCpuFor(10); }); }).join();

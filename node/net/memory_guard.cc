@@ -8,26 +8,30 @@ namespace {
 // For the log, the history of changes, and requests under way.
 constexpr uint64_t kMemoryBesideData = uint64_t{160} << 20;
 constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
-// Without room, outcomes are dropped whenever they take this much, and not after each write.
+// How far stored write outcomes may exceed the memory available to them, so that a full node drops
+// them in batches and not after each write.
 constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
 constexpr uint64_t kDataBytesPerHistoryByte = 8;
-// The history's size changes in steps of this size, and falls by only a few steps at a time,
-// because freeing changes takes time.
+// The change history is resized only by at least kHistoryStepBytes, except to reach its minimum. It
+// shrinks by at most kMaxHistoryStepsDown such steps at a time, because freeing changes is slow.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
-// A snapshot may always keep one byte of old values per kBytesPerAside bytes of data.
+// While a snapshot is being taken, overwritten values stay in memory. One byte is reserved for them
+// per kBytesPerAside bytes of data.
 constexpr uint64_t kBytesPerAside = 16;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
 uint64_t MemoryForData(uint64_t memory) { return memory - std::min(kMemoryBesideData, memory / 3); }
 
-// The most memory that a state takes while its node runs, if its items and indexes take `bytes`.
+// Returns the peak memory of a state whose items and indexes take `bytes`, including fragmentation
+// and the reserve for old values during a snapshot.
 uint64_t WithGapsAndAside(uint64_t bytes) {
   return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
 }
 
-// Returns how much memory is added to the data's memory, so that the first few keys do not decide
-// the capacity.
+// The capacity is extrapolated from the data's memory overhead, which a few keys would distort. So
+// small data is padded to an eighth of `best` with imaginary bytes that have no overhead. Returns
+// the size of that padding.
 uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
   return best / 8 - std::min(best / 8, data_bytes);
 }
@@ -52,8 +56,9 @@ uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse&
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
 
-// A single state gets the memory that `best` assumes for two states. A state that is being loaded
-// has neither gaps nor old values, but its keys are sorted.
+// `best` assumes two copies of the state, so a single copy may use twice that memory. The copy must
+// fit both while the node runs (with fragmentation and old values) and while it is being loaded
+// (with temporary memory for sorting the keys).
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t counted = data_bytes + assumed;
@@ -73,7 +78,8 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  // Surplus outcomes, and kept reads above their floor, give way to the data.
+  // Surplus write outcomes, and kept reads above their floor, can be dropped to make room for data,
+  // so they do not reduce the capacity.
   const uint64_t lowest_reads =
       std::min(usage.kept_read_bytes, usage.kept_read_floor.value_or(UINT64_MAX));
   lasting_outcome_bytes_ =
@@ -91,8 +97,9 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
-  // A member that has not said hello may run a release that needs two copies. But if the data is
-  // well beyond the capacity for two copies, an earlier leader knew that all members load in place.
+  // A member that has not connected yet may run an older release, so assume that it needs memory
+  // for two copies of the data. The exception is data that is already well above the capacity for
+  // two copies: then an earlier leader must have known that all members load snapshots in place.
   in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
   if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
@@ -118,8 +125,9 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   return 2 * best_ - std::min(2 * best_, taken);
 }
 
-// Deleted keys move from the data to the old values, and leave as much memory spare. So only writes
-// cause backpressure, and only at a node that is nearly full.
+// Deleting a key during a snapshot adds to the old values, but adds at least as much to the spare
+// memory. So deletions never cause backpressure. Only writes do, and only on a nearly full
+// node.
 bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
   return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
@@ -138,16 +146,17 @@ std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const
   return std::nullopt;
 }
 
-// A retry needs its outcome more than the values that it has read, so outcomes may fill the room.
+// A retried write needs its stored outcome more than the values that it read. So outcomes may use
+// all of `room_`, and kept reads get only what is left.
 uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
   if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
   return usage.surplus_outcome_bytes - room_ / 2;
 }
 
-// The history beyond `least` gets half of the room that outcomes and kept reads leave. Short
-// changes take several times the memory that is counted for them, but a second state has no
-// history.
+// Beyond `least`, the change history may use half of the room that write outcomes and kept reads
+// leave. Small changes take several times the memory that is counted for them. They still fit,
+// because the room allows for two copies of the state, and only one copy has a history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

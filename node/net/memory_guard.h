@@ -18,11 +18,12 @@ namespace tidemark::net {
 // Returns how much data a node can hold at best in `memory` bytes, if it has to build a second copy
 // when it receives a snapshot.
 uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory);
-// Like DataCapacity for a read replica, which drops its old copy if a new copy needs the room.
+// Like DataCapacity, but for a read replica. A replica needs memory for only one copy of the data,
+// because it can drop the old copy while it loads a new one.
 uint64_t DataCapacityOfReplica(uint64_t memory);
 // Returns what is left of that `best` capacity, given the `memory` that the present data takes.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
-// Like ActualCapacity for a node that loads a snapshot in place of its data.
+// Like ActualCapacity, but for a node that can drop its data before it loads a received snapshot.
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory);
 
 // Returns how many bytes of kept reads a cluster has however little memory is left, so that a
@@ -43,8 +44,10 @@ class MemoryGuard {
     std::optional<uint64_t> kept_read_floor = {};
     // The part of outcome_bytes, without kept reads, that the guard may drop.
     uint64_t surplus_outcome_bytes = 0;
-    std::optional<bool> all_load_in_place = false;  // nullopt: unknown for some member
-    uint64_t extra_history_bytes = 0;               // beyond the least size of the history
+    // Whether all members can load a snapshot without a second copy of the data. Nullopt if
+    // unknown.
+    std::optional<bool> all_load_in_place = false;
+    uint64_t extra_history_bytes = 0;  // how far the change history's limit has grown
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -60,19 +63,20 @@ class MemoryGuard {
   // The limit that the kept reads need now, if that is not their present one. Zero removes it. Call
   // NeedsLimit first.
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
-  // How many bytes of the surplus outcomes have to be dropped now. Call NeedsLimit first.
+  // Returns how many bytes of stored write outcomes must be dropped now. Call NeedsLimit first.
   uint64_t OutcomeBytesToDrop(const Usage& usage) const;
-  // The size that the history of changes should have now, if different from `present`. The size is
-  // never below `least`. Call NeedsLimit first.
+  // Returns a new size limit for the change history, never below `least`, or nullopt to keep the
+  // current limit, `present`. Call NeedsLimit first.
   std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
-  // The memory that a second state may take beside the present one. Call NeedsLimit first.
+  // Returns the memory available for loading a received snapshot while the current state is still
+  // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
   // Whether writes have to wait for the snapshot that is being taken, because the old values that
   // the snapshot keeps have used up the memory. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
-  // The bytes of the outcomes that do not give way to the data, as of the same call.
+  // The bytes of write outcomes that cannot be dropped to free memory, as of the last NeedsLimit.
   uint64_t lasting_outcome_bytes() const { return lasting_outcome_bytes_; }
 
  private:

@@ -93,7 +93,7 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
   EXPECT_EQ(guard_.capacity(), 800u);
 }
 
-TEST_F(GuardedMemory, DropsSurplusOutcomesOnlyWhenTheDataNeedsTheirRoom) {
+TEST_F(GuardedMemory, DropsStoredWriteOutcomesOnlyWhenTheDataNeedsTheMemory) {
   EXPECT_FALSE(NeedsLimit(0));
   surplus_ = 5'000;
   EXPECT_FALSE(NeedsLimit(1'200));
@@ -105,7 +105,7 @@ TEST_F(GuardedMemory, DropsSurplusOutcomesOnlyWhenTheDataNeedsTheirRoom) {
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
 }
 
-TEST_F(GuardedMemory, DropsSurplusOutcomesInBatchesWhileTheDataIsFull) {
+TEST_F(GuardedMemory, DropsStoredWriteOutcomesInBatchesWhileTheDataIsAtItsLimit) {
   surplus_ = 100;
   EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
@@ -114,7 +114,7 @@ TEST_F(GuardedMemory, DropsSurplusOutcomesInBatchesWhileTheDataIsFull) {
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 101u);
 }
 
-TEST_F(GuardedMemory, GivesKeptReadsOnlyTheRoomThatOutcomesLeave) {
+TEST_F(GuardedMemory, WriteOutcomesGetMemoryBeforeReadValuesKeptForRetries) {
   reads_ = 2'900;
   surplus_ = 2'000;
   EXPECT_EQ(LimitForReads(2'007), 700u) << "the floor, and a quarter of the 2,000 that are left";
@@ -175,7 +175,7 @@ class GuardedHistory : public GuardedMemory {
     NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
   }
 
-  // Returns the history's MiB once the guard stops resizing the history.
+  // Sets the data size, resizes the history until it is stable, and returns its size in MiB.
   uint64_t SettleAt(uint64_t data_mib) {
     NeedsLimit(data_mib * kMiB);
     while (const std::optional<uint64_t> next = guard_.HistoryBytes(usage_, 16 * kMiB, history_)) {
@@ -188,7 +188,7 @@ class GuardedHistory : public GuardedMemory {
   uint64_t history_ = 16 * kMiB;
 };
 
-TEST_F(GuardedHistory, FollowsAnEighthOfTheData) {
+TEST_F(GuardedHistory, IsResizedToAnEighthOfTheDataSize) {
   EXPECT_EQ(SettleAt(100), 16u);
   EXPECT_EQ(SettleAt(1'600), 200u);
   EXPECT_EQ(SettleAt(1'596), 200u) << "it does not change with each write";
@@ -196,14 +196,14 @@ TEST_F(GuardedHistory, FollowsAnEighthOfTheData) {
   EXPECT_EQ(SettleAt(0), 16u);
 }
 
-TEST_F(GuardedHistory, GivesWayToDataWithoutLoweringTheCapacity) {
+TEST_F(GuardedHistory, ShrinksAsTheDataFillsMemoryWithoutLoweringTheCapacity) {
   EXPECT_EQ(SettleAt(2'400), 300u);
   EXPECT_EQ(SettleAt(3'000), 66u);
   EXPECT_EQ(SettleAt(3'100), 16u);
   EXPECT_EQ(guard_.capacity(), 3'200 * kMiB);
 }
 
-TEST_F(GuardedHistory, GivesWayToOutcomes) {
+TEST_F(GuardedHistory, ShrinksWhenStoredWriteOutcomesNeedTheMemory) {
   EXPECT_EQ(SettleAt(2'900), 116u);
   surplus_ = 100 * kMiB;
   EXPECT_EQ(SettleAt(2'900), 16u);
@@ -214,7 +214,7 @@ TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
   EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);
 }
 
-TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadInPlace) {
+TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadSnapshotsInPlace) {
   all_load_in_place_ = true;
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_FALSE(NeedsLimit(10'000));
@@ -225,7 +225,7 @@ TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadInPlace) {
   EXPECT_EQ(guard_.capacity(), 6'400u);
 }
 
-TEST_F(GuardedMemory, DistrustsASilentMemberUnlessTheDataIsBeyondTwoCopiesAlready) {
+TEST_F(GuardedMemory, AssumesASilentMemberNeedsTwoCopiesUnlessTwoNoLongerFit) {
   all_load_in_place_.reset();
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_TRUE(NeedsLimit(6'300));
@@ -237,7 +237,7 @@ TEST_F(GuardedMemory, LeavesRoomToSortManySmallKeys) {
             1'250u);
 }
 
-TEST_F(GuardedMemory, HoldsWritesOnlyWhenOldValuesHaveUsedUpTheSpareMemory) {
+TEST_F(GuardedMemory, DelaysWritesOnlyWhenValuesKeptForASnapshotExhaustTheSpareMemory) {
   all_load_in_place_ = true;
   percent_held_ = 100;
   NeedsLimit(6'400);
@@ -248,7 +248,7 @@ TEST_F(GuardedMemory, HoldsWritesOnlyWhenOldValuesHaveUsedUpTheSpareMemory) {
   EXPECT_TRUE(guard_.NeedsBackpressure(usage_));
 }
 
-TEST_F(GuardedMemory, HoldsNoWritesBecauseKeysOfAFullNodeExpireDuringASnapshot) {
+TEST_F(GuardedMemory, ExpiryDuringASnapshotCausesNoBackpressureOnAFullNode) {
   percent_held_ = 100;
   for (uint64_t expired = 0; expired <= 10'000; expired += 500) {
     NeedsLimit(10'700 - expired);

@@ -27,7 +27,7 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr std::string_view kOutcomesClient = "old outcomes";
-// Dropping this many outcomes takes a few milliseconds of a step.
+// Limits the write outcomes that are dropped at once, so that a step takes only a few milliseconds.
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 // What a remembered client takes beside its outcomes, with its node in a map.
@@ -57,7 +57,8 @@ std::vector<NodeId> NamesIn(const std::map<NodeId, Address>& nodes) {
   return names;
 }
 
-// Without a disk, a node could not get its data back after a load that fails.
+// Whether the node may drop its data to make room for a received snapshot. This needs a data
+// directory, from which the node can recover its data if the load fails.
 bool LoadsInPlace(const NetworkOptions& options) {
   return options.data_capacity && !options.start.directory.empty();
 }

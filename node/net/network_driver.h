@@ -41,7 +41,8 @@ struct NetworkOptions : ClientSide {
   std::optional<absl::Time> bootstrap_until;
   bool has_other_data = false;              // another node's data keeps this one from bootstrapping
   std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
-  bool history_grows = false;  // beyond change_history_bytes, as far as the MemoryGuard allows
+  // Whether the change history may grow beyond change_history_bytes if the MemoryGuard allows it.
+  bool history_grows = false;
 };
 
 class NetworkDriver final : public Driver, private host::FrontEnd {
@@ -73,8 +74,8 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void UpdateLinks();
   // Puts a request for a limit before the `inputs`, if the MemoryGuard wants one.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
-  // Like GuardMemory, for requests that drop about `bytes` of the clients' surplus outcomes, or a
-  // part of that amount.
+  // On a leader, prepends requests to `inputs` that drop about `bytes` of the clients' stored write
+  // outcomes. One call drops a limited number of outcomes, so it may free less.
   void DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.

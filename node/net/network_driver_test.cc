@@ -93,7 +93,7 @@ class GuardAtLevel1Test : public DriverTest {
   }
 };
 
-TEST_F(GuardAtLevel1Test, WarnsBecauseTheClusterCannotHaveADataLimit) {
+TEST_F(GuardAtLevel1Test, WarnsOfGrowingDataWhenTheFeatureLevelHasNoDataLimit) {
   Client client(ClientPort());
   for (int key = 0; key < 40; ++key) {
     ASSERT_THAT(client.Ask(Concat(R"({"body": {"type": "write", "msg_id": 1, "key": )", key,

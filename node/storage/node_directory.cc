@@ -28,7 +28,8 @@ constexpr std::string_view kNames[] = {
     "identity", kIdentityDraftName, "lock",         "reserve",
     "spare",    kTakingName,        kReceivingName, kRestoredName};
 
-// How far from a --data-dir a node's data is looked for, and in how many directories at most.
+// Limits of the search for a node's data near a mistyped --data-dir: the number of levels up and
+// down, and the number of directories.
 constexpr size_t kLevelsOff = 3;
 constexpr size_t kMostSearched = 10'000;
 
@@ -165,8 +166,9 @@ std::vector<std::filesystem::path> DirectoriesAbove(const std::filesystem::path&
   return above;
 }
 
-// Returns where, apart from `data_dir` itself, the directory of `node` is if the path has the id
-// too often or too seldom. Operators type the id, also if the directory has an escaped name.
+// A node keeps its data in DATA_DIR/ID, and operators may put the id into --data-dir too many or
+// too few times. Returns the directories, other than `data_dir` itself, where the data would then
+// be. Tries the id both as typed and in the escaped form that directory names use.
 std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId& node) {
   while (data_dir.size() > 1 && data_dir.ends_with('/')) data_dir.pop_back();
   const std::filesystem::path dir = data_dir;
@@ -187,14 +189,14 @@ std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId
   if (is_escaped && folder.filename() == node) places.push_back(folder.parent_path() / name);
   for (const std::filesystem::path& above : DirectoriesAbove(dir)) {
     if (above.filename() != name && above.filename() != node) continue;
-    // A directory that may only be passed through, such as a home, is no sign of data.
+    // Skip an unreadable directory: it may just be a home directory with the same name as the node.
     const std::filesystem::path place = above.parent_path() / name;
     if (access(place.c_str(), R_OK) == 0) places.push_back(place);
   }
   return places;
 }
 
-// A directory such as /tmp has the data of unrelated clusters.
+// Whether `dir` is shared by all users, like /tmp. Data found there may belong to another cluster.
 bool IsShared(const std::filesystem::path& dir) {
   using std::filesystem::perms;
   constexpr perms kShared = perms::sticky_bit | perms::others_write;

@@ -50,16 +50,16 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir);
 
-// Looks for data where `node` would have it if `data_dir` had the id too often or too seldom.
-// Changes nothing. If the node has data of its own, returns a warning or an empty string. Otherwise
-// the node would begin empty, so the other data is a FailedPrecondition that names the right
-// --data-dir.
+// Checks whether `data_dir` contains the node's id too many or too few times, by looking for data
+// in the directories that the operator would then have meant. Changes nothing. If such data exists
+// and the node would start empty, returns a FailedPrecondition that names the right --data-dir. If
+// the node also has data of its own, returns a warning. Without such data, returns an empty string.
 absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
                                               const NodeId& node);
 
-// For a node that would bootstrap a cluster: searches the directories above and below `data_dir`
-// for a stopped node of this name. Changes nothing. If `node` has no data of its own, that other
-// data is a FailedPrecondition that names the right --data-dir.
+// Call this before bootstrapping a cluster. If `node` has no data in `data_dir`, searches the
+// directories above and below for the data of a stopped node with the same id. If there is such
+// data, returns a FailedPrecondition that names the right --data-dir. Changes nothing.
 absl::Status CheckNoDataNearby(FileSystem* file_system, const std::string& data_dir,
                                const NodeId& node);
 

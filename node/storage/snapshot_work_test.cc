@@ -129,7 +129,7 @@ class SnapshotThatDoesNotFit : public SnapshotPieces {
   bool Loads() { return std::get<server::SnapshotReceived>(Decide(true).at(0)).machine != nullptr; }
 };
 
-TEST_F(SnapshotThatDoesNotFit, IsLoadedWhenTheNodeSaysSo) { EXPECT_TRUE(Loads()); }
+TEST_F(SnapshotThatDoesNotFit, IsLoadedOnceTheNodeDecidesToLoadIt) { EXPECT_TRUE(Loads()); }
 
 TEST_F(SnapshotThatDoesNotFit, IsDeletedIfTheNodeDoesNotNeedIt) {
   EXPECT_TRUE(Decide(false).empty());

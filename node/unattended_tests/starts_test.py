@@ -85,13 +85,13 @@ class DataDirAtTheWrongLevel(Case):
             self.assert_refused(volume, "n1")
         self.assert_serves("n1")
 
-    def test_data_is_found_if_the_path_has_the_id_twice_too_often_or_too_seldom(self):
+    def test_start_is_refused_if_the_data_dir_repeats_the_node_id_too_many_or_too_few_times(self):
         for volume in "n1/n1/n1", "n1/n1/n1/n1/", "n1/n1/data":
             self.assert_refused(volume, "n1")
         self.restore("a/n1/n1")
         self.assert_refused("a", "a/n1/n1")
 
-    def test_no_cluster_is_bootstrapped_above_or_below_the_data(self):
+    def test_bootstrap_is_refused_in_a_parent_or_subdirectory_of_existing_data(self):
         self.restore("var/lib/tidemark/data")
         for volume in "var", "var/lib", "var/lib/tidemark/", "var/lib/tidemark/data/a", "var/lib/tidemark/data/a/b/c":
             before = sorted(self.dir.rglob("*"))
@@ -101,7 +101,7 @@ class DataDirAtTheWrongLevel(Case):
                 self.assertIn(f"give --data-dir {self.dir}/var/lib/tidemark/data. ", done.stderr)
             self.assertEqual(sorted(self.dir.rglob("*")), before)
 
-    def test_data_nearby_stops_neither_a_joining_node_nor_a_node_that_has_data(self):
+    def test_data_in_a_nearby_directory_does_not_stop_a_joining_node_or_a_node_with_its_own_data(self):
         self.restore("a/old")
         self.serve(self.node, [self.node], until(-1), volume="a")
         await_log(self.node, "waits for the leader")
@@ -109,7 +109,7 @@ class DataDirAtTheWrongLevel(Case):
         self.restore("a")
         self.assert_serves("a")
 
-    def test_data_nearby_is_no_mistake_if_it_is_hidden_shared_or_in_use(self):
+    def test_bootstrap_ignores_nearby_data_in_a_hidden_or_shared_directory_or_of_a_running_node(self):
         self.restore("a/.snapshot")
         self.restore("tmp")
         (self.dir / "tmp").chmod(0o1777)

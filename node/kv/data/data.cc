@@ -289,10 +289,11 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
   return true;
 }
 
-// The items of a table were loaded together, so they are close together in memory.
+// Goes table by table, which is cache-friendly: the items of one table were loaded together, so
+// they are close together in memory.
 void Data::QueueLoaded(RunBoth run_both) {
   if (expiring_ == 0) return;
-  // The two queues fill `places` from opposite ends.
+  // Items for the kNew queue fill `places` from the front, and items for kFixed from the back.
   std::vector<Deadlines::Place> places(expiring_);
   auto new_end = places.begin();
   auto fixed_begin = places.end();

@@ -33,8 +33,10 @@ inline constexpr size_t kBytesPerGap = 8;
 struct MemoryUse {
   uint64_t present = 0;
   uint64_t when_loaded = 0;  // from a snapshot, which gives no value spare room
-  uint64_t sorting = 0;      // what a load briefly needs in addition to `when_loaded`
-  uint64_t aside = 0;        // of the replaced and deleted items that were kept for a copy
+  // The temporary memory for sorting the keys during a snapshot load, on top of `when_loaded`.
+  uint64_t sorting = 0;
+  // The memory of replaced and deleted items that were kept for a snapshot and are not freed yet.
+  uint64_t aside = 0;
 };
 
 class Data {
@@ -89,8 +91,8 @@ class Data {
   // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
   // if a key is there twice; this object must not be used after that.
   bool Load(std::span<const KeyPart> keys, RunBoth run_both);
-  // Load leaves its keys out of the queues, and this function sorts the keys into the queues.
-  // Between the two calls, keys may only be added.
+  // Adds the loaded keys that have a TTL to the expiry queues, which Load does not do. Between Load
+  // and this call, keys may be added, but not changed or deleted.
   void QueueLoaded(RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 
@@ -200,7 +202,8 @@ class Data {
   uint32_t epoch_ = 0;
   std::optional<Copy> copy_;
   std::vector<ItemList> garbage_;
-  uint64_t aside_bytes_ = 0;                 // of the items that are aside or in garbage_
+  // The memory of the old items that are kept for a copy in progress or wait in garbage_.
+  uint64_t aside_bytes_ = 0;
   mutable std::shared_ptr<ValueRefs> refs_;  // may be null
 };
 

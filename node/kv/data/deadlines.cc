@@ -9,7 +9,8 @@ namespace {
 
 using Places = std::span<Deadlines::Place>;
 
-// Sorts places that all have the same number. The items are read once, and not for each comparison.
+// Sorts `places`, which all have the same `number`, by key. A few bytes of each key are copied up
+// front, so that most comparisons need not read the items.
 void SortByKeys(Places places) {
   if (places.size() < 2) return;
   for (const Deadlines::Place& place : places) {
@@ -37,8 +38,8 @@ void SortByKeys(Places places) {
 }
 
 // Moves the places for which `is_first` holds to the front, removes them from `*places`, and
-// returns them. No branch depends on the places, because the processor would mispredict half of
-// those branches.
+// returns them. The loop is branchless, because a branch on `is_first` would be mispredicted half
+// of the time.
 template <typename IsFirst>
 Places TakeIf(Places* places, const IsFirst& is_first) {
   size_t count = 0;
@@ -53,7 +54,8 @@ Places TakeIf(Places* places, const IsFirst& is_first) {
   return taken;
 }
 
-// After `depth` partitions the rest is left to std::sort, which no input makes slow.
+// A parallel quicksort. After `depth` levels of recursion it falls back to std::sort, which is O(n
+// log n) for any input.
 void SortPlaces(Places places, int depth, RunBoth run_both) {
   constexpr size_t kWorthPartitioning = 32;
   constexpr size_t kPlacesWorthAThread = 16'384;
@@ -70,7 +72,8 @@ void SortPlaces(Places places, int depth, RunBoth run_both) {
 
 }  // namespace
 
-// A new item mostly belongs at the end, and ticks take the first item.
+// Add and Remove avoid a search in the common cases: a new item usually belongs at the end of its
+// queue, and expiry removes the first item.
 void Deadlines::Add(const Item& item) {
   Queue& queue = QueueOf(item);
   queue.insert(queue.end(), PlaceOf(item));

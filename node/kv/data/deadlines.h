@@ -17,11 +17,13 @@ namespace tidemark::kv {
 
 class Deadlines {
  public:
-  // Up to a thousand items share a deadline. So a search in a long queue reads about ten keys from
-  // all over the memory, and the functions below avoid searches where they can.
+  // An item's position in a queue: ordered by `number` (see PlaceOf), then by key. Up to a thousand
+  // items can share a deadline, so a search may compare about ten keys, each a likely cache miss.
+  // The functions below therefore avoid searches where they can.
   struct Place {
     uint64_t number;
-    mutable const Item* item;  // so that an item can move without a change of the queue
+    // Mutable, so that the item can be moved in memory without being reinserted into the queue.
+    mutable const Item* item;
     bool operator<(const Place& other) const {
       if (number != other.number) return number < other.number;
       return item != other.item && KeyBefore(item->key(), other.item->key());
@@ -36,10 +38,11 @@ class Deadlines {
   // An item must not change while it is here. REQUIRES: item.expires().
   void Add(const Item& item);
   void Remove(const Item& item);
-  // Returns where the address of `item` is kept, until the next change. Null if `item` is not
-  // queued.
+  // Returns the address of the queue's pointer to `item`, or null if `item` is not queued. The
+  // result is valid until the queue changes.
   const Item** AddressOf(const Item& item);
-  // Replaces the items of a queue, several times as fast as adding each. Reorders `places`.
+  // Replaces the contents of a queue with `places`, which is sorted in the process. This is several
+  // times faster than calling Add for each item.
   void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
 
   // The item after `passed` in that queue, or the first if that is null; null if there is none.

@@ -1,4 +1,5 @@
-// The order of the queues is replicated state, so a load must give the order that writes give.
+// All nodes must expire keys in the same order, so loading a snapshot must build the same expiry
+// queues as applying the original writes.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -14,7 +15,8 @@
 namespace tidemark::kv {
 namespace {
 
-// Some families of keys can be sorted by a few bytes, and other families cannot.
+// The families cover both cases of sorting: keys that differ within a few bytes after their common
+// prefix, and keys that need a full comparison.
 std::string KeyOfFamily(uint64_t family, uint64_t number) {
   switch (family) {
     case 0:
@@ -29,7 +31,8 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
   }
 }
 
-// As a start does: most keys are queued, and keys that span two blocks of the file are added.
+// Copies `original` the way a node loads its snapshot at startup: most keys go through Queue, and a
+// few through Add, like the keys that span two blocks of a snapshot file.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
   original->BeginCopy();
@@ -45,7 +48,7 @@ std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   return builder.FinishUnsorted(RunInTurn).value();
 }
 
-TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterALoad) {
+TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterLoadingASnapshot) {
   using Kind = protocol::TxnOp::Kind;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     Random random(seed);
@@ -63,7 +66,7 @@ TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterALoad) {
     }
     const std::shared_ptr<StateMachine> loaded = LoadedUnsorted(store.get());
     ASSERT_EQ(loaded->expiring(), store->expiring());
-    // A start replays ticks before it sorts the keys.
+    // EndLoad is not called, because a starting node also replays ticks before it sorts its keys.
     while (store->expiring() > 0) {
       store.Pass(300);
       loaded->Apply(store->last_applied(), {{}, protocol::Tick{300}});

@@ -52,7 +52,7 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
     moving_end_ = std::min(next_part_ + parts_at_once_, (table + 1) * kPartsPerTable);
     const size_t work = move(table, next_.get(), pool.get());
     last_work_ += work;
-    // The next parts have about as many items as the parts just moved.
+    // Size the next batch assuming that its parts are about as large as the parts just moved.
     const size_t work_of_part = work / (moving_end_ - next_part_) + 1;
     parts_at_once_ = std::clamp<size_t>(kBytesPerMove / 2 / work_of_part, 1, kPartsPerTable);
     next_part_ = moving_end_;
@@ -64,7 +64,8 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// One part can take more work than a usual move, and then pays off that much of the owed work.
+// MoveSome moves at least one part, which can exceed kBytesPerMove in a large table. Each move is
+// therefore credited with the work that the last move really did, so writes do not move too much.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

@@ -16,20 +16,22 @@ namespace tidemark::kv {
 // With a million keys each table holds 244, so growing one takes microseconds.
 inline constexpr int kTableBits = 12;
 inline constexpr size_t kTables = size_t{1} << kTableBits;
-// A table with thousands of keys moves in several parts, by further bits of the keys' hashes.
+// Each table is divided into parts by four more bits of the key's hash, so that a large table can
+// be moved to a new pool a few parts at a time.
 inline constexpr int kPartBits = kTableBits + 4;
 inline constexpr size_t kPartsPerTable = size_t{1} << (kPartBits - kTableBits);
 
 class ItemPools {
  public:
-  // Where the items of that part are, or belong.
+  // Returns the pool that holds the items of `part`. New items of that part are allocated there
+  // too.
   BlockPool* Of(size_t part);
 
   // Whether a move has begun, or is worth its cost.
   bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
-  // Moves the next parts, for about a millisecond, and at least one part. `move` must move those
-  // items of a table whose part IsMoving, and return the sum of their WorkOf. REQUIRES:
-  // WantsToMove().
+  // Moves parts to the new pool for about a millisecond, and always at least one part. The callback
+  // `move` must move each item of `table` for whose part IsMoving is true, and return the total
+  // WorkOf of the moved items. REQUIRES: WantsToMove().
   void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
   bool IsMoving(size_t part) const { return part >= next_part_ && part < moving_end_; }
   static size_t WorkOf(size_t item_bytes);
@@ -50,13 +52,13 @@ class ItemPools {
   size_t Sum(size_t (BlockPool::*bytes)() const) const;
 
   std::array<std::unique_ptr<BlockPool>, kPools> pools_;  // made when needed
-  // During a move: has those parts of the moving pool that come before `next_part_`.
+  // During a move, the destination pool. It holds the parts before `next_part_`, which have moved.
   std::unique_ptr<BlockPool> next_;
   size_t next_part_ = 0;
   size_t moving_end_ = 0;
   size_t parts_at_once_ = 1;
   size_t owed_work_ = 0;
-  size_t last_work_ = 0;  // of the last MoveSome
+  size_t last_work_ = 0;  // the work that the last MoveSome did
 };
 
 }  // namespace tidemark::kv

@@ -9,7 +9,8 @@
 namespace tidemark::kv {
 namespace {
 
-// The first pool has urgent gaps, and each table has `items_of_table` items.
+// Pools of which the first is so fragmented that writes must help to defragment it. Simulates
+// tables of `items_of_table` items each.
 class GappyPools {
  public:
   explicit GappyPools(size_t items_of_table)
@@ -19,7 +20,7 @@ class GappyPools {
     for (void* block : blocks) pools_.Of(0)->Give(block, kItemBytes);
   }
 
-  // Returns the work of the move. Each part must move once, in the order of the parts.
+  // Calls MoveSome once and returns the work done. Checks that parts move in order, each only once.
   size_t MoveSome() {
     const size_t before = moved_parts_;
     pools_.MoveSome([&](size_t table, BlockPool* /*to*/, BlockPool* from) {
@@ -54,13 +55,13 @@ class GappyPools {
   size_t moved_parts_ = 0;
 };
 
-TEST(OwedMoves, DoNotGrowWithTheTables) {
+TEST(Defragmentation, WorkPerWriteDoesNotGrowWithTheNumberOfKeys) {
   const size_t with_a_million_keys = GappyPools(250).WorkOwedFor(3'000);
   EXPECT_GT(with_a_million_keys, 0u);
   EXPECT_LT(GappyPools(2'500).WorkOwedFor(3'000), with_a_million_keys * 5 / 4);
 }
 
-TEST(SliceOfAMove, DoesNotGrowWithTheTables) {
+TEST(Defragmentation, WorkPerStepDoesNotGrowWithTheNumberOfKeys) {
   const size_t with_a_million_keys = GappyPools(250).LargestMove();
   for (const size_t items : {2'500, 10'000})
     EXPECT_LT(GappyPools(items).LargestMove(), with_a_million_keys * 3 / 2) << items;

@@ -36,7 +36,7 @@ class StateBuilder {
   // The same, but the caller must still call the machine's EndLoad. It may apply commands first.
   absl::StatusOr<std::shared_ptr<StateMachine>> FinishUnsorted(RunBoth run_both);
 
-  // The most memory that the parts so far will take, until the machine is complete.
+  // Estimates the peak memory needed to build a state machine from the parts added so far.
   uint64_t PeakMemory() const;
 
  private:

@@ -36,7 +36,7 @@ using protocol::WriterClosed;
 
 namespace {
 
-// Fixed, as kOutcomeBytes is.
+// The bytes counted per transaction operation. A constant, so that all builds count the same.
 constexpr size_t kOpBytes = 72;
 
 size_t TextBytes(const Done&) { return 0; }

@@ -15,8 +15,8 @@ namespace tidemark::kv {
 class KeptReads;
 class Slice;
 
-// The bytes counted for an outcome without texts. The number is fixed, because sizeof differs
-// between libraries.
+// The bytes counted for each stored write outcome, excluding its strings. This is a constant
+// because all nodes must count the same, and sizeof differs between standard libraries.
 inline constexpr size_t kOutcomeBytes = 160;
 
 // Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it
@@ -44,8 +44,8 @@ class Outcomes {
   const Kept* Find(uint64_t seq) const;
   // REQUIRES: size() > 0.
   uint64_t lowest_seq() const { return Lowest()->first; }
-  // The lowest seq that is left after `count` calls of DropLowest. REQUIRES: count < size(), and
-  // this is not a fork. O(count).
+  // Returns what lowest_seq() would be after `count` calls of DropLowest. REQUIRES: count < size(),
+  // and this is not a fork. O(count).
   uint64_t LowestSeqAfter(size_t count) const;
   // Calls visit(kept) for each outcome that DropUpTo(seq) would drop.
   template <typename Visit>

@@ -9,8 +9,9 @@
 namespace tidemark::kv {
 namespace {
 
-// No client can send this seq. Under any other seq, the guard could meet the outcome of a client's
-// write and drop nothing, or make a later write fail with seq_reused.
+// The sequence number of the memory guard's empty transactions, above any that a client can send.
+// If the guard shared a number with a client's write, either the guard's transaction would count as
+// a retry and drop nothing, or the client's write would fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 
 }  // namespace

@@ -1,6 +1,7 @@
-// How the memory guard frees the outcomes of clients that never send `first_unanswered`: the guard
-// sends `first_unanswered` on their behalf, with an empty transaction under the client's id. Every
-// release applies such a command in the same way, so this needs no level.
+// The cluster stores the outcome of each write for retries, until the client releases it by sending
+// `first_unanswered`. If a client never does, the memory guard sends `first_unanswered` on its
+// behalf, in an empty transaction under the client's id. Every release applies such a transaction
+// in the same way, so no new feature level is needed.
 #ifndef TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 #define TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 
@@ -12,9 +13,10 @@
 
 namespace tidemark::kv {
 
-// Returns the ids under which empty transactions drop `count` outcomes, or the whole surplus if
-// that is less. The transactions drop the lowest outcomes of the clients that keep most. REQUIRES:
-// `clients` is not a fork. O(clients + count).
+// Returns write ids for empty transactions that together drop `count` stored outcomes, or all
+// surplus outcomes (see Writer::surplus) if there are fewer. The clients with the most outcomes
+// lose theirs first, starting at the lowest seq. REQUIRES: `clients` is not a fork. O(clients +
+// count).
 std::vector<protocol::WriteId> IdsThatDropSurplus(const WriterSet& clients, size_t count);
 
 }  // namespace tidemark::kv

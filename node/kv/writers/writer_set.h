@@ -18,7 +18,8 @@ namespace tidemark::kv {
 
 class Slice;
 
-// The memory guard leaves each client its newest 1,024 outcomes, plus the guard's own (surplus.h).
+// When memory is short, the memory guard still keeps the outcomes of each client's newest 1,024
+// writes, plus the outcome of the guard's own transaction (see surplus.h).
 inline constexpr size_t kOutcomesLeftByGuard = 1'024 + 1;
 
 struct Writer {
@@ -104,7 +105,7 @@ class WriterSet {
   const Limits& limits() const { return limits_; }
   size_t size() const { return size_; }
   size_t outcomes() const { return outcomes_; }
-  // How many outcomes the writers have beyond kOutcomesLeftByGuard each.
+  // The number of stored outcomes in excess of kOutcomesLeftByGuard, summed over all writers.
   size_t surplus() const { return surplus_; }
   size_t bytes() const { return bytes_ + reads_.bytes(); }  // of the outcomes
   size_t read_bytes() const { return reads_.bytes(); }      // the part of that which reads take

@@ -77,7 +77,8 @@ class ClientConnection final : public ServedConnection {
   bool has_sent_ = false;    // the client has sent something
   bool bare_ = false;        // the last line that showed its form was a bare body
   bool input_ended_ = false;
-  bool compresses_keys_ = false;  // as the client's last subscription asked
+  // Whether the client's last subscribe request asked for compressed pages of keys.
+  bool compresses_keys_ = false;
   Rights rights_;
   std::optional<Tokens::Holder> holder_;  // absent if the client has not used a token
   int failed_authentications_ = 0;

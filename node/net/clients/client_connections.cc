@@ -138,7 +138,8 @@ void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t by
 }
 
 void ClientConnections::SubmitRequests() {
-  // The mailbox may keep the vector, and a growing vector would move each request twice more.
+  // Put may take the vector's buffer. Reserve a new buffer, so that the next batch of requests is
+  // not moved repeatedly as the vector grows.
   const size_t usual = std::min<size_t>(requests_.size(), 64);
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
   requests_.reserve(usual);

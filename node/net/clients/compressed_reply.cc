@@ -28,7 +28,7 @@ std::optional<std::string> DecompressReply(std::string_view line) {
   const std::string_view base64 = text->string_value();
   std::string frame;
   if (!absl::Base64Unescape({base64.data(), base64.size()}, &frame)) return std::nullopt;
-  // The numbers for an unknown size and for an error are above the limit too.
+  // This check also rejects zstd's special values for "unknown size" and "error", which are huge.
   const uint64_t size = ZSTD_getFrameContentSize(frame.data(), frame.size());
   if (size > kMaxCompressedReplyBytes) return std::nullopt;
   std::string plain(size, '\0');

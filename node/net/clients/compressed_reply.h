@@ -11,13 +11,14 @@
 
 namespace tidemark::net {
 
-// Longer lines are not compressed, so a short line cannot make its reader allocate more.
+// The largest reply that is compressed. The limit also bounds the memory that a small compressed
+// reply can make the receiver allocate.
 inline constexpr size_t kMaxCompressedReplyBytes = size_t{4} << 20;
 
-// Replaces the reply that fills `*out` from `begin` on, without a newline, if that is worth
-// it.
+// Compresses the reply at the end of `*out`, which starts at `begin` and has no newline yet. Leaves
+// the reply as it is if it is very short or too long, or if compression would not shrink it.
 void CompressReply(int64_t in_reply_to, size_t begin, std::string* out);
-// Returns the original line, or nullopt if `line` is no valid compressed reply.
+// Returns the original line, or nullopt if `line` is not a valid compressed reply.
 std::optional<std::string> DecompressReply(std::string_view line);
 
 }  // namespace tidemark::net

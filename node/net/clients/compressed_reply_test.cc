@@ -44,7 +44,7 @@ TEST(CompressedReply, LeavesALineUncompressedIfItWouldGrowOrIsTooLong) {
   }
 }
 
-TEST(CompressedReply, IsRefusedIfItIsDamagedOrExpandsTooFar) {
+TEST(CompressedReply, IsRejectedIfDamagedOrTooLargeWhenDecompressed) {
   const std::string frame = ZstdFrameOf(std::string(1'000, 'x'));
   ASSERT_TRUE(DecompressReply(ReplyWithFrame(frame)));
   for (const std::string& wrong :

@@ -94,7 +94,8 @@ absl::Status CheckForChangedId(NetworkOptions* options, logging::Log* log) {
   return absl::OkStatus();
 }
 
-// Only a bootstrap is refused. A node that joins may well have its former data nearby.
+// Refuses to bootstrap a cluster if this node has data in a directory near --data-dir, which
+// suggests a mistyped path. A joining node is not checked: it may have old data nearby on purpose.
 absl::Status CheckForWrongDataDir(const NetworkOptions& options) {
   const bool bootstraps = options.server.raft.may_bootstrap &&
                           (!options.bootstrap_until || *options.bootstrap_until > absl::Now());

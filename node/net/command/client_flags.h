@@ -50,7 +50,7 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
 // opening a port. `peer_listen` is null for a read replica.
 Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
-// Parses a value of --memory-guard other than off. Sets `*bytes` to zero for auto.
+// Parses a value of --memory-guard other than "off". Sets `*bytes` to zero for "auto".
 Problem ParseMemoryGuard(const std::string& text, uint64_t* bytes);
 
 // Parses the value of `flag`, in which `port` is the default.

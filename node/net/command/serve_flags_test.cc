@@ -1,4 +1,4 @@
-// Tests that each flag of `serve` reaches the options of the core.
+// Tests that each flag of `serve` sets the corresponding server option.
 #include "node/net/command/serve_flags.h"
 
 #include <cstdint>
@@ -25,7 +25,7 @@ NetworkOptions OptionsOfServe(const std::string& more,
   return options;
 }
 
-// The simulators run DefaultServeOptions.
+// The simulators use DefaultServeOptions(), so it must agree with the defaults of `serve`.
 TEST(ServeFlags, DefaultsMatchTheOptionsThatTheSimulatorsRun) {
   for (const server::Options& options : {OptionsOfServe("").server, flags::DefaultServeOptions()}) {
     EXPECT_EQ(options.raft.heartbeat, Duration::Millis(30));
@@ -44,7 +44,7 @@ TEST(ServeFlags, DefaultsMatchTheOptionsThatTheSimulatorsRun) {
   }
 }
 
-TEST(ServeFlags, TimeoutsReachTheCore) {
+TEST(ServeFlags, TimeoutFlagsSetTheServerOptions) {
   const server::Options options =
       OptionsOfServe(
           "--heartbeat-ms 11 --election-timeout-ms 222 333 --request-timeout-ms 444 "
@@ -57,11 +57,11 @@ TEST(ServeFlags, TimeoutsReachTheCore) {
   EXPECT_EQ(options.follower_wait, Duration::Millis(55));
 }
 
-TEST(ServeFlags, NamingTheDefaultFollowerWaitSelectsTheFixedTimer) {
+TEST(ServeFlags, AnExplicitFollowerWaitSelectsAFixedTimerEvenAtTheDefaultValue) {
   EXPECT_FALSE(OptionsOfServe("--follower-wait-ms 100").server.wait_from_reply);
 }
 
-TEST(ServeFlags, NodesKeepFreshForTheHttpBoundAndAtLeastEveryFourSeconds) {
+TEST(ServeFlags, KeepFreshFollowsHttpMaxStalenessUpToFourSeconds) {
   const auto kept = [](const std::string& bound) {
     return OptionsOfServe("--http-max-staleness-ms " + bound).server.keep_fresh;
   };
@@ -70,7 +70,7 @@ TEST(ServeFlags, NodesKeepFreshForTheHttpBoundAndAtLeastEveryFourSeconds) {
   EXPECT_EQ(kept("0"), Duration::Millis(4'000));
 }
 
-TEST(ServeFlags, LimitsReachTheCore) {
+TEST(ServeFlags, LimitFlagsSetTheServerOptions) {
   const server::Options options =
       OptionsOfServe(
           "--max-open-bytes 100001 --max-waiting-reads 2 --max-waiting-changes 3 "
@@ -84,7 +84,7 @@ TEST(ServeFlags, LimitsReachTheCore) {
   EXPECT_EQ(options.raft.limits, (Limits{.line = 5'005, .key = 66, .value = 77, .answer = 88}));
 }
 
-TEST(ServeFlags, RolesOfMembersReachTheCore) {
+TEST(ServeFlags, MemberRoleFlagsSetTheRaftOptions) {
   const raft::Options options =
       OptionsOfServe("--prefer-leader 'n2, n1' --learners n3 --readmit ask").server.raft;
   EXPECT_THAT(options.preferred_leaders, ElementsAre("n2", "n1"));
@@ -92,14 +92,14 @@ TEST(ServeFlags, RolesOfMembersReachTheCore) {
   EXPECT_FALSE(options.readmit);
 }
 
-TEST(ServeFlags, AdvertisedAddressesReachTheCore) {
+TEST(ServeFlags, AdvertiseFlagsSetTheRaftAddresses) {
   const raft::Options options =
       OptionsOfServe("--advertise-peer far:1 --advertise-client far:2").server.raft;
   EXPECT_EQ(options.peer_address, "far:1");
   EXPECT_EQ(options.client_address, "far:2");
 }
 
-TEST(ServeFlags, OnlyANodeThatMayBootstrapDoesSoWithoutARequest) {
+TEST(ServeFlags, BootstrapFlagsEnableImmediateBootstrapUnlessTheNodeJoins) {
   for (const char* flags : {"--bootstrap", "--bootstrap-until 2020-01-31T12:00:00Z"}) {
     const server::Options options = OptionsOfServe(flags).server;
     EXPECT_TRUE(options.raft.may_bootstrap) << flags;
@@ -112,7 +112,7 @@ TEST(ServeFlags, OnlyANodeThatMayBootstrapDoesSoWithoutARequest) {
   }
 }
 
-TEST(ServeFlags, StorageFlagsReachTheCoreAndItsHost) {
+TEST(ServeFlags, StorageFlagsSetTheServerAndStartupOptions) {
   const NetworkOptions options = OptionsOfServe(
       "--snapshot-log-bytes 100000 --segment-bytes 33554432 --on-rollback rejoin --join 0000abcd "
       "--snapshot-send-bytes-per-s 200000");
@@ -127,7 +127,7 @@ TEST(ServeFlags, StorageFlagsReachTheCoreAndItsHost) {
   EXPECT_FALSE(OptionsOfServe("", "--in-memory").server.raft.log_on_disk);
 }
 
-TEST(ServeFlags, TheMemoryGuardAllowsLessDataWithoutADiskAndInASharedMachine) {
+TEST(ServeFlags, TheMemoryGuardAllowsLessDataWithoutADiskOrWhenNodesShareAMachine) {
   const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity();
   EXPECT_LT(on_disk, 1u << 30);
   EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 512MiB").data_capacity());

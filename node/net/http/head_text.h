@@ -1,5 +1,5 @@
-// Writes the head of a response. Each append to a string costs as much as copying hundreds of
-// bytes, and a read's head has some forty pieces.
+// Fast string building for HTTP response headers. The headers of a read consist of about forty
+// pieces, and each separate append to a string costs as much as copying hundreds of bytes.
 #ifndef TIDEMARK_NODE_NET_HTTP_HEAD_TEXT_H_
 #define TIDEMARK_NODE_NET_HTTP_HEAD_TEXT_H_
 
@@ -14,7 +14,7 @@
 
 namespace tidemark::http {
 
-// Appends what ConcatTo would, in one piece. An array of characters must be a string literal.
+// Like ConcatTo, but with a single append to `*out`. Any char array must be a string literal.
 template <typename... Pieces>
 void AppendAtOnce(std::string* out, const Pieces&... pieces) {
   constexpr size_t kMaxDigits = 20;

@@ -81,7 +81,8 @@ bool FitsIntoALine(Exchange* exchange) {
   return false;
 }
 
-// Takes the digits at the start of `text`, but no more than would overflow. Returns their count.
+// Parses up to 15 leading digits of `*text` into `*number`, which therefore cannot overflow.
+// Removes the digits from `*text`, and returns how many there were.
 template <uint64_t kBase>
 size_t TakeDigits(std::string_view* text, uint64_t* number) {
   constexpr size_t kMaxDigits = 15;
@@ -99,7 +100,8 @@ size_t TakeDigits(std::string_view* text, uint64_t* number) {
   return count;
 }
 
-// Takes a token that is certainly valid, in a fraction of the time of ParseSessionText.
+// A fast path for a single session token in its usual form. Returns nullopt for any other text,
+// which is left to the slower ParseSessionText.
 std::optional<protocol::Session> PlainToken(std::string_view text) {
   const auto colon = [&text] {
     const bool found = text.starts_with(':');

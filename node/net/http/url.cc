@@ -31,7 +31,7 @@ bool IsUtf8(std::string_view text) {
   return true;
 }
 
-// Most of a key has no escapes, and is copied in runs.
+// Escapes are rare in keys, so the text between two escapes is copied in one piece.
 std::string_view Unescape(std::string_view escaped, Plus plus, std::string* text) {
   text->clear();
   text->reserve(escaped.size());

@@ -19,7 +19,7 @@ TEST(UrlEscapes, OnlyAPlusThatIsNotEscapedIsASpace) {
   EXPECT_EQ(UnescapedOrError("", Plus::kIsSpace), "");
 }
 
-TEST(UrlEscapes, AnInvalidByteIsFoundAtAnyPlace) {
+TEST(UrlEscapes, InvalidUtf8AndBadEscapesAreRejectedAtAnyOffset) {
   for (size_t before = 0; before < 20; ++before) {
     const std::string start(before, 'a');
     EXPECT_EQ(UnescapedOrError(start + "%C3%BCzzz", Plus::kIsSpace), start + "üzzz");

@@ -164,7 +164,7 @@ Hello ReadFields(ByteReader* in) {
   hello.refusal = in->String("refusal");
   hello.learners = ReadNames(in);
   hello.members = ReadMembers(in);
-  // Earlier releases lack these fields.
+  // A hello from an earlier release may end before these fields.
   if (in->left() > 0) hello.backup = in->U64("backup");
   if (in->left() > 0) hello.loads_in_place = in->Bool("loads in place");
   return hello;

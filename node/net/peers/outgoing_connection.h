@@ -23,8 +23,9 @@ class OutgoingConnection final : public Connection {
                      std::string remote_address);
 
   void RecheckCertificate();
-  // While the peer has much to read, messages take turns as WaitingFrames decides. With a `delay`,
-  // all messages wait that long for the next call. REQUIRES: the peer has said hello.
+  // If the connection is congested, messages are queued, and WaitingFrames decides their order.
+  // With a `delay`, the flush is postponed by up to that long, so that the messages can go out
+  // together with those of the next call. REQUIRES: the peer has said hello.
   void Send(const std::vector<server::PeerMessage>& messages, uint8_t version, Duration delay);
   // Drops the note while the peer has much to read. REQUIRES the same.
   void SendNote(std::string_view text, uint8_t version);
@@ -38,7 +39,7 @@ class OutgoingConnection final : public Connection {
   void OnDrained() override { SendWaiting(); }
   bool MayRead() const override { return true; }
 
-  // Returns false if the peer has too much to read, so that the message is dropped.
+  // Queues the message. If its queue is full, drops the message and returns false.
   bool SendLater(const server::PeerMessage& message, uint8_t version);
   void AppendFrame(const server::PeerMessage& message, uint8_t version, std::string* to);
   // For the frame from `begin` on, whose entries up to `last` bring a peer up to date.

@@ -1,6 +1,6 @@
-// The messages that wait because a peer has not read yet what was sent before them. Messages of
-// consensus and four sizes of questions and answers have a queue each, and the queues take turns
-// by bytes (weighted fair queueing).
+// Holds outgoing messages while the connection to a peer is congested. Raft messages have one
+// queue. Requests to the peer (questions) and replies (answers) go into four more queues, by size.
+// The queues share the bandwidth by weighted fair queueing.
 #ifndef TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 #define TIDEMARK_NODE_NET_PEERS_WAITING_FRAMES_H_
 
@@ -20,8 +20,9 @@
 
 namespace tidemark::net {
 
-// What a connection's own buffer and the system have accepted cannot be overtaken any more. So each
-// of the two buffers takes further bytes only while it holds fewer bytes than its limit here.
+// Bytes in the connection's write buffer or in the kernel's socket buffer can no longer be
+// overtaken by more urgent messages. These limits keep the two buffers small: each accepts more
+// data only while it is below its limit.
 inline constexpr size_t kAheadInProcess = size_t{64} << 10;
 inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
@@ -37,7 +38,7 @@ struct ExchangeId {
   }
 };
 
-// Returns nullopt for the messages that keep their order among the messages of consensus.
+// Returns the id of a question or answer, or nullopt for a message that goes into the Raft queue.
 inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
   using Id = std::optional<ExchangeId>;
   return std::visit(Overloaded{[](const raft::Body&) { return Id(); },
@@ -54,7 +55,7 @@ inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
 template <typename Frame>
 class WaitingFrames {
  public:
-  // Messages of consensus may take `max_bytes`, and each other queue half of that.
+  // The Raft queue may hold about `max_bytes`, and each other queue half as much.
   explicit WaitingFrames(size_t max_bytes) : max_bytes_(max_bytes) {}
 
   bool empty() const { return count_ == 0; }
@@ -72,8 +73,8 @@ class WaitingFrames {
     if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
-    // A queue gets no credit for the time in which it was empty, and owes nothing for bytes that
-    // nobody else has waited for.
+    // An idle queue must not save up turns, so it resumes no earlier than the current virtual time.
+    // If all queues are empty, its earlier traffic delayed nobody and is not held against it.
     queue.turn = empty() ? now_ : std::max(queue.turn, now_);
     queue.bytes += bytes;
     queue.frames.push_back({id, bytes, std::move(frame)});
@@ -97,10 +98,10 @@ class WaitingFrames {
   }
 
  private:
-  // The largest frames of all classes but the last. The first class is for replies without a value,
-  // on which writes and linearizable reads wait.
+  // The upper bounds of the size classes; the last class has no bound. The smallest class is for
+  // replies without a value, which writes and linearizable reads wait for.
   static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
-  // So entries keep two thirds of a link that answers of one size would fill.
+  // Raft messages get two thirds of the bandwidth when they compete with one other busy queue.
   static constexpr uint64_t kWeightOfConsensus = 2;
 
   struct Waiting {
@@ -115,9 +116,9 @@ class WaitingFrames {
   };
 
   const size_t max_bytes_;
-  std::array<Queue, kSizeClasses.size() + 2> queues_;  // the consensus queue is first
+  std::array<Queue, kSizeClasses.size() + 2> queues_;  // the Raft queue is first
   size_t count_ = 0;
-  uint64_t now_ = 0;  // the turn of the last frame that was taken
+  uint64_t now_ = 0;  // the virtual time: the `turn` of the last frame taken
   absl::flat_hash_set<ExchangeId> ids_;
 };
 

@@ -48,7 +48,7 @@ TEST_F(WaitingFramesTest, ALongFrameIsSentHoweverManyShortFramesCome) {
   FAIL() << "the second long frame was overtaken 57 times";
 }
 
-TEST_F(WaitingFramesTest, AnswersGetAThirdOfTheBytesBesideEntries) {
+TEST_F(WaitingFramesTest, AnswersGetAThirdOfTheBandwidthWhenCompetingWithLogEntries) {
   for (uint64_t number = 1; number <= 6; ++number) EXPECT_TRUE(AddEntries(number, kLongFrame));
   for (uint64_t number = 7; number <= 9; ++number) EXPECT_TRUE(Add(number, kLongFrame));
   EXPECT_EQ(All(), "172384596");
@@ -61,7 +61,7 @@ TEST_F(WaitingFramesTest, AQueueGetsNoCreditForTheTimeInWhichItWasEmpty) {
   EXPECT_EQ(All(), "75689");
 }
 
-TEST_F(WaitingFramesTest, LongFramesTakeNoRoomFromShortFramesOrEntries) {
+TEST_F(WaitingFramesTest, AFullQueueOfLongFramesDoesNotBlockShortFramesOrLogEntries) {
   EXPECT_TRUE(Add(1, kLongFrame));
   EXPECT_TRUE(Add(2, kLongFrame));
   EXPECT_TRUE(Add(3, kLongFrame));

@@ -14,7 +14,7 @@
 namespace tidemark::net {
 namespace {
 
-// A container can be resized.
+// How often the available memory is read again during a load, because a container can be resized.
 constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
 
 // As states, so that the last lines of the log say whether the replica has an upstream and a copy.
@@ -102,8 +102,10 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
-// The capacity leaves room for a history of the default size. A history that has grown beyond its
-// least size shrinks before the copies need the room.
+// Tells the replica how much memory its old and new copy of the data may use during a load. The
+// capacity already allows for a change history of the default size, so only a larger configured
+// size is subtracted. Growth beyond that size is ignored, because ResizeHistory reverses it in
+// time.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;

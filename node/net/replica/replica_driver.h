@@ -20,8 +20,9 @@ namespace tidemark::net {
 struct ReplicaOptions : ClientSide {
   UpstreamOptions upstreams;
   replica::Options replica;
-  bool history_grows = false;  // beyond change_history_bytes, while memory is free
-  // Returns a DataCapacityOfReplica. Null if the memory is not to be looked at.
+  // Whether the change history may grow beyond change_history_bytes while memory is free.
+  bool history_grows = false;
+  // Returns the current result of DataCapacityOfReplica. Null with --memory-guard=off.
   std::function<uint64_t()> data_capacity;
 };
 
@@ -49,7 +50,8 @@ class ReplicaDriver final : public Driver {
   const uint64_t least_history_bytes_;
   const std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
-  std::optional<MemoryGuard> memory_guard_;  // only sizes a history that grows
+  // Used only to choose the size of the change history. Empty unless `history_grows` is set.
+  std::optional<MemoryGuard> memory_guard_;
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;
   UpstreamInputs arrived_;

@@ -9,10 +9,11 @@
 namespace tidemark::net {
 namespace {
 
-// Less than a full page of a load, so that a step gets only one such page.
+// Smaller than a full page of keys, so that a replica that loads its copy handles one page per
+// step.
 constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
-// Returns zero for an input of no connection.
+// Returns zero if the input does not belong to a connection.
 replica::ConnectionId ConnectionOf(const replica::Input& input) {
   const auto connection_of = [](const auto& one) -> replica::ConnectionId {
     if constexpr (requires { one.connection; }) return one.connection;

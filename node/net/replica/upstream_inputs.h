@@ -1,6 +1,7 @@
-// What has arrived from the upstreams, and waits for a step. A feed may bring 16 MiB at once, which
-// would take a step most of a second. So a step gets only a few pages, and the replies on other
-// connections overtake the rest. The feed's window bounds what waits here.
+// Queues inputs from the replica's upstream servers until a step handles them. A change feed may
+// deliver 16 MiB at once, which would block one step for most of a second. So each step gets only a
+// few pages of the feed, and replies on other connections overtake the remaining pages. The feed's
+// flow control window bounds the size of this queue.
 #ifndef TIDEMARK_NODE_NET_REPLICA_UPSTREAM_INPUTS_H_
 #define TIDEMARK_NODE_NET_REPLICA_UPSTREAM_INPUTS_H_
 

@@ -20,7 +20,7 @@ class WaitingUpstreamInputs : public ::testing::Test {
   void AddPage(size_t bytes) {
     AddReply(1, protocol::FeedOk{.keys = {{.key = "1", .value = std::string(bytes, '1')}}});
   }
-  // Lists the numbers of the replies.
+  // Takes the next step's inputs. Returns each reply's request number, or "lost" for other inputs.
   std::string NextStep() {
     std::vector<replica::Input> taken;
     inputs_.TakeNext(&taken);
@@ -46,7 +46,7 @@ TEST_F(WaitingUpstreamInputs, AStepGetsOneLargePageOrManySmallOnes) {
   EXPECT_TRUE(inputs_.empty());
 }
 
-TEST_F(WaitingUpstreamInputs, OnlyOtherConnectionsOvertakeAPage) {
+TEST_F(WaitingUpstreamInputs, OnlyInputsFromOtherConnectionsOvertakeAQueuedPage) {
   AddPage(250'000);
   AddPage(250'000);
   AddReply(1, protocol::FreshnessOk{});

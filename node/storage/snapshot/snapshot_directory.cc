@@ -249,8 +249,8 @@ void SnapshotDirectory::AbandonReceived() {
   file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
 }
 
-// The node gives up its state for a file that does not fit. So whatever can fail without loading
-// the file must fail here.
+// If the snapshot does not fit, the node will drop its current state in order to load it. So the
+// file is verified and synced here, while a failure still leaves that state intact.
 absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
   if (receiving_->loader->FitsInto(spare_memory_)) return true;

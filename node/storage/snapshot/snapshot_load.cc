@@ -33,7 +33,7 @@ void SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   }
 }
 
-// The last few kilobytes of a file can unpack to most of its state.
+// Reads to the very end, because the last few kilobytes may decompress to most of the state.
 bool SnapshotLoader::FitsInto(uint64_t max_memory) {
   while (!end_ && memory_ < max_memory) ReadBlock();
   return end_.has_value();

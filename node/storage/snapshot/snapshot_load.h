@@ -31,8 +31,8 @@ class SnapshotLoader {
   // For a file that is still being written: loads most of its first `size` bytes, but stops once
   // the state takes about `max_memory`. An error is kept for Finish.
   void Advance(uint64_t size, uint64_t max_memory = UINT64_MAX);
-  // For a complete file: goes on in the same way, and returns false if the load has to stop before
-  // the end.
+  // Continues loading once the file is complete. Returns false if the state reaches about
+  // `max_memory` before the end of the file.
   bool FitsInto(uint64_t max_memory);
   // Loads the rest. If Advance was called, then last with the whole size.
   absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);
@@ -58,7 +58,8 @@ class SnapshotLoader {
   std::optional<SnapshotReader> reader_;
   std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
   Batch read_;
-  uint64_t memory_ = 0;  // of the batches that are known to be built
+  // The estimated peak memory of the state, counting only the batches that have been built.
+  uint64_t memory_ = 0;
 
   // These belong to `building_` while it runs.
   Batch built_;

@@ -55,11 +55,12 @@ class SnapshotStore {
   // snapshot and drops an unfinished one. The pieces of a snapshot must come in order and without
   // gaps (asserted).
   virtual absl::Status Receive(const raft::SnapshotPiece& piece) = 0;
-  // The memory that the state of a received snapshot may take before Install. Unlimited at first.
+  // Limits the memory used to load a snapshot while it is still being received, that is, before
+  // Install. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
-  // Call this after the last piece. Returns whether the state fits into the spare memory. If not,
-  // the file has been compared with the sender's checksum, and is synced. Errors are as for
-  // Install.
+  // Call this after the last piece. Returns whether the snapshot's state fits within the limit set
+  // by SetSpareMemory. Before returning false, verifies the file against the sender's checksum and
+  // syncs it. Returns the same errors as Install.
   virtual absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) = 0;
   // Call this after the last piece. Verifies the snapshot, installs it like Finish, and returns its
   // state. DataLoss: its contents are not what the sender announced; it has been removed.

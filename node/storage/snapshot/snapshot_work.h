@@ -55,9 +55,9 @@ using SnapshotTask = std::variant<EncodedSlice, raft::SnapshotPiece, raft::Snaps
 // - For each piece: PieceWritten, and after the last piece also SnapshotReceived. If there was no
 //   room for a piece, that piece and all later ones are refused, each by its own PieceWritten,
 //   until the snapshot starts again. If there was no room to install the snapshot, a second
-//   PieceWritten says so. If its state does not fit into the spare memory, SnapshotStored takes
-//   the place of SnapshotReceived.
-// - For a decision to load: SnapshotReceived.
+//   PieceWritten says so. If the snapshot's state does not fit into the spare memory,
+//   SnapshotStored is appended instead of SnapshotReceived.
+// - For a LoadDecision with `load` set: SnapshotReceived.
 // - For each read: SnapshotBytes or LogEntries.
 // - For the other tasks: nothing.
 class SnapshotWork {

@@ -72,8 +72,9 @@ class Links {
   Duration DisconnectedFor(Time now, const NodeId& peer) const;
   // Whether members of a cluster have answered, and none has named this node as another member.
   bool IsUnlisted() const;
-  // Whether all members, this node too, can load a snapshot in place. Nullopt if that depends on a
-  // member which has not said hello since this node started.
+  // Whether all members, including this node, can load a snapshot without memory for a second copy
+  // of the data. Nullopt if the answer depends on a member that has not sent its hello message
+  // since this node started.
   std::optional<bool> AllLoadInPlace() const;
 
  private:

@@ -72,7 +72,7 @@ class Upstreams(FleetTest):
         (node,) = self.cluster("--change-history-bytes=1000000")
         for number in range(24):
             node.write(number, LARGE)
-        # 32 MiB leave 21 MiB for copies, and one copy takes 12 MiB.
+        # A guard of 32 MiB leaves 21 MiB for the data. One copy takes 12 MiB, so two copies do not fit.
         replicas = [self.replica([node], f"--memory-guard={memory}") for memory in ("32MiB", "64MiB", "off")]
         below = self.replica([replicas[0]])
         for replica in replicas:
@@ -89,9 +89,9 @@ class Upstreams(FleetTest):
         self.assertTrue(12e6 < small < 22.4e6 < large < 44.8e6, (small, large))
         self.assertIsNone(unguarded)
 
-    def test_the_history_grows_with_the_data_unless_its_size_is_given(self):
+    def test_the_change_history_grows_with_the_data_unless_its_size_is_configured(self):
         (node,) = self.cluster("--memory-guard=2GiB")
-        for number in range(180):  # an eighth of this is 22 MB
+        for number in range(180):  # the history may grow to an eighth of this data, or 22 MB
             since = node.write(number, LARGE * 2)
         hub, fixed = self.replica([node]), self.replica([node], "--change-history-bytes=16MiB")
         for _ in range(19):
