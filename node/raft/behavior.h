@@ -1,4 +1,4 @@
-// The releases whose rules a node can follow, so that their recordings still rerun.
+// Lets a node behave like an older release, so that recordings of that release can still be rerun.
 #ifndef TIDEMARK_NODE_RAFT_BEHAVIOR_H_
 #define TIDEMARK_NODE_RAFT_BEHAVIOR_H_
 
@@ -25,9 +25,9 @@ enum class Behavior : uint8_t {
   // A forwarded read keeps its place in the window until the leader has answered. A preferred
   // leader that fails is tried less and less often, and an operator's transfer holds for long.
   kRelease07,
-  // Forwarded reads share their link by LinkShare. A read with a bound does not fail as stale while
-  // the leader answers and its entries are late. A leader keeps its log for a peer that loads a
-  // snapshot.
+  // LinkShare limits forwarded reads. A read with a staleness bound does not fail as stale while
+  // the leader is reachable and only its entries are late. A leader keeps its log for a peer that
+  // is loading a snapshot.
   kRelease08,
   kNewest = kRelease08,
 };

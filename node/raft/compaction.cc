@@ -18,8 +18,8 @@ constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
 // To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
 constexpr int64_t kTimeoutsPerSnapshot = 4;
-// A peer that loads a snapshot shows no progress. The log on disk is kept this long for such a
-// peer.
+// A peer reports no progress while it loads a snapshot, so the leader keeps the log on disk for
+// that peer for up to this long.
 constexpr Duration kLongestLoad = Duration::Millis(600'000);
 // Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
 constexpr uint64_t kPortions = 64;
@@ -100,7 +100,8 @@ Index Raft::HeldForSnapshots() const {
   return held;
 }
 
-// The peer may answer the last piece only when it has loaded the snapshot.
+// A peer may delay its acknowledgement of a snapshot's last piece until it has loaded the snapshot.
+// So the peer counts as loading once only the last piece is unacknowledged.
 bool Raft::IsLoading(const Progress& peer) const {
   const SnapshotTransfer* transfer = peer.transfer();
   return transfer != nullptr &&

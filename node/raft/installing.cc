@@ -168,9 +168,9 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
   if (incoming_ && incoming_->snapshot == snapshot) incoming_->StartOver();
 }
 
-// Only the newest transfer is still on the disk. A node without a state must not lead, because it
-// could apply nothing. Such a node takes no entries either, since the entries would pile up in
-// memory.
+// Only the most recently received snapshot is still on disk, so any other is refused. During the
+// load the node has no keys and cannot apply entries. It therefore must not lead, and it accepts no
+// entries, which would pile up in memory.
 bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
   const bool is_on_disk =
       incoming_ && incoming_->snapshot == snapshot && incoming_->received == snapshot.bytes;

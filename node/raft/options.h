@@ -1,4 +1,4 @@
-// The settings of consensus.
+// Raft's configuration options.
 #ifndef TIDEMARK_NODE_RAFT_OPTIONS_H_
 #define TIDEMARK_NODE_RAFT_OPTIONS_H_
 

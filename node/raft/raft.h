@@ -126,12 +126,12 @@ class Raft {
   bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
-  // The owner wants to drop its state in order to load `snapshot`, which is complete on disk.
-  // Returns false, and refuses the snapshot, if this node does not need the snapshot any more.
-  // Otherwise the node acts as if it had no room until EndLoad.
+  // Call this before dropping the state machine's keys to load `snapshot`, which is complete on
+  // disk. Returns false, and refuses the snapshot, if this node no longer needs it. Otherwise,
+  // until EndLoad, the node appends no entries and starts no election, as if its disk had no room.
   bool BeginLoad(Time now, const Snapshot& snapshot);
   void EndLoad() { loading_ = false; }
-  // While there is backpressure, this node appends no commands, whether it leads or follows.
+  // While backpressure is on, this node appends no commands to its log, as leader or as follower.
   void SetBackpressure(bool on) { backpressure_ = on; }
   bool has_backpressure() const { return backpressure_; }
   // After the records of step `sequence` the disk has room for `bytes` bytes of entries (RoomFor

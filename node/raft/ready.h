@@ -1,4 +1,4 @@
-// The output of consensus.
+// Raft's output: what the caller must persist, send and serve after each step.
 #ifndef TIDEMARK_NODE_RAFT_READY_H_
 #define TIDEMARK_NODE_RAFT_READY_H_
 

@@ -1,4 +1,4 @@
-// What consensus is given when a node starts.
+// Raft's inputs at startup: the state restored from disk, and the node's identity.
 #ifndef TIDEMARK_NODE_RAFT_START_H_
 #define TIDEMARK_NODE_RAFT_START_H_
 

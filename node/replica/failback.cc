@@ -21,7 +21,8 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
-// `own` and the result are strings in canonical JSON. The replica's rights cover any longer prefix.
+// Returns a key prefix for a trial subscription that should match no keys. It extends the replica's
+// `own` prefix, so the replica's access rights cover it. Both prefixes are canonical JSON strings.
 std::string PrefixOfTrial(const std::string& own) {
   return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
 }
@@ -102,7 +103,8 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
-  // The next page may bring the copy past the hub, so an answer counts only when it arrives.
+  // `is_ahead` is used once and then cleared, because the next page of the feed may move the local
+  // copy past the hub.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -122,14 +124,15 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   }
 }
 
-// If the fallback had a link of its own, the copy would soon be ahead of a hub that lags.
+// If the fallback had a separate network link, the local copy would soon overtake a lagging hub. A
+// hub that stays ahead suggests that both feeds share one link, so the fallback does not help.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
 
-// The trial is a subscription without further credits, which shows that the upstream has the
-// changes. The trial's prefix selects no keys, because a page of data would take the link from the
-// feed.
+// Tests whether `better` has the changes that this replica needs, by subscribing without granting
+// credits for further pages. The trial's prefix matches no keys, because a page of data would take
+// bandwidth from the current feed.
 void Failback::BeginTrial(Candidate* better) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
@@ -146,8 +149,9 @@ void Failback::BeginTrial(Candidate* better) {
 
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
-  // A copy that falls further and further behind will have to be loaded again anyway.
-  // A load from a hub also spares the link, and the hub answers the reads meanwhile.
+  // A copy that falls further and further behind will have to be loaded again anyway. Reloading
+  // from a hub that is ahead also takes traffic off the slow link, and the hub answers the reads
+  // meanwhile.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.
@@ -197,7 +201,8 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const protocol::LogIndex index =
       ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
-  // Between two large pages, even a much slower hub would get ahead of the copy.
+  // Compare the positions only just after a page has arrived. During the wait for a large page,
+  // even a much slower hub would get ahead of the local copy.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {

@@ -39,7 +39,8 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// A poll that waits at the upstream has no cost, and the poll's page has no limit.
+// Whether the answer may be large. A poll that may wait at the upstream has no size estimate
+// (`cost`), and LinkShare does not limit its page, so it counts as large.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
@@ -150,8 +151,9 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // A poll gets its position first. Otherwise "now" would be later at the next upstream. Nor does a
-  // poll wait while it has a place in the LinkShare's window.
+  // A poll gets its position first. Otherwise "now" would be later at the next upstream. A poll
+  // that LinkShare has admitted must not wait at the upstream either, because it occupies part of a
+  // window.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -182,7 +184,8 @@ void Forwards::Send(Forward* forward) {
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
-// A replica often returns to the same upstream, whose connection has kept all its answers.
+// Nothing is released while there is no route, because a replica often returns to the same
+// upstream, and the answers then still arrive on the old connection.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
   const auto is_of_route = [route](ConnectionId id) { return route->LaneOf(id).has_value(); };
@@ -194,9 +197,10 @@ void Forwards::LoseAllReads() {
   share_.LoseAll();
 }
 
-// The similar reads behind that answer may be large too, and cannot be overtaken. So their
-// connection becomes the connection for large reads, unless more reads wait there, and the small
-// reads are sent again.
+// Similar reads queued behind the unexpectedly large answer may be large too, and would delay every
+// small read on that connection. So the connections for small and large reads swap roles, and the
+// small reads are sent again. The swap is skipped if the other connection has at least as many
+// large reads.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;

@@ -34,7 +34,8 @@ class Forwards {
   void Handle(UpstreamReply&& input);
   void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
-  // Gives up the places in the LinkShare's windows if reads now take another connection.
+  // If reads are now routed over another connection, tells LinkShare to stop waiting for the
+  // answers in flight.
   void CheckConnection();
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
   void Expire(Time until, const std::string& problem);
@@ -64,7 +65,8 @@ class Forwards {
   };
 
   void Send(Forward* forward);
-  // The answer to `surprise` was large, although it has come on the lane for small reads.
+  // Call this when the answer to `surprise` was large but arrived on the connection for small
+  // reads.
   void AvoidSimilarReads(const Forward& surprise);
   void LoseAllReads();
   // `wake_at` is before its expiry if it is to be repeated then.
@@ -85,7 +87,8 @@ class Forwards {
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
-  std::set<ConnectionId> reads_connections_;  // of the reads that the LinkShare has admitted
+  // The connections that carry the reads admitted by LinkShare.
+  std::set<ConnectionId> reads_connections_;
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;
   uint64_t writes_ = 0;

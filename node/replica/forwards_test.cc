@@ -119,7 +119,7 @@ TEST_F(ReplicaForwards, LargeRepliesDoNotHoldUpTheWriteOfAnotherCaller) {
 
 class ReplicaForwardsABurst : public ReplicaForwards {
  protected:
-  // Each answer takes half a second.
+  // Sends six reads of large values over a link so slow that each answer takes half a second.
   void SendBurst() {
     for (int key = 0; key < 6; ++key) Set(Concat("doc/", key), LongText(50'000));
     fleet_.bytes_per_ms = 100;
@@ -144,7 +144,7 @@ TEST_F(ReplicaForwardsABurst, ReadsOfUnknownSizeDoNotDelayReadsOfMissingKeys) {
   EXPECT_EQ(AsError(Await(SendRead("user/2"), 20).body).code, ErrorCode::kKeyMissing);
 }
 
-TEST_F(ReplicaForwardsABurst, ReadsWronglyGuessedSmallDelayASmallReadByOnlyOneAnswer) {
+TEST_F(ReplicaForwardsABurst, UnexpectedlyLargeAnswersDelayASmallReadByAtMostOneAnswer) {
   Set("doc/small", "1");
   Await(SendRead("doc/small"));
   SendBurst();

@@ -122,12 +122,14 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   const Duration took = store_.now() - asked_at;
   const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
   upstream_->idle_round_trip.Measure(store_.now(), sample);
-  // A hub that is cut off would suggest that nothing is written.
+  // Ignore the index of an upstream whose data is old. The index of a hub that is cut off from the
+  // leader stands still, which would look like a write rate of zero.
   const bool is_recent = answer.age && *answer.age <= kLongestInterval;
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first answer of a feed may have waited for pages, unlike the upstream's status.
+  // The first answer on a feed may have queued behind pages. So start from the idle round trip,
+  // which the status request has also measured, if there is a status.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);
@@ -179,7 +181,7 @@ void Freshness::TakeCovered(const Copy& copy) {
 
 void Freshness::Forget() {
   fresh_as_of_.reset();
-  // A confirmation that is forgotten here has to be asked for again.
+  // Also reset `confirmation_asked_`, so that the discarded confirmation is requested again.
   confirmed_ = confirmation_asked_ = 0;
   index_ = 0;
   claims_.clear();

@@ -65,7 +65,7 @@ class Reads {
   void AwaitLaterWrites(OpenRequest* open);
   void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
   void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
-  // Returns false if the LinkShare makes the read wait. Hold then arranges the wait.
+  // Returns false if LinkShare does not allow forwarding the read yet. The caller then calls Hold.
   bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
   void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
   void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,

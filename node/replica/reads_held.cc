@@ -29,14 +29,16 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 
 }  // namespace
 
-// A poll must get its position in time, and that answer is short. A poll that waits for a change at
-// the upstream would keep its place in a window for seconds.
+// Probes and two kinds of poll bypass LinkShare. A poll without a start position needs one
+// promptly, and that answer is short. A poll that waits at the upstream for a change would occupy
+// part of a window for seconds.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
   const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
   if (IsProbe(read.query) || open->LacksPosition() || may_wait_upstream) return true;
-  // A sidecar that waits for its hub to load has no feed to protect, and the hub has its own share.
+  // If this replica gets no feed yet and forwards to another replica (a hub that is still loading),
+  // the read cannot delay a feed here. The hub limits the reads on its own link.
   const Upstream* const route = upstreams_.route();
   if (!subscription_.receives() && route != nullptr && route->status() &&
       route->status()->role == protocol::Role::kReplica) {

@@ -63,14 +63,15 @@ class Replica final : private Subscription::Listener {
   // For tests and the simulator: asserts what must be true after a step (invariants.cc).
   void CheckInvariants() const;
 
-  // Replaces Options::change_history_bytes. Call it between steps.
+  // Sets the size limit of the change history, overriding Options::change_history_bytes. Call it
+  // between steps.
   void ResizeHistory(size_t bytes) {
     changes_.Resize(bytes);
     changes_.Trim();
   }
   size_t max_history_bytes() const { return changes_.max_bytes(); }
-  // The memory that the served copy and a loading copy may take together. At first there is no
-  // limit.
+  // Limits the total memory of the copy being served and a new copy being loaded. By default there
+  // is no limit.
   void set_memory_for_copies(uint64_t bytes) { subscription_.set_memory_for_copies(bytes); }
 
   // The copy that it serves, or null.
@@ -82,7 +83,7 @@ class Replica final : private Subscription::Listener {
   // stale_if_error, a connection for requests that is known to reach no leader is a reason too.
   std::optional<std::string> WhyNotReady(const protocol::ReadBounds& bounds, Time now) const;
   Statistics statistics(Time now) const;
-  NodeId leader() const { return freshness_.leader(); }  // empty in an outage
+  NodeId leader() const { return freshness_.leader(); }  // empty during an outage
   // This replica and those that it feeds, directly or through others.
   std::vector<protocol::ReplicaReport> replicas(Time now) const {
     return feeds_.reports().List(now);

@@ -22,7 +22,7 @@ constexpr Duration kRenewalTimeout{protocol::kFreshnessTimeout.us * 3 / 2};
 // more feed on the link that may be the cause.
 constexpr Duration kLagTimeout = Duration::Millis(10'000);
 constexpr Duration kShortestLag = Duration::Millis(1'000);
-// The usual size of a page during a backlog.
+// The usual size of a feed page while the replica is catching up.
 constexpr int64_t kUsualPageBytes = 256 << 10;
 
 bool IsVerdict(const protocol::Error& error) {
@@ -192,8 +192,9 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// The old copy stays as long as possible, because it serves in an outage. The old copy's gaps count
-// at their upper bound, and the new copy has hardly any gaps.
+// Drops the old copy only once both copies no longer fit in memory, because the old copy can serve
+// reads during an outage. The estimate assumes the worst fragmentation for the old copy, and none
+// for the freshly loaded copy.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -243,7 +244,8 @@ void Subscription::Take(const protocol::Error& error) {
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
   if (compacted) then = Upstreams::Then::kNextAfterPause;
-  // A load from this upstream is better than the changes, or a load, across a link that was slow.
+  // If all other upstreams have slow links, reloading from this one is better than fetching the
+  // changes or a new copy from one of them.
   if (compacted && upstreams_.OnlyOthersAreSlow()) {
     must_load_ = true;
     then = Upstreams::Then::kSameAfterPause;
@@ -288,14 +290,15 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     return;
   }
   if (!receives()) {
-    // Once the first page is overdue, all the seconds without it count as falling behind.
+    // Once the first page is overdue, every second spent waiting for it counts as a second of lag.
     ++seconds_without_page_;
     for (; seconds_without_page_ > 0 && IsFirstPageOverdue(); --seconds_without_page_)
       lag_.AddBehind({.upstream_lags = too_old_});
     return;
   }
   Lag::Sample sample{.upstream_lags = too_old_};
-  // A new feeder's first pages come before the feeder first reports how many entries it has.
+  // A new upstream sends pages before it first reports its index. Until then `upstream_index` may
+  // be below the copy's position, and the number of missing entries is unknown.
   if (upstream_index >= position().index) sample.entries = upstream_index - position().index;
   if (const std::optional<Time> fresh_as_of = freshness_.FreshAsOf(); fresh_as_of && !loads())
     sample.age = store_.now() - *fresh_as_of;
@@ -313,8 +316,9 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
 }
 
-// A fallback that has not brought one page while more than a page was written is slower than the
-// writes, as when all sidecars of a hub have come to one link.
+// Whether a fallback upstream has delivered no page although more than a page of data was written
+// since the replica subscribed. Its feed is then slower than the writes, as happens when all
+// replicas of a hub fall back over the same link.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
   return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;

@@ -47,7 +47,7 @@ class Subscription {
   // Somebody waits for a change, or soon will. For some seconds each one is pushed at once.
   void Hurry() { urgent_until_ = store_.now() + server::kRenewsFor; }
   void Drop(const std::string& why);
-  // The served copy is dropped when it and the loading copy would together take more than `bytes`.
+  // The copy being served is dropped if it and the copy being loaded together exceed `bytes`.
   void set_memory_for_copies(uint64_t bytes) { memory_for_copies_ = bytes; }
   // Call it once a second, with the highest index that the upstream is known to have.
   void SampleLag(protocol::LogIndex upstream_index);
@@ -57,16 +57,17 @@ class Subscription {
 
   // The copy that may be served, or null.
   const Copy* copy() const { return copy_.get(); }
-  // The copy that is not complete yet, or null.
+  // The copy that is being loaded, or null.
   const Copy* loading() const { return loading_.get(); }
   bool loads() const { return loading_ != nullptr; }
   // The same, or an upstream lacks the changes since the copy's position.
   bool may_reload() const { return loads() || compacted_at_; }
   // Whether pages come from the present upstream.
   bool receives() const { return credits_.received() > 0; }
-  // Whether the present upstream was asked for the changes to the copy that is served.
+  // Whether the replica is subscribed to changes for the copy that it serves, and is not loading.
   bool follows() const { return feed_ != 0 && !loads(); }
-  // Whether a page has come so recently that the position shows how fast the feed is.
+  // Whether a page has advanced the copy within the last quarter of the subscription's lifetime.
+  // Only then does the copy's position reflect the speed of the feed.
   bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
@@ -123,7 +124,8 @@ class Subscription {
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time subscribed_at_;
-  size_t seconds_without_page_ = 0;  // not yet reported to lag_
+  // Seconds spent waiting for the first page that have not been reported to `lag_` yet.
+  size_t seconds_without_page_ = 0;
   Time progress_at_;
   Time advanced_at_;         // the position
   bool gains_keys_ = false;  // since the last sample

@@ -30,7 +30,7 @@ enum class Lane {
 };
 inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads, Lane::kLargeReads,
                                       Lane::kLargeWrites};
-// Whether the lane has only forwarded requests, which can also take another lane.
+// Whether the lane carries only forwarded requests, which can use another lane if necessary.
 inline bool IsOptional(Lane lane) { return lane != Lane::kControl && lane != Lane::kFeed; }
 
 // Any access token may read this key.

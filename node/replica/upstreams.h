@@ -30,9 +30,10 @@ struct Probation {
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
   uint32_t bad_answers = 0;            // in a row
-  protocol::LogIndex first_index = 0;  // of the candidate's position in its first answer
-  bool is_ahead = false;  // the latest answer is past first_index, and not behind the copy
-  bool outruns = false;   // the trial began because the candidate gains on the copy
+  protocol::LogIndex first_index = 0;  // the log index in the candidate's first answer
+  // Whether the index in the latest answer is above `first_index`, and not behind the local copy.
+  bool is_ahead = false;
+  bool outruns = false;  // the trial began because Failback::Outruns was true
 };
 
 struct Candidate : Upstream {
@@ -105,8 +106,8 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
-  // Whether there are upstreams besides the feeder, and all these upstreams are slow while the
-  // feeder is not.
+  // Whether the current upstream is the only one that is not marked as slow. False if there are no
+  // other upstreams.
   bool OnlyOthersAreSlow() const;
 
   // For Failback. The best one is first.

@@ -34,14 +34,14 @@ struct SnapshotDamaged {
   bool operator==(const SnapshotDamaged&) const = default;
 };
 
-// This node drops its keys, because the state of a snapshot does not fit into memory beside the
-// keys.
+// This node drops its keys before it loads a snapshot, because the old and the new state do not
+// both fit in memory.
 struct LoadsInPlace {
   Index last_included;
   bool operator==(const LoadsInPlace&) const = default;
 };
 
-// The snapshot could not be loaded in place, so the node has to start again from its disk.
+// Loading the snapshot failed after the keys were dropped, so the node must restart from its disk.
 struct LoadInPlaceFailed {
   Index last_included;
   std::string problem;

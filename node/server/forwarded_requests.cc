@@ -237,8 +237,9 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
-  // The entry that raises the level is not applied yet, or a former leader loads a snapshot. The
-  // node asks again.
+  // This node cannot serve the read if it has lost the leadership and dropped its keys to load a
+  // snapshot, or has not yet applied the entry that raises the cluster's level. The requester will
+  // ask again.
   if (!node_.has_keys() || (ask.needs_level_2() && !node_.has_versions()))
     return Answer(requester, NotLeader{node_.leader()});
   size_t work = 0;

@@ -88,8 +88,8 @@ struct SnapshotReceived {
   std::shared_ptr<kv::StateMachine> machine;
   std::string problem;
 };
-// A snapshot was received completely, but its state does not fit into memory beside the node's
-// state. The disk waits for a LoadDecision.
+// A snapshot was received completely, but there is not enough memory to load it while the node
+// keeps its current state. The disk waits for a LoadDecision.
 struct SnapshotStored {
   raft::Snapshot snapshot;
 };
@@ -121,12 +121,13 @@ struct Stopping {};
 // This node will stop when its clients are answered, so no request waits for a change any more.
 struct Draining {};
 
-// The history of changes may take this many bytes from now on, instead of change_history_bytes.
+// Sets a new size limit for the change history, overriding Options::change_history_bytes.
 struct HistorySize {
   uint64_t bytes = 0;
 };
 
-// While this is on, new commands wait. The node's snapshot keeps too many old values in memory.
+// Makes new commands wait while `on` is set. It is set when the snapshot being taken keeps too many
+// overwritten values in memory.
 struct Backpressure {
   bool on = false;
 };
@@ -148,7 +149,7 @@ struct StateSlice {
   std::vector<kv::StatePart> parts;  // what they refer to is valid until the next Step
 };
 
-// The answer to SnapshotStored: the disk is to load that snapshot, or to delete it.
+// The answer to SnapshotStored: tells the disk whether to load the snapshot or to delete it.
 struct LoadDecision {
   raft::Snapshot snapshot;
   bool load = false;

@@ -1,4 +1,4 @@
-// Tests a follower that has no memory for a second state, and drops its keys to load a snapshot.
+// Tests a follower that lacks the memory for two states, and so drops its keys to load a snapshot.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -27,7 +27,7 @@ class LoadInPlace : public Queries {
   }
 
   LoadInPlace() : Queries(WithSmallLogs()), old_position_(Position()) {
-    cluster_.Write("n3", "x", "0");  // opens n3's writer
+    cluster_.Write("n3", "x", "0");  // lets n3 register as a writer before it is cut off
     cluster_.disk("n3").two_states_fit = false;
     cluster_.disk("n3").loads_hang = true;
     cluster_.Partition({{"n1", "n2"}, {"n3"}});
@@ -58,7 +58,7 @@ class LoadInPlace : public Queries {
   const protocol::Session old_position_;
 };
 
-TEST_F(LoadInPlace, FreesTheKeysBeforeTheDiskLoadsAndAcknowledgesAfterwards) {
+TEST_F(LoadInPlace, FreesTheKeysBeforeLoadingAndAcknowledgesTheSnapshotAfterwards) {
   bool frees = false;
   cluster_.on_output = [&](const Output& out) {
     if (!out.load_decisions.empty()) frees = out.replaced_state != nullptr;
@@ -84,7 +84,7 @@ TEST_F(LoadInPlace, ForwardsEvenTheReadsThatTheOldKeysWouldHaveServed) {
                     protocol::Reason::kBehind);
 }
 
-TEST_F(LoadInPlace, ServesAReadThatWaitedForFreshnessOnlyFromTheNewKeys) {
+TEST_F(LoadInPlace, AReadWaitingForFreshnessIsServedOnlyAfterTheLoad) {
   cluster_.lose = [](const PeerMessage& message) { return Tells<ReadIndexReply>(message); };
   protocol::RywReadRequest read = GetWith(Within(1'000, protocol::IfBehind::kWait));
   read.max_wait = Duration::Millis(8'000);
@@ -114,7 +114,7 @@ TEST_F(LoadInPlace, HoldsALinearizableReadUntilTheKeysAreBack) {
   EXPECT_EQ(ValueOf(Await(asked)), "1");
 }
 
-TEST_F(LoadInPlace, RelaysTheLeadersCompactedErrorForChangesThatTheOldKeysHad) {
+TEST_F(LoadInPlace, RelaysTheLeadersCompactedErrorForChangesFromBeforeTheLoad) {
   BeginLoad();
   Question question;
   cluster_.lose = [&](const PeerMessage& message) {
@@ -154,7 +154,7 @@ TEST_F(LoadInPlace, VotesButNeitherCampaignsNorTakesEntries) {
   EXPECT_EQ(Loader().raft().log().last_index(), last);
 }
 
-TEST_F(LoadInPlace, IsNotRepeatedBecauseTheLeaderTakesSnapshotsMeanwhile) {
+TEST_F(LoadInPlace, IsNotRepeatedEvenIfTheLeaderTakesSnapshotsMeanwhile) {
   int loads = 0;
   cluster_.on_output = [&](const Output& out) { loads += out.load_decisions.empty() ? 0 : 1; };
   BeginLoad();
@@ -167,7 +167,7 @@ TEST_F(LoadInPlace, IsNotRepeatedBecauseTheLeaderTakesSnapshotsMeanwhile) {
   EXPECT_EQ(loads, 1);
 }
 
-TEST_F(LoadInPlace, HoldsTheLeadersLogForTenMinutesAtMost) {
+TEST_F(LoadInPlace, TheLeaderKeepsItsLogForTheLoadingNodeForAtMostTenMinutes) {
   BeginLoad();
   WriteUntilSnapshot();
   const raft::Raft& leader = cluster_.node("n1").raft();
@@ -201,7 +201,7 @@ TEST_F(LoadInPlace, KeepsTheKeysIfTheStoredSnapshotIsNotTheSnapshotBeingReceived
 
 using WithBackpressure = Queries;
 
-TEST_F(WithBackpressure, ALeaderHoldsItsOwnAndForwardedWritesAndServesReads) {
+TEST_F(WithBackpressure, ALeaderDelaysDirectAndForwardedWritesButServesReads) {
   cluster_.Write("n2", "x", "1");
   cluster_.DeliverTogether("n1", {Backpressure{true}});
   const int64_t own = cluster_.Send("n1", Put("2"));
@@ -213,7 +213,7 @@ TEST_F(WithBackpressure, ALeaderHoldsItsOwnAndForwardedWritesAndServesReads) {
   EXPECT_GT(IndexOf(Await(forwarded, 10)), 0u);
 }
 
-TEST_F(WithBackpressure, AFollowerTakesNoCommandsAndDoesNotHoldUpTheOthers) {
+TEST_F(WithBackpressure, AFollowerAppendsNoCommandsWhileTheOtherNodesStillCommit) {
   cluster_.DeliverTogether("n3", {Backpressure{true}});
   const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
   cluster_.Advance(1'000);

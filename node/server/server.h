@@ -110,9 +110,10 @@ class Server {
   // Whether requests can be served without delay: the cluster is bootstrapped, and this node's
   // writer is open.
   bool ready() const { return applied() > Index() && has_keys() && writes_.has_writer(); }
-  // False while this node loads a snapshot in place of its keys. machine() has no keys then.
+  // False while this node has dropped its keys to load a snapshot. machine() has no keys then.
   bool has_keys() const { return node_.has_keys(); }
-  // Whether a load in place has failed. The caller must then start the node again from its disk.
+  // Whether loading a snapshot has failed after the keys were dropped. The caller must then restart
+  // the node from its disk.
   bool must_restart() const { return !has_keys() && !loading_; }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {
@@ -267,8 +268,9 @@ class Server {
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
   std::optional<TimedSync> timed_sync_;
-  std::optional<raft::Snapshot> loading_;  // in place, until the disk has answered
-  Room room_;                              // as the disk has last reported it
+  // The snapshot for which the keys were dropped, until the disk reports the result of loading it.
+  std::optional<raft::Snapshot> loading_;
+  Room room_;  // as the disk has last reported it
   CheckedValues last_checked_;
 };
 

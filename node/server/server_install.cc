@@ -9,10 +9,10 @@
 
 namespace tidemark::server {
 
-// Only the keys are dropped. Sessions, writes and members are still judged by the rest of the
-// state, which stays what it was at applied().
+// Drops only the keys. The rest of the state stays as it was at applied(), and is still used to
+// check sessions, writes and membership.
 void Server::Handle(SnapshotStored& stored) {
-  // The disk has been sent the same file twice, and has the decision already.
+  // The same snapshot was received twice, and the disk has already been told to load it.
   if (loading_ == stored.snapshot) return;
   const bool load = has_keys() && consensus_.Change()->BeginLoad(node_.now(), stored.snapshot);
   out_.load_decisions.push_back({stored.snapshot, load});

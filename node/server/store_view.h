@@ -20,10 +20,10 @@ class StoreView {
   Time now() const { return now_; }
   // Whether keys have versions, without which there are no scans, changes and bounds.
   bool has_versions() const { return keyspace_->has_versions(); }
-  // False while a node loads a snapshot in place of its keys. The rest of keyspace() stays valid.
+  // False while a node has dropped its keys to load a snapshot. The rest of keyspace() stays valid.
   bool has_keys() const { return !least_need_; }
-  // During a load in place, the index that each read needs: the snapshot's last index. Otherwise
-  // zero.
+  // The lowest index that any read must wait for. While the keys are dropped, this is the last
+  // index of the snapshot being loaded. Otherwise it is zero.
   Index least_need() const { return least_need_; }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied

@@ -70,9 +70,9 @@ class LaggingFeed : public Fixture {
 
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
-  int b_has_page_every_ = 1;               // in half seconds
+  int b_has_page_every_ = 1;               // "b" sends a page every this many half seconds
   bool sends_keys_ = false;
-  bool hub_is_behind_ = false;  // "a" has only what it feeds, and not all that is written
+  bool hub_is_behind_ = false;  // "a" reports only the index that its slow feed has reached
 
  private:
   std::map<std::string, std::pair<Sent, uint64_t>> feeds_;
@@ -141,7 +141,7 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
-TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackGainsSlowly) {
+TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackSlowlyCatchesUp) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};
@@ -166,7 +166,7 @@ TEST_F(LaggingFeed, ReloadsFromAHubThatIsAheadButHasCompactedTheChanges) {
   EXPECT_EQ(statistics().loads, 2);
 }
 
-TEST_F(LaggingFeed, StaysAwayFromAHubWhoseLinkAloneIsSlow) {
+TEST_F(LaggingFeed, StaysAtTheFallbackWhileTheHubIsFurtherBehind) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};
@@ -177,7 +177,7 @@ TEST_F(LaggingFeed, StaysAwayFromAHubWhoseLinkAloneIsSlow) {
   EXPECT_EQ(WhyNotReady(), "");
 }
 
-TEST_F(LaggingFeed, StaysAwayFromASlowHubThatIsAheadOnlyBetweenTheFallbacksPages) {
+TEST_F(LaggingFeed, StaysAtTheFallbackIfTheHubIsAheadOnlyWhileAPageIsInTransit) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};

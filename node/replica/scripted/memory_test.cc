@@ -1,10 +1,11 @@
-// What a replica does with its old copy while a new copy loads, and memory is limited.
+// Tests what a replica with limited memory does with its old copy while it loads a new copy.
 #include "node/replica/scripted/fixture.h"
 
 namespace tidemark::replica::scripted {
 namespace {
 
-// The old copy ends at index 11, and has "x" = 0 and 100 kB. The new copy is at index 20.
+// The old copy is at index 11, and holds "x" = 0 and a value of 100 kB. The new copy is at index
+// 20.
 class ReloadInLittleMemory : public Fixture {
  protected:
   void BeginReload(uint64_t memory) {
@@ -34,7 +35,7 @@ class ReloadInLittleMemory : public Fixture {
   }
 };
 
-TEST_F(ReloadInLittleMemory, TheOldCopyServesToTheEndIfBothFit) {
+TEST_F(ReloadInLittleMemory, TheOldCopyServesReadsDuringTheWholeLoadIfBothCopiesFit) {
   BeginReload(300'000);
   LoadKey("a", 50'000);
   LoadKey("b", 50'000);
@@ -54,14 +55,14 @@ TEST_F(ReloadInLittleMemory, TheOldCopyIsDroppedOnlyWhenTheNewCopyNeedsTheMemory
   EXPECT_TRUE(Has(events_.back().text, "the new copy needs its memory"));
 }
 
-TEST_F(ReloadInLittleMemory, AnOldCopyBeyondTheLimitStaysUntilKeysArrive) {
+TEST_F(ReloadInLittleMemory, AnOldCopyOverTheMemoryLimitIsKeptUntilNewKeysArrive) {
   BeginReload(1'000);
   EXPECT_EQ(Try(Get("x")), "0 after 0");
   LoadKey("a", 1);
   EXPECT_EQ(replica_->copy(), nullptr);
 }
 
-TEST_F(ReloadInLittleMemory, AfterTheDropTheReplicaIsNotReadyAndForwardsReadsUntilLoaded) {
+TEST_F(ReloadInLittleMemory, WithoutTheOldCopyTheReplicaIsNotReadyAndForwardsReads) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
   EXPECT_TRUE(Has(WhyNotReady(), "is loading its copy"));
@@ -79,7 +80,7 @@ TEST_F(ReloadInLittleMemory, AfterTheDropTheReplicaIsNotReadyAndForwardsReadsUnt
   EXPECT_TRUE(AdvanceUntil([&] { return WhyNotReady().empty(); }, 1'000));
 }
 
-TEST_F(ReloadInLittleMemory, TheDropEndsFeedsAndForwardsWatchers) {
+TEST_F(ReloadInLittleMemory, DroppingTheOldCopyCancelsSubscribersAndForwardsWatchers) {
   BeginReload(150'000);
   const int64_t below = Send(FeedRequest{.since = At(20)});
   const int64_t watcher = Send(Poll(At(11), 9'000), {}, "c2");
@@ -92,7 +93,7 @@ TEST_F(ReloadInLittleMemory, TheDropEndsFeedsAndForwardsWatchers) {
   EXPECT_EQ(Last(kForward).poll().watch.since, At(11));
 }
 
-TEST_F(ReloadInLittleMemory, TheLoadResumesAfterTheDropIfItsConnectionBreaks) {
+TEST_F(ReloadInLittleMemory, AnInterruptedLoadResumesEvenAfterTheOldCopyWasDropped) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
   EXPECT_EQ(replica_->copy(), nullptr);

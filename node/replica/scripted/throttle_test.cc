@@ -41,7 +41,7 @@ TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   for (const size_t expected : {52, 104, 208, 36}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
-TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
+TEST_F(ThrottledReads, EstimateTheSizeOfABatchOrAScanFromTheLocalCopy) {
   Push("huge", Quoted(std::string(600'000, 'v')));
   ++upstream_index_;
   for (const protocol::Selection& keys :
@@ -53,7 +53,7 @@ TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
   }
 }
 
-TEST_F(ThrottledReads, DoNotTrustAScanToBeAsSmallAsInTheCopy) {
+TEST_F(ThrottledReads, TreatAScanAsLargeEvenIfItIsSmallInTheLocalCopy) {
   FillLink();
   Try(Get("x"), At(12));
   const ConnectionId of_small_reads = Last(kForward).connection;
@@ -77,7 +77,7 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   EXPECT_EQ(AnswerForwarded(), 25);
 }
 
-TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy) {
+TEST_F(ThrottledReads, GetLimitedBandwidthDuringABacklogAndAreThenServedLocally) {
   upstream_index_ = 100;
   FillLink();
   SendMany(100, Get("long"), At(14));
@@ -106,7 +106,7 @@ TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
   EXPECT_EQ(All(kForward).size(), 40);
 }
 
-TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
+TEST_F(ThrottledReads, AreLimitedAsSoonAsFeedPagesDelayAFreshnessReply) {
   upstream_index_ = 100;
   scripts_["a"].ignores = {kQuestion};
   Advance(400);
@@ -116,7 +116,7 @@ TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
   EXPECT_EQ(AnswerForwarded(), 13);
 }
 
-TEST_F(ThrottledReads, AreNotShutOutByOneLongValueWhileTheReplicaLoads) {
+TEST_F(ThrottledReads, AreStillForwardedAfterOneLargeAnswerWhileTheReplicaLoads) {
   const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();

@@ -11,7 +11,7 @@
 namespace tidemark::server {
 namespace {
 
-// Beside AnswerBytes: the header of a frame, or the fields of a line of JSON.
+// Overhead that AnswerBytes does not count: a frame's header, or the other fields of a JSON line.
 constexpr int64_t kBytesAroundFrame = 64;
 constexpr int64_t kBytesAroundLine = 150;
 constexpr int64_t kBytesAroundKnownValue = 200;
@@ -23,10 +23,11 @@ constexpr int64_t kLargestCorrection = 4;
 constexpr size_t kKnownSizes = 2'048;
 constexpr Duration kSizeHoldsFor = Duration::Millis(30'000);
 constexpr size_t kHashedBytes = 256;
-// A guess looks at this many keys of the copy.
+// To guess the size of a batch read or a scan, at most this many local keys are sampled.
 constexpr size_t kSampledKeys = 64;
 
-// AnswerBytes counts the memory of an item, which is more than its JSON.
+// Returns by how much AnswerBytes overstates the page's size on the link: it counts each item's
+// size in memory, which is larger than the item's JSON.
 int64_t OvercountOf(const protocol::Page& page) {
   return static_cast<int64_t>(page.items.size() *
                               (sizeof(protocol::PageItem) - protocol::BytesAroundItem(false)));
@@ -38,7 +39,7 @@ uint64_t HashText(uint64_t hash, std::string_view text) {
   return HashStep(hash, text.size());
 }
 
-// Such as `"user` of the key `"user/17"`.
+// Returns the key's first character and the letters after it, such as `"user` for `"user/17"`.
 std::string_view FirstWord(std::string_view key) {
   const auto is_letter = [](char c) { return (c | ' ') >= 'a' && (c | ' ') <= 'z'; };
   size_t end = std::min<size_t>(1, key.size());
@@ -46,7 +47,7 @@ std::string_view FirstWord(std::string_view key) {
   return key.substr(0, end);
 }
 
-// The hashes, and the guess for a query that is like no other.
+// Returns the query's two hashes, and the default size to assume if nothing else is known.
 AnswerSizes::Guess FirstGuess(const Query& query) {
   const auto of = [&](int64_t bytes, uint64_t options, std::string_view key,
                       std::string_view more = {}) {
@@ -82,7 +83,7 @@ int64_t BytesOf(const kv::Item& item) {
                               protocol::BytesAroundItem(false));
 }
 
-// What the answer would take if `store` served the query. nullopt if `store` gives no hint.
+// Estimates the answer's size in bytes from the local data. Returns nullopt if that gives no hint.
 std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
   const kv::Data& data = store.keyspace().data();
   using Bytes = std::optional<int64_t>;
@@ -100,7 +101,8 @@ std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
     }
     return found > 0 ? Bytes(bytes * std::ssize(batch->keys) / found) : Bytes();
   };
-  // Beyond the sample, the number of keys is not known.
+  // A scan may match any number of keys beyond the sample. So the sample is used only if it covers
+  // the whole scan, or already exceeds the default guess.
   const auto of_scan = [&](const protocol::Scan* scan) {
     if (scan->keys_only || scan->count_only || !store.has_versions()) return Bytes();
     const auto items = data.Select(*scan, std::min<size_t>(scan->limit, kSampledKeys));
@@ -142,7 +144,8 @@ AnswerSizes::Guess AnswerSizes::GuessFor(const Query& query, const StoreView& st
   const int64_t usual = family != nullptr ? family->bytes * guess.keys : 0;
   const std::optional<int64_t> here = SizeIn(store, query);
   if (here) guess.bytes = kBytesAroundKnownValue + *here;
-  // The upstream may have many more keys in a range than the copy.
+  // For a scan, the local size is only a lower bound, because the upstream may have many more keys
+  // in the range. So the answers to similar queries count too.
   if (!here || std::holds_alternative<const protocol::Scan*>(query)) {
     guess.is_blind = usual == 0;
     guess.awaits_similar = guess.is_blind && family != nullptr;

@@ -9,7 +9,7 @@
 
 namespace tidemark::server {
 
-// A larger answer noticeably holds up the answers behind it.
+// An answer larger than this noticeably delays the answers behind it on the same connection.
 inline constexpr int64_t kLargestSmallAnswer = 32 << 10;
 
 struct AnswerSize {
@@ -24,17 +24,19 @@ class AnswerSizes {
  public:
   struct Guess {
     int64_t bytes = 0;
-    // Hashes of the query, and of all queries of its kind whose keys begin with the same word.
+    // `query` is a hash of this exact query. `family` is a hash shared by similar queries: those of
+    // the same kind whose keys begin with the same word.
     uint64_t query = 0;
     uint64_t family = 0;
-    int64_t keys = 1;  // of a batch read
+    int64_t keys = 1;  // the number of keys, if the query is a batch read
     bool may_be_large = false;
-    bool is_blind = false;        // neither an answer nor the copy has shown the size
-    bool awaits_similar = false;  // is_blind, and a similar query is under way
+    // Whether there is no basis for the size, either in earlier answers or in the local data.
+    bool is_blind = false;
+    bool awaits_similar = false;  // is_blind, and a similar query is waiting for its answer
   };
 
-  // Uses the first of these sizes that is known: the last answer to the same query, the value in
-  // `store`, and the answers to similar queries.
+  // Bases the guess on the first of these that exists: the last answer to the same query, the local
+  // data in `store`, or the answers to similar queries.
   Guess GuessFor(const Query& query, const StoreView& store) const;
   void NoteAsked(Time now, const Guess& guess);
   void Note(Time now, const Guess& guess, int64_t bytes);
@@ -42,14 +44,14 @@ class AnswerSizes {
  private:
   struct Known {
     uint64_t hash = 0;
-    int64_t bytes = 0;  // zero for a family whose first answer is awaited
+    int64_t bytes = 0;  // zero while a family of queries waits for its first answer
     Time until;
-    Time large_until;  // of a family that has had a large answer
+    Time large_until;  // until then, the family counts as having large answers
   };
 
   const Known* Find(Time now, uint64_t hash) const;
 
-  std::vector<Known> known_;  // a direct-mapped cache; empty until the first answer
+  std::vector<Known> known_;  // a direct-mapped cache, allocated on first use
 };
 
 }  // namespace tidemark::server

@@ -10,13 +10,15 @@ namespace {
 // The idle round trip rises by a millisecond a second, because the route may have changed.
 constexpr int64_t kTimePerRise = 1'000;
 constexpr Duration kJitter = Duration::Millis(50);
-// On a slow link, one large frame can take seconds.
+// How long a sign of a backlog stays valid. It must outlast one large frame, which can take seconds
+// on a slow link.
 constexpr Duration kEvidenceHoldsFor = Duration::Millis(3'000);
 constexpr Duration kBetweenMarks = Duration::Millis(1'000);
 constexpr size_t kMaxMarks = 1'024;
 constexpr size_t kRateSamples = 5;
 constexpr int64_t kMicrosPerSecond = 1'000'000;
-// Until the writes are measured, as after a restart, they are taken to need a fifth of the link.
+// Until the write rate is measured, as after a restart, writes are assumed to use a fifth of the
+// link's bandwidth.
 constexpr int64_t kLinkPerAssumedWrites = 5;
 
 }  // namespace
@@ -35,9 +37,9 @@ void Backlog::NoteQueue(Time now, bool has_queued) {
 }
 
 void Backlog::NoteUpstream(Time now, Time asked_at, protocol::LogIndex index) {
-  // Zero: the upstream cannot tell how far the writes have got.
+  // An index of zero means that the upstream does not know the latest index.
   if (index == 0 && reached_ > 0) return;
-  // Another upstream may be less far, or have another history.
+  // Drop the marks beyond `index`: a new upstream may be further behind, or have another history.
   while (!marks_.empty() && marks_.back().index > index) marks_.pop_back();
   if (asked_at < next_mark_ || marks_.size() == kMaxMarks) return;
   next_mark_ = asked_at + kBetweenMarks;
@@ -63,8 +65,10 @@ void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, 
   overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
 }
 
-// What was written much faster than the link can carry it, such as an import, is the backlog and
-// not the rate of the writes. The median leaves out the seconds at the ends of such a burst.
+// Samples the write rate from the bytes between the previous mark and the first pending one. The
+// sample is skipped if those bytes took much longer to arrive than to write, because such a burst
+// (an import, say) is a backlog and not the steady write rate. Taking the median removes the
+// samples at both ends of the burst.
 void Backlog::PassFirstMark(Time now) {
   const Time at = marks_.front().at;
   marks_.pop_front();
@@ -80,11 +84,13 @@ void Backlog::PassFirstMark(Time now) {
 }
 
 int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
-  // The next probe may be behind these bytes, so only a prompt reply or silence ends a queue.
+  // The reply to the next probe may be queued behind these bytes. So the link keeps counting as
+  // congested until a reply is prompt or the link falls silent.
   if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
   const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
-  // What the link has not carried for longer than this has become a part of the backlog.
+  // Reserve at most kEvidenceHoldsFor's worth of writes. Writes delayed for longer count as
+  // backlog.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
   const int64_t paid = std::min(owed_to_writes_, bytes);

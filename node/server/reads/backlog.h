@@ -1,5 +1,5 @@
-// Measures the link on which a follower or a read replica gets its entries: whether the link has a
-// backlog, and how much of what it carries the writes leave free.
+// Measures the network link over which a follower or a read replica receives log entries: whether
+// the link has a backlog, and how much of its bandwidth is left after the ongoing writes.
 #ifndef TIDEMARK_NODE_SERVER_READS_BACKLOG_H_
 #define TIDEMARK_NODE_SERVER_READS_BACKLOG_H_
 
@@ -12,7 +12,7 @@
 
 namespace tidemark::server {
 
-// The round trip of a link without a queue.
+// Estimates the round-trip time that a link has when nothing is queued on it.
 class IdleRoundTrip {
  public:
   void Measure(Time now, Duration took);
@@ -27,17 +27,18 @@ class IdleRoundTrip {
 
 class Backlog {
  public:
-  // A short reply has waited in a queue, or has not.
+  // Records whether a short reply was delayed by a queue on the link.
   void NoteQueue(Time now, bool has_queued);
-  // The upstream had `index` when it answered a question that was sent at `asked_at`.
+  // Records that the upstream was at log index `index` when it answered a probe sent at `asked_at`.
   void NoteUpstream(Time now, Time asked_at, protocol::LogIndex index);
-  // Entries up to `index` have arrived. `link_limits`: nothing here, such as a slow disk, keeps the
-  // upstream from sending more.
+  // Records that the entries up to `index` have arrived. `link_limits` means that only the link
+  // limits the upstream's sending, and not something on this node such as a slow disk.
   void EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, bool link_limits);
-  // Returns how many of the `bytes` that have just arrived are beyond the rate of the writes.
+  // Returns how many of the `bytes` just received are spare, that is, more than the link needs to
+  // carry to keep up with the ongoing writes.
   int64_t TakeSpare(Time now, int64_t bytes);
 
-  // In bytes a second; zero until it is measured.
+  // The rate of the cluster's writes in bytes per second, or zero until it has been measured.
   int64_t write_rate() const { return write_rate_.value_or(0); }
   bool exists(Time now) const { return now < queued_until_ || now < overdue_until_; }
 
@@ -50,10 +51,13 @@ class Backlog {
   void PassFirstMark(Time now);
 
   Time queued_until_;
-  Time overdue_until_;  // entries arrive, but those that the upstream has named are late
+  // Until then, the link has a backlog because entries arrive over a second after the upstream
+  // reported their index.
+  Time overdue_until_;
 
-  // The bytes between two marks give the rate of the writes, however late these bytes arrive.
-  std::deque<Mark> marks_;  // that the entries have not reached
+  // A mark records the upstream's log index at one time. The bytes of the entries between two marks
+  // give the write rate, however late those entries arrive.
+  std::deque<Mark> marks_;  // the marks whose entries have not arrived yet
   Time next_mark_;
   protocol::LogIndex reached_ = 0;
   std::optional<Time> last_mark_;  // `at` of the last mark that was reached

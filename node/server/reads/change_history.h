@@ -42,16 +42,16 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  // Removes all changes, which must be followed by BeginAfter. The changes are freed with the
-  // returned pointer to `state`, which is the state that the changes belong to, because a large
-  // history takes long to free.
+  // Empties the history; call BeginAfter next. Freeing a large history is slow, so the returned
+  // pointer to `state` also owns the changes, and frees both together. REQUIRES: the changes belong
+  // to `state`.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
     State* const retired = state.get();
     return {Retire(std::move(state)), retired};
   }
   size_t max_bytes() const { return max_bytes_; }
-  // The history may be overfull afterwards.
+  // Sets the size limit, but removes no changes. Call Trim to enforce a lower limit.
   void Resize(size_t max_bytes);
   bool overfull() const { return bytes_ + (refs_ == nullptr ? 0 : refs_->bytes()) > max_bytes_; }
   // Forgets the oldest changes until it is not overfull, but never those of the last entry.

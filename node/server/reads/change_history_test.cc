@@ -59,7 +59,7 @@ TEST_F(RecordedChanges, ALongValueIsKeptAndCountedLikeOthers) {
   EXPECT_EQ(history_.horizon(), 5u);
 }
 
-TEST_F(RecordedChanges, AHistoryThatHasGrownKeepsMoreReplacedValues) {
+TEST_F(RecordedChanges, RaisingTheHistoryLimitKeepsMoreOverwrittenValues) {
   const auto renew_and_replace = [this] {
     Apply(protocol::Txn{{{Kind::kSetTtl, "a", "1000"}}});
     Apply(protocol::Write{"a", TextOf(5'000)});
@@ -75,7 +75,7 @@ TEST_F(RecordedChanges, AHistoryThatHasGrownKeepsMoreReplacedValues) {
   EXPECT_GT(history_.horizon(), 280u);
 }
 
-TEST_F(RecordedChanges, RetiredChangesAreFreedWithTheirState) {
+TEST_F(RecordedChanges, RetireWithEmptiesTheHistoryAndReturnsTheOwnerOfTheState) {
   Apply(protocol::Write{"a", TextOf(5'000)});
   Apply(protocol::Txn{{{Kind::kSetTtl, "a", "1000"}}});
   auto state = std::make_shared<kv::StateMachine>();

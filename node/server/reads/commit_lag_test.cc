@@ -89,7 +89,7 @@ TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
   EXPECT_EQ(forwarded_, 128);
 }
 
-TEST_F(WaitFromReply, ForwardedReadsGetOnlyTheirShareWhileRepliesWaitInAQueue) {
+TEST_F(WaitFromReply, ForwardedReadsAreLimitedWhileTheLeadersRepliesAreDelayed) {
   const uint64_t written = IndexOf(cluster_.Write("n1", "x", std::string(10'000, '1')));
   cluster_.Ask("n2", GetWith(Within(0), written));  // measures the idle link
   StarveN2();
@@ -115,7 +115,7 @@ TEST_F(WaitFromReply, LateAnswersToRedirectsDoNotHoldUpReadsThatPreferTheLeader)
   EXPECT_LE(cluster_.now_ms() - began, 700);
 }
 
-TEST_F(WaitFromReply, ABoundedReadWaitsForTheAnswerOfALeaderThatReplies) {
+TEST_F(WaitFromReply, ABoundedStalenessReadWaitsForASlowAnswerFromTheLeader) {
   StarveN2();
   WriteAtN1();
   cluster_.Advance(1'500);
@@ -123,7 +123,7 @@ TEST_F(WaitFromReply, ABoundedReadWaitsForTheAnswerOfALeaderThatReplies) {
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 5'000)), "1");
 }
 
-TEST_F(WaitFromReply, ABoundedReadWaitsHalfTheRequestTimeoutWhileTheLeaderIsReachable) {
+TEST_F(WaitFromReply, ABoundedStalenessReadWaitsHalfTheTimeoutIfTheLeaderIsReachable) {
   WriteAtN1();
   Delay<ReadIndexReply>(4'000);
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 4'100)), "1");
@@ -139,7 +139,8 @@ TEST_F(WaitFromReply, ABoundedReadWaitsHalfTheRequestTimeoutWhileTheLeaderIsReac
 TEST_F(WaitFromReply, AForwardedPollWithoutAPositionAsksForOneChange) {
   StarveN2();
   for (int i = 0; i < 20; ++i) WriteAtN1();
-  cluster_.Ask("n1", GetWith(Within(1'000)));  // a fresh leader begins the page at n2's index
+  // Makes the leader's data count as fresh, so that the leader starts the page at n2's index.
+  cluster_.Ask("n1", GetWith(Within(1'000)));
   const protocol::ReplyBody reply =
       cluster_.Ask("n2", protocol::ChangesRequest{.bounds = Within(1'000)});
   const protocol::ChangePage& page = std::get<protocol::ChangesOk>(reply).page;

@@ -52,14 +52,15 @@ inline std::optional<Read> ReadIn(const protocol::RequestBody& request) {
   return std::visit(of, request);
 }
 
-// Why a read is forwarded. A backlog on the link holds back only kLag.
+// Why a read is forwarded. When the link has a backlog, only kLag reads are limited to a share of
+// the bandwidth.
 enum class ForwardCause {
   kLag,
-  kClientsChoice,  // the copy lags, and the client has said how long to wait for the copy
-  kOnlyUpstream,   // no copy here could serve the read
+  kClientsChoice,  // the local data lags, and the client set max_wait or asked for a redirect
+  kOnlyUpstream,   // the read must go upstream even if the local data is up to date
 };
 
-// For a read whose keys are here.
+// Returns why a read is forwarded although this node or replica stores the keys that it asks for.
 inline ForwardCause CauseOfForward(const Demand& demand) {
   if (!demand.prefer_follower) return ForwardCause::kOnlyUpstream;
   const bool chose = demand.max_wait || demand.bounds->if_behind == protocol::IfBehind::kRedirect;

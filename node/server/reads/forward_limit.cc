@@ -12,7 +12,7 @@ namespace {
 // Otherwise the leader would build a large page again while it is still sending it.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
-// Gives LinkShare what a follower knows of its link.
+// Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
 class SharedLinkLimit final : public ForwardLimit {
  public:
   explicit SharedLinkLimit(const NodeView* node) : node_(*node), share_(node) {}
@@ -20,7 +20,9 @@ class SharedLinkLimit final : public ForwardLimit {
   Turn Forward(const Read& read) override {
     const Options& options = node_.options();
     const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
-    // A second answer would only lengthen the queue. The probes come from keep_fresh.
+    // Do not ask again while the first answer may still be queued on the link, because a second
+    // answer would only lengthen the queue. Detecting an idle link needs the regular probes of
+    // keep_fresh.
     if (options.keep_fresh && share_.MayBeQueued(read.number))
       return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
     uint64_t max_changes = UINT64_MAX;
@@ -33,7 +35,8 @@ class SharedLinkLimit final : public ForwardLimit {
       share_.Sent(read.number, cost);
       max_changes = cost.max_changes;
     }
-    // The wait also doubles with each try, because a guess does not foresee every large answer.
+    // The delay before a retry also doubles with each try, because an answer may be much larger
+    // than its estimate.
     const Duration for_bytes =
         options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
     const Duration longest{options.request_timeout.us / 3};
@@ -60,8 +63,8 @@ class SharedLinkLimit final : public ForwardLimit {
     idle.Measure(node_.now(), *took);
     share_.Probed(node_.now() - *took, *took, idle, committed.value());
   }
-  // The leader sends only a limited amount of unacknowledged data, and an acknowledgement needs a
-  // sync.
+  // The link counts as the bottleneck only if all earlier entries are synced. Otherwise the leader
+  // may be waiting for this node's acknowledgement, which needs a sync.
   void EntriesArrived(Index from) override {
     if (node_.leads()) return;
     const raft::Log& log = node_.log();
@@ -88,7 +91,8 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// A node on stdin has no link to share, and golden transcripts depend on its timing.
+// A node that serves on stdin (applied_bytes_per_step is zero) keeps the old limit: it has no
+// network link to share, and golden transcripts depend on its timing.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
   if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
     return std::make_unique<SharedLinkLimit>(node);

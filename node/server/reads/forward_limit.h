@@ -12,7 +12,7 @@
 
 namespace tidemark::server {
 
-// Reads are identified by the numbers of their questions.
+// Each read is identified by the number of the request that forwards it to the leader.
 class ForwardLimit {
  public:
   struct Read {
@@ -20,34 +20,37 @@ class ForwardLimit {
     Query query;
     RequestClass kind = RequestClass::kRead;
     ForwardCause cause = ForwardCause::kLag;
-    bool lacks_position = false;  // a poll that must get its position, a short answer, in time
+    // Whether this is a poll without a start position. It needs one promptly, and the answer is
+    // short.
+    bool lacks_position = false;
     Time arrived;
     Time first_forwarded;  // Never, if the read has not been forwarded
   };
   struct Turn {
     enum class Action { kAsk, kAwaitAnswer, kHold };
     Action action = Action::kHold;
-    std::optional<Time> retry_at;       // if unset, TakeNext returns the read
+    // When to call Forward again. If unset, the read waits until TakeNext returns it.
+    std::optional<Time> retry_at;
     uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
   };
 
   virtual ~ForwardLimit() = default;
 
   virtual Turn Forward(const Read& read) = 0;
-  // Returns a held read whose turn has come.
+  // Returns a read that was held back and may be forwarded now, if there is one.
   virtual std::optional<uint64_t> TakeNext() = 0;
-  // The leader has answered. `kind` is nullopt if the read had ended before.
+  // The leader has answered the read. `kind` is nullopt if the read had already ended on this node.
   virtual void Served(uint64_t number, std::optional<RequestClass> kind,
                       const ReadServed& served) = 0;
   // The leader has refused the read, or will never answer it.
   virtual void Forget(uint64_t number, RequestClass kind) = 0;
-  // The read has ended. Unless the read has expired, its question would have been repeated at
-  // `retry_at`.
+  // The read has ended on this node. `retry_at` is when it would have been sent to the leader
+  // again, or nullopt if the read has timed out.
   virtual void Ended(uint64_t number, RequestClass kind, std::optional<Time> retry_at) = 0;
 
-  // A short reply of the leader has named `committed`. `took` is nullopt if the reply had been
-  // given up for lost. `confirmed`: the leader has asked a majority first, which takes its own
-  // time.
+  // A short reply from the leader has reported the commit index `committed`. `took` is the round
+  // trip, or nullopt if the reply was already considered lost. `confirmed` means that the leader
+  // first confirmed its leadership with a majority, which adds to the round trip.
   virtual void Replied(std::optional<Duration> took, bool confirmed, Index committed) = 0;
   // The log has new entries after `from`.
   virtual void EntriesArrived(Index from) = 0;

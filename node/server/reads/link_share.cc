@@ -8,19 +8,20 @@
 namespace tidemark::server {
 namespace {
 
-// The largest answers of all size classes but the last.
+// The upper bounds of the size classes, in bytes. The last class has no upper bound.
 constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, kLargestSmallAnswer, 256 << 10};
-// During a backlog, reads of unknown size have a flow of their own while a similar read is under
-// way, and count as large. Otherwise a burst of large values is requested before any answer warns
-// of it.
+// During a backlog, a read of unknown size goes into this separate size class, and counts as large,
+// while a similar read waits for its answer. Otherwise a whole burst of large values would be
+// requested before the first answer reveals their size.
 constexpr int kUnknownSize = -1;
 constexpr int64_t kWindowPerUnknown = 256 << 10;
-// A count has a short answer, but takes the upstream as long as a page.
+// The window bytes charged for a count. Its answer is short, but costs the upstream as much time as
+// a page of keys.
 constexpr int64_t kWindowPerCount = 16 << 10;
-// Of changes.
+// The fewest window bytes that are charged for a poll for changes.
 constexpr int64_t kWindowPerPoll = 4 << 10;
-// The flow of polls that ask for changes before the copy's position. The end of a backlog will not
-// serve them, so their debt ends with it.
+// The size class of polls for changes that are older than the local data. Catching up will not let
+// this node serve them, so their flow's debt stops delaying them as soon as the backlog ends.
 constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
@@ -28,36 +29,40 @@ constexpr int64_t kFirstGuessForChange = 16 << 10;
 constexpr int64_t kSmallestWindow = 256 << 10;
 constexpr int64_t kFirstWindow = 512 << 10;
 constexpr int64_t kLargestWindow = 8 << 20;
-// A window grows while its answers take at most so much longer than the idle round trip.
+// A window grows only while its answers take at most this much longer than the idle round trip.
 constexpr Duration kTargetDelay = Duration::Millis(500);
-// On an idle link, a request without an answer after this time waits at the upstream or was lost.
+// On an idle link, a request that is unanswered for this long is waiting at the upstream or was
+// lost, so it stops counting against the window.
 constexpr Duration kOverdueAfter = Duration::Millis(1'000);
-// On a busy link, that is so only if the request's whole flow has got no answer for this time.
+// On a busy link, a request stops counting only after its whole flow has had no answer for this
+// long.
 constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
-// Answers get a third of the spare bytes, which makes a catch-up half as long again.
+// Answers get a third of the bandwidth that the writes leave free, so catching up takes 50% longer.
 constexpr int64_t kSpareBytesPerEarned = 3;
-// The floor, for writes that leave nothing: a part of all bytes, and a little with time.
+// Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
-// Beside a second's earnings, for bursts.
+// To allow bursts, a flow may owe this many bytes in addition to one second of the reads' share.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
-// When a backlog ends, the copy is about to serve the reads that wait. If they were all forwarded
-// at once, their answers would make the next backlog.
+// Debts stay in force for this long after a backlog, because the local data will soon be able to
+// serve the waiting reads. Forwarding them all at once would cause the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-// The pages of one watcher have all sizes, and must not get the allowances of several flows.
+// Polls are not classed by size. One watcher's pages vary in size, and the watcher would otherwise
+// get the allowances of several flows.
 int SizeClassOf(RequestClass kind, int64_t bytes) {
   if (kind == RequestClass::kChanges) return 0;
   return static_cast<int>(std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin());
 }
 
-// After this time in the queue, a read gives way to younger ones. Otherwise, under a lasting
-// overload, every answer would come after its client has given up, or its copy has caught up.
+// Returns how long a read may wait before newer reads go ahead of it. Otherwise, under lasting
+// overload, every answer would arrive after the client has given up or the local data has caught
+// up.
 Duration PatienceOf(LinkShare::Cause cause) {
   return Duration::Millis(cause == LinkShare::Cause::kOnlyUpstream ? 5'000 : 2'000);
 }
@@ -86,8 +91,8 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   }
   if (const auto& since = WatchIn(query)->since; since && since->index < store_.applied().value())
     cost.flow.size_class = kOlderThanCopy;
-  // Only a limit makes a page of changes predictable. A page that takes longer than its poll may
-  // wait would also be fetched again and again.
+  // Limit the number of changes, so that the page's size is predictable. Without a limit, a page
+  // could also take longer to arrive than the poll may wait, and be fetched again and again.
   const auto flow = flows_.find(cost.flow);
   const int64_t window = flow != flows_.end() ? flow->second.window : kFirstWindow;
   const bool was_busy = now() < backlog_at_ + kDebtsOutlastBacklog;
@@ -97,8 +102,8 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   return cost;
 }
 
-// The page begins at the index of this node, which may be far behind. The poll that follows it
-// waits for its turn.
+// Asks for only one change, because the page starts at this node's index, which may be far behind.
+// The client's next poll has a position, so it goes through Admit and fetches the rest.
 LinkShare::Cost LinkShare::CostOfPosition(const Query& query, Cause cause) const {
   Cost cost = CostOf(query, cause);
   cost.bytes = kWindowPerPoll;
@@ -136,7 +141,7 @@ void LinkShare::Cancel(uint64_t read) {
     flows_.at(waits.mapped().first).waiting.erase({waits.mapped().second, read});
 }
 
-// The next read may be of any size, so that no answer is too large for its turn.
+// The size of the next read is deliberately ignored, so that even a very large read gets its turn.
 bool LinkShare::HasRoom(const FlowId& id, const Flow& flow) const {
   const bool is_old_poll = id.kind == RequestClass::kChanges && id.size_class == kOlderThanCopy;
   const bool debt_holds =
@@ -181,13 +186,15 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
     bypassed_ = std::min(bypassed_ + bytes, kLargestBypassedDebt + MaxDebt());
     return;
   }
-  // A large answer that was guessed to be small must not hold up the small ones.
+  // Charge an unexpectedly large answer to the flow of its real size, so that its debt does not
+  // delay small reads.
   charged.size_class = std::max(charged.size_class, SizeClassOf(charged.kind, bytes));
   flows_[charged].debt += bytes;
 }
 
-// A window that is full doubles in each round trip until its answers begin to queue. Answers that
-// are all equally slow on an idle link only show a slow upstream.
+// A full window doubles with each round trip until its answers begin to queue. On an idle link, an
+// answer is compared with the flow's fastest one, so that a slow upstream is not mistaken for a
+// queue.
 void LinkShare::AdjustWindow(const Flight& flight) {
   Flow& flow = flows_.at(flight.cost.flow);
   const Duration took = now() - flight.sent_at;
@@ -211,7 +218,8 @@ void LinkShare::Expired(uint64_t request) {
   if (!backlog_.exists(now())) Lost(request);
 }
 
-// The answers may still take the link, so changing between two upstreams must not earn anything.
+// The abandoned answers may still use the link, so during a backlog they are added to the debt.
+// Otherwise switching between two upstreams would get around the limit.
 void LinkShare::LoseAll() {
   for (auto& [id, flow] : flows_) {
     if (id.cause == Cause::kLag && backlog_.exists(now())) flow.debt += flow.in_flight;
@@ -239,7 +247,8 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
   backlog_.EntriesArrived(now(), bytes, index, link_limits);
 }
 
-// Reads that bypass the debt count against the share, but leave the others a quarter of it.
+// Pays off debts with the reads' share of the `bytes` just received. Reads that are exempt from
+// waiting for debts use up the share first, but leave at least a quarter of it to the other reads.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
   const int64_t earned = std::max(backlog_.TakeSpare(now(), bytes) / kSpareBytesPerEarned,
@@ -251,7 +260,8 @@ void LinkShare::Earn(int64_t bytes) {
   PayDebts(earned - for_bypassed);
 }
 
-// All flows with a debt get equal parts, and what one does not need goes to the others.
+// Divides `bytes` equally among the flows that are in debt. What one flow does not need goes to the
+// others.
 void LinkShare::PayDebts(int64_t bytes) {
   for (;;) {
     const int64_t debtors =
@@ -282,7 +292,8 @@ void LinkShare::Advance() {
   ReleaseOverdue();
 }
 
-// Otherwise reads that wait at the upstream would keep the others off an idle link.
+// Stops counting overdue requests against their windows. Otherwise reads that are waiting at the
+// upstream would block other reads while the link is idle.
 void LinkShare::ReleaseOverdue() {
   const bool is_quiet = now() >= arriving_at_ + kOverdueAfter;
   for (auto at = flights_.begin(); at != flights_.end();) {

@@ -1,9 +1,11 @@
-// Decides when a follower or a read replica may forward a read, whose answer shares the link with
-// the entries (docs/internals/replicas.md, sharing a link).
+// Decides when a follower or a read replica may forward a read. The answers share a network link
+// with the log entries, and must not crowd them out (docs/internals/replicas.md, sharing a link).
 //
-// Reads of the same cause, class and size form a flow, and no flow waits for another. A window
-// limits the answers that each flow has in flight. While the link has a backlog, each answer also
-// adds to its flow's debt, which a third of the link's spare bytes pays off.
+// Reads with the same cause, request class and size class form a "flow", and no flow waits for
+// another. Each flow has a window that limits the bytes of its answers in flight. While the link
+// has a backlog, the bytes of each answer are also added to the flow's "debt", and a flow with too
+// much debt waits. A third of the bandwidth that the writes leave free goes to paying off the
+// debts.
 #ifndef TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 #define TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 
@@ -31,50 +33,52 @@ class LinkShare {
   struct Cost {
     FlowId flow;
     AnswerSizes::Guess guess;
-    int64_t bytes = 0;                  // of the flow's window
-    uint64_t max_changes = UINT64_MAX;  // that a poll may ask for
+    int64_t bytes = 0;                  // how much of the flow's window the read occupies
+    uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
   };
 
-  // `store` gives the time and the copy, and must outlive this object.
+  // `store` provides the current time and the local data, and must outlive this object.
   explicit LinkShare(const StoreView* store);
   ~LinkShare();
 
   Cost CostOf(const Query& query, Cause cause) const;
-  // For a poll without a position. It must get that in time, so it is sent without Admit.
+  // For a poll that has no start position yet. The poll needs one promptly, so it skips Admit.
   Cost CostOfPosition(const Query& query, Cause cause) const;
   // Returns whether `read` may be forwarded now. Otherwise it waits until TakeNext returns it.
   bool Admit(uint64_t read, const Cost& cost, Time arrived);
   // Returns a waiting read that Admit would now let pass.
   std::optional<uint64_t> TakeNext();
-  // The read waits no longer.
+  // Removes the read from the waiting reads, if it is among them.
   void Cancel(uint64_t read);
 
-  // A request keeps its place in the window until its answer, even if the copy has served its read.
+  // A request counts against its window until it is answered, even if the read is served locally in
+  // the meantime.
   void Sent(uint64_t request, const Cost& cost);
   void Answered(uint64_t request, const AnswerSize& size);
-  // No answer to the request is expected any more, or none to any request.
+  // Lost stops waiting for the answer to one request, and LoseAll for the answers to all requests.
   void Lost(uint64_t request);
   void LoseAll();
   // The request has timed out. Its answer is still expected if the link has a backlog.
   void Expired(uint64_t request);
-  // Bytes of an answer have arrived, and its end has not.
+  // Call this when part of an answer has arrived, but not all of it.
   void AnswerIsArriving() { arriving_at_ = now(); }
-  // Whether the request keeps its place, and no later probe has found the link idle.
+  // Whether the answer may still be queued on the link: the request still counts against its
+  // window, and no later probe has found the link idle.
   bool MayBeQueued(uint64_t request) const;
 
-  // A short question that was sent at `asked_at` has spent `took` on the link, and the upstream had
-  // `index` then.
+  // Records a probe: a short request that was sent at `asked_at` and spent `took` on the link. Its
+  // reply reported the upstream's log index, `index`.
   void Probed(Time asked_at, Duration took, const IdleRoundTrip& idle, protocol::LogIndex index);
-  // The reply to such a question is late, because other bytes are ahead of it.
+  // Records that the reply to a probe is late, because other bytes are ahead of it on the link.
   void ProbeIsLate() { backlog_.NoteQueue(now(), true); }
-  // As in Backlog.
+  // See Backlog::EntriesArrived.
   void EntriesArrived(int64_t bytes, protocol::LogIndex index, bool link_limits);
-  // A piece of a snapshot has arrived, or keys of a load.
+  // Records the arrival of a piece of a snapshot, or of keys for a copy that a replica is loading.
   void StateArrived(int64_t bytes) { Earn(bytes); }
 
   int64_t write_rate() const { return backlog_.write_rate(); }
   int64_t bytes_in_flight() const;
-  // When TakeNext may have a read, if nothing arrives before.
+  // When to call TakeNext again if nothing arrives in the meantime.
   Time deadline() const;
 
  private:
@@ -84,14 +88,14 @@ class LinkShare {
 
     int64_t window;
     int64_t in_flight = 0;
-    Time full_at;  // when the window last was
+    Time full_at;  // when the window was last full
     Time answered_at;
     int64_t debt = 0;
-    IdleRoundTrip fastest;  // of its answers
+    IdleRoundTrip fastest;  // the shortest recent time that an answer in this flow took
     std::set<Place> waiting;
   };
   struct Flight {
-    Cost cost;  // its bytes are zero once it has given up its place
+    Cost cost;  // `cost.bytes` is zero once the request no longer counts against the window
     Time sent_at;
   };
 
@@ -107,20 +111,23 @@ class LinkShare {
 
   const StoreView& store_;
   AnswerSizes sizes_;
-  int64_t bytes_per_change_;  // in the last page
+  int64_t bytes_per_change_;  // the average in the last page of changes
   Backlog backlog_;
   Duration idle_round_trip_;
-  Time idle_at_;      // when the last probe was sent that met no queue
-  Time arriving_at_;  // AnswerIsArriving
+  Time idle_at_;      // the send time of the last probe that found the link idle
+  Time arriving_at_;  // when AnswerIsArriving was last called
 
   std::map<FlowId, Flow> flows_;
-  std::map<uint64_t, std::pair<FlowId, Time>> waiting_;  // by read, with its arrival
-  std::map<uint64_t, Flight> flights_;                   // by request
-  int64_t bypassed_ = 0;  // the debt of the flows that never wait for it
+  // The flow and arrival time of each waiting read.
+  std::map<uint64_t, std::pair<FlowId, Time>> waiting_;
+  std::map<uint64_t, Flight> flights_;  // the unanswered requests, by request number
+  // The combined debt of the flows that are exempt from waiting for debts (all causes but kLag).
+  int64_t bypassed_ = 0;
 
   Time advanced_at_;
-  Time backlog_at_;  // when there last was one
-  // What the share has earned in this second and in the one before.
+  Time backlog_at_;  // when the link last had a backlog
+  // The bytes granted to reads in the current second, which ends at `second_ends_`, and in the
+  // previous second.
   Time second_ends_;
   int64_t earned_now_ = 0;
   int64_t earned_before_ = 0;

@@ -38,7 +38,7 @@ class SharedLink : public ::testing::Test {
     share_.Sent(last_read_, cost);
     return true;
   }
-  // Like Ask, but the read is answered at once or gives up.
+  // Like Ask, but a forwarded read is answered at once, and a read that would wait is cancelled.
   bool Fetch(const std::string& key, int64_t bytes, Cause cause = Cause::kLag) {
     const bool is_forwarded = Ask(key, cause);
     is_forwarded ? share_.Answered(last_read_, {bytes}) : share_.Cancel(last_read_);
@@ -51,9 +51,10 @@ class SharedLink : public ::testing::Test {
     return sent;
   }
 
-  // Lets the link carry the writes, and any backlog with the link's remaining capacity. Readers
-  // want up to half of the link, and other readers bypass the share with `chosen_percent`. Returns
-  // the percentage of the link that the readers have got.
+  // Simulates the link, which carries the answers first and then as many written entries as fit.
+  // Ordinary readers ask for up to half of the bandwidth. Readers that are exempt from the limit
+  // use `chosen_percent` of it. Returns the percentage of the bandwidth that the ordinary readers
+  // got.
   int64_t Run(int64_t seconds, int64_t writes_percent, int64_t chosen_percent = 0) {
     constexpr int64_t kRoom = kLink * kStepMs / 1'000;
     int64_t answered = 0;
@@ -74,7 +75,7 @@ class SharedLink : public ::testing::Test {
     }
     return answered * 100 / seconds / kLink;
   }
-  // Afterwards, the readers have used up their allowance for bursts.
+  // Creates a large backlog, and runs until the readers have used up their allowance for bursts.
   void ImportAfterWritesOf(int64_t writes_percent) {
     Run(10, writes_percent);
     written_ += 100 * kLink;
@@ -95,17 +96,17 @@ class SharedLink : public ::testing::Test {
 class SharedLinkBesideWrites : public SharedLink, public ::testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 60, 80));
 
-TEST_P(SharedLinkBesideWrites, AnswersGetAThirdOfWhatTheWritesLeaveFree) {
+TEST_P(SharedLinkBesideWrites, ReadsGetAThirdOfTheBandwidthThatWritesLeaveFree) {
   ImportAfterWritesOf(GetParam());
   EXPECT_NEAR(static_cast<double>(Run(20, GetParam())), (100 - GetParam()) / 3.0, 1.5);
 }
 
-TEST_F(SharedLink, AnswersKeepASmallFloorIfTheWritesFillTheLink) {
+TEST_F(SharedLink, ReadsGetAMinimumBandwidthEvenIfWritesFillTheLink) {
   ImportAfterWritesOf(100);
   EXPECT_EQ(Run(20, 100), 3);
 }
 
-TEST_F(SharedLink, TheReadShareShrinksIfWritesBeginTogetherWithTheBacklog) {
+TEST_F(SharedLink, ReadsGetLessBandwidthIfHeavyWritesStartWithTheBacklog) {
   Run(10, 0);
   written_ += 2 * kLink;
   has_readers_ = true;
@@ -114,12 +115,12 @@ TEST_F(SharedLink, TheReadShareShrinksIfWritesBeginTogetherWithTheBacklog) {
   EXPECT_LE(Run(3, 80), 8);
 }
 
-TEST_F(SharedLink, NoDebtHoldsReadsBackWithoutABacklog) {
+TEST_F(SharedLink, ReadBandwidthIsNotLimitedWithoutABacklog) {
   has_readers_ = true;
   EXPECT_EQ(Run(10, 10), 50);
 }
 
-TEST_F(SharedLink, EntriesThatStayOverdueAreABacklogUnlessTheReceiverIsSlow) {
+TEST_F(SharedLink, LateEntriesCountAsABacklogUnlessTheReceiverIsTheBottleneck) {
   written_ = 100 * kLink;
   Probe(/*queued=*/false);
   for (const bool link_limits : {false, true}) {
@@ -130,7 +131,7 @@ TEST_F(SharedLink, EntriesThatStayOverdueAreABacklogUnlessTheReceiverIsSlow) {
   }
 }
 
-TEST_F(SharedLink, AQueueLastsWhileAnswersKeepTheNextProbeBack) {
+TEST_F(SharedLink, ABacklogLastsWithoutNewProbesWhileAnswersKeepArriving) {
   Probe(/*queued=*/true);
   for (int second = 0; second < 5; ++second) {
     Pass(1'000);
@@ -153,13 +154,13 @@ TEST_F(SharedLink, ALargeAnswerDelaysTheNextLargeReadButNoSmallRead) {
   }
 }
 
-TEST_F(SharedLink, BypassingReadsCountAgainstTheShareButLeaveAQuarter) {
+TEST_F(SharedLink, ExemptReadsUseAtMostThreeQuartersOfOtherReadsBandwidth) {
   ImportAfterWritesOf(10);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/10)), 20, 1.5);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/50)), 7.5, 1.5);
 }
 
-TEST_F(SharedLink, AFullWindowHoldsUpOnlyItsOwnFlow) {
+TEST_F(SharedLink, AFullWindowDoesNotDelayReadsForwardedForAnotherCause) {
   EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 64);
   EXPECT_TRUE(Ask("a", Cause::kOnlyUpstream));
   EXPECT_TRUE(Ask("a", Cause::kLag));
@@ -193,7 +194,7 @@ TEST_F(SharedLink, AWindowGrowsWithPromptAnswersAndShrinksWithLateAnswers) {
   for (const int expected : {512, 256, 128, 64, 32, 32}) EXPECT_EQ(round(700), expected);
 }
 
-TEST_F(SharedLink, ReadsThatWaitAtTheUpstreamGiveUpTheirPlacesOnlyOnAnIdleLink) {
+TEST_F(SharedLink, UnansweredReadsStopCountingAgainstTheWindowOnceTheLinkIsIdle) {
   FillWindow("a", Cause::kOnlyUpstream);
   EXPECT_FALSE(Ask("a", Cause::kOnlyUpstream));
   Pass(2'000);
@@ -210,7 +211,7 @@ TEST_F(SharedLink, ReadsThatWaitAtTheUpstreamGiveUpTheirPlacesOnlyOnAnIdleLink) 
   EXPECT_FALSE(share_.MayBeQueued(1));
 }
 
-TEST_F(SharedLink, DuringABacklogABurstOfUnknownSizeWaitsForItsFirstAnswer) {
+TEST_F(SharedLink, DuringABacklogSimilarReadsOfUnknownSizeWaitForTheFirstAnswer) {
   Probe(/*queued=*/true);
   int sent = 0;
   for (int key = 0; key < 20; ++key) sent += Ask(Concat("doc/", key)) ? 1 : 0;
@@ -231,7 +232,7 @@ TEST_F(SharedLink, AnAnswerMayBeLargeUnlessItsQueryOrAllSimilarQueriesHadSmallAn
   EXPECT_TRUE(may_be_large("user/3"));
 }
 
-TEST_F(SharedLink, OneLargeAnswerChangesTheGuessOnlyForItsOwnQuery) {
+TEST_F(SharedLink, OneLargeAnswerBarelyRaisesTheSizeEstimateOfSimilarQueries) {
   for (int key = 0; key < 5; ++key) Fetch(Concat("user/", key), 200);
   Fetch("user/9", kLink);
   EXPECT_EQ(CostOf("user/9").bytes, kLink);

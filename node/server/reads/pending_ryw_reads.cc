@@ -86,9 +86,10 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
          !is_forwarded && !node_.leader().empty();
 }
 
-// The leader answers, so there is no outage. The answer only has to share the link with a backlog.
-// While only the leader's pings arrive, the reply may be behind a large frame. The connection may
-// also have stalled, so the client keeps half of its time for another node.
+// If the leader is responding, there is no outage, and its answer is only delayed by a backlog on
+// the link. If only the leader's pings arrive, the answer may be behind a large frame, but the
+// connection may also have stalled. In that case the read waits for only half of the request
+// timeout, which leaves the client time to try another node.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
   const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&

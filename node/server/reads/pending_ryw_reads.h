@@ -51,14 +51,15 @@ class PendingRywReads {
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
   void LogChanged();
-  // The node has dropped its keys, so every read needs NodeView::least_need().
+  // The node has dropped its keys to load a snapshot, so every waiting read now needs at least the
+  // index NodeView::least_need().
   void KeysDropped();
   // Answers the reads whose index is applied now.
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
-  // Goes on with the reads that waited for their turn or for writes. Returns whether there were
-  // any.
+  // Resumes the reads that waited for permission to be forwarded, or for writes. Returns whether
+  // there were any.
   bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);
@@ -131,7 +132,8 @@ class PendingRywReads {
   bool WaitingHelps(const OpenRead& read) const;
   // Whether the read is not to be redirected before a reply of the leader shows that this helps.
   bool AwaitsReply(const OpenRead& read) const;
-  // Whether the leader's answer to a read with a bound is worth more time than freshness gets.
+  // Whether a read with a staleness bound should keep waiting for the leader's answer, instead of
+  // failing as stale when its wait for freshness ends.
   bool AwaitsLeadersAnswer(const OpenRead& read) const;
   void UpdateLag();
   // The token by which the read is judged.

@@ -1,4 +1,4 @@
-// The arithmetic by which recordings up to 0.7 are rerun.
+// Tests the limits on forwarded reads that are used to rerun recordings of releases up to 0.7.
 #include <vector>
 
 #include "gtest/gtest.h"

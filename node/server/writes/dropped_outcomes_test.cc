@@ -1,4 +1,5 @@
-// Retries writes while their outcomes are dropped as the memory guard does it, and nodes fail.
+// Retries writes while nodes fail and while the stored outcomes of writes are dropped, in the way
+// that the memory guard drops them.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -23,12 +24,12 @@ class DroppedOutcomes : public ::testing::TestWithParam<uint64_t> {
 
   uint64_t Below(uint64_t bound) { return cluster_.random().Next() % bound; }
   NodeId AnyNode() { return Concat("n", 1 + Below(3)); }
-  // Each seq counts in a key of its own.
+  // Each sequence number increments its own key, so a write that is applied twice shows as a 2.
   protocol::WriteRequest AddOne(uint64_t seq) const {
     return {protocol::Txn{{{protocol::TxnOp::Kind::kAdd, Concat(seq), "1"}}}, client_.Id(seq)};
   }
   void Send(uint64_t seq) { seqs_[cluster_.Send(AnyNode(), AddOne(seq))] = seq; }
-  // A node that has lost its leadership may still plan with an old state.
+  // Drops outcomes based on the state of `node`, which may be out of date, as at a former leader.
   void DropAt(const NodeId& node) {
     const kv::WriterSet& clients = cluster_.node(node).machine().writers().clients();
     for (const protocol::WriteId& id : kv::IdsThatDropSurplus(clients, 1 + Below(300))) {

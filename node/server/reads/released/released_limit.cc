@@ -38,7 +38,7 @@ class ReleasedLimit final : public ForwardLimit {
       later = std::max(later, node_.now() - std::min(read.first_forwarded, node_.now()));
     return {Turn::Action::kAsk, node_.NextRetry() + std::min(later, options.request_timeout / 3)};
   }
-  // Each round takes all reads of one class before it looks at the next class.
+  // Returns all ready reads of one request class before it moves on to the next class.
   std::optional<uint64_t> TakeNext() override {
     for (; next_class_ < kRequestClasses.size(); ++next_class_) {
       ReadWindow& window = windows_[kRequestClasses[next_class_]];
@@ -80,7 +80,8 @@ class ReleasedLimit final : public ForwardLimit {
   Time deadline() const override { return Time::Never(); }
 
  private:
-  // Zero if the bucket does not limit the read.
+  // Returns the bytes to take from the token bucket, or zero if the bucket does not limit this
+  // read.
   int64_t CostOf(const Read& read, const ReadWindow& window) const {
     if (!bucket_.is_full() || read.cause != ForwardCause::kLag || read.lacks_position) return 0;
     size_t bytes = kLeastPageBytes;
@@ -96,7 +97,8 @@ class ReleasedLimit final : public ForwardLimit {
   PerClass<ReadWindow> windows_;
   TokenBucket bucket_;
   size_t next_class_ = 0;
-  bool has_expired_ = false;  // the window of that class, in this round
+  // Whether Expire was already called on the window of `next_class_` in this pass over the classes.
+  bool has_expired_ = false;
 };
 
 }  // namespace

@@ -1,5 +1,6 @@
-// How releases up to 0.7 limit forwarded reads. Their recordings are rerun by this arithmetic, so
-// nothing in this folder may change what a step puts out. On stdin it limits nothing.
+// The limit on forwarded reads in releases up to 0.7. Recordings of those releases are rerun with
+// this code, so no change in this folder may alter a step's output. A node that serves on stdin
+// also uses this code, but its options turn the limits off.
 #ifndef TIDEMARK_NODE_SERVER_READS_RELEASED_RELEASED_LIMIT_H_
 #define TIDEMARK_NODE_SERVER_READS_RELEASED_RELEASED_LIMIT_H_
 
