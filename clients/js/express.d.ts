@@ -19,7 +19,7 @@ export interface StoreOptions {
 }
 
 export interface ExpressStoreOptions extends StoreOptions {
-  /** Moves the sessions out of another store, such as that of connect-redis, in two deployments (docs/redis.md). */
+  /** Migrates sessions from another store, such as connect-redis. Deploy step 1, then step 2 (docs/redis.md). */
   move?: { from: object; step: 1 | 2 };
 }
 

@@ -20,13 +20,13 @@ export interface ClientOptions {
   tokenFile?: string;
   /** The certificate, in PEM, of the CA of the nodes. */
   ca?: string | Uint8Array;
-  /** A file with such certificates. It is read again whenever a node's certificate is refused. */
+  /** A PEM file with CA certificates. It is read again whenever a node's certificate fails verification. */
   caFile?: string;
   /** Options of `tls.connect`, such as `cert` and `key`. */
   tls?: object;
   /** For a call with all its tries: 10,000 by default. */
   timeoutMs?: number;
-  /** To each address: 64 by default. Further calls wait. `changes`, mirrors and locks have their own. */
+  /** Per address: 64 by default. Further calls wait. `changes`, mirrors and locks use separate connections. */
   maxConnections?: number;
   /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
   maxStalenessMs?: number;

@@ -1,4 +1,4 @@
-"""Builds the Go client, and runs its tests, the check for clients, and a site that it shares with a Python server."""
+"""Runs the Go client's own tests and check_client, and checks that Go and Python servers can share a cookie."""
 
 import os
 import pathlib
@@ -86,7 +86,7 @@ class Go(unittest.TestCase):
         for writer, reader in sites, reversed(sites):
             _, earlier = visit(writer, value="old")
             _, cookie = visit(writer, earlier, value="new")
-            # Only a reader that uses the cookie's token gets the old value. Without a token it would read linearizably.
+            # The old value proves that the reader used the cookie's token: without a token, it would read linearizably.
             self.assertEqual(visit(reader, earlier), ("old", ""))
             self.assertEqual(visit(reader, cookie), ("new", ""))
 

@@ -39,7 +39,7 @@ var (
 	ErrLost     = errors.New("tidemark: the cluster lacks data that the session has seen")
 )
 
-// Problem is a node's error. Get it with errors.As.
+// Problem is an error response from a node. Get it with errors.As.
 type Problem struct {
 	Status, Code           int
 	Reason, Effect, Detail string
@@ -56,15 +56,15 @@ func (p *Problem) Is(target error) bool {
 type Config struct {
 	Endpoints   []string // URLs such as "https://10.0.0.1:7410", the nearest first
 	AccessToken string
-	TLS         *tls.Config   // with RootCAs, if the nodes have a CA of their own
-	Timeout     time.Duration // of a call with all its retries; 10 s by default
+	TLS         *tls.Config   // set RootCAs if the nodes use a private CA
+	Timeout     time.Duration // limits a call, including all its retries; 10 s by default
 }
 
 // Client is safe for concurrent use. Create one for the whole process.
 type Client struct {
 	config  Config
 	http    http.Client
-	opening chan struct{} // holds a value while a call fetches the client id
+	opening chan struct{} // a semaphore, so that only one call at a time fetches the client id
 
 	mu      sync.Mutex // guards the fields below, and those of each clientID
 	id      *clientID
@@ -115,7 +115,8 @@ func (c *Client) Put(ctx context.Context, key string, value any, ttl time.Durati
 	return c.put(ctx, key, value, ttl, http.Header{})
 }
 
-// CompareAndSet is like Put, but returns ErrConflict unless the key has this version. "" stands for a missing key.
+// CompareAndSet is like Put, but returns ErrConflict unless the key has this version. An empty version requires that
+// the key does not exist.
 func (c *Client) CompareAndSet(ctx context.Context, key, version string, value any, ttl time.Duration) (string, error) {
 	if version == "" {
 		return c.put(ctx, key, value, ttl, http.Header{"If-None-Match": {"*"}})
@@ -217,13 +218,13 @@ type reply struct {
 	body   []byte
 }
 
-// call makes a request in the context's session.
+// call sends a request with the token of the context's session, and updates the session from the reply.
 func (c *Client) call(ctx context.Context, method, target string, body []byte, header http.Header) (r reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 	session := SessionFrom(ctx)
 	tokens, doubts := session.state()
-	// Only a node can tell which of several tokens covers the others.
+	// The client cannot compare tokens from different terms, so linearizable reads exchange them for a single token.
 	for ; len(tokens) > 1; tokens, doubts = session.state() {
 		r, err = c.retry(ctx, http.MethodGet, "/v1/key?key=&max_staleness_ms=0", nil, withToken(http.Header{}, tokens))
 		if !session.update(tokens, doubts, r, err) {
@@ -253,7 +254,7 @@ func withToken(header http.Header, tokens []token) http.Header {
 	return header
 }
 
-// write sends a request under a new id.
+// write sends a request with a new sequence number, so that the cluster applies it at most once despite retries.
 func (c *Client) write(ctx context.Context, method, target string, body []byte, header http.Header) (reply, error) {
 	for {
 		id, err := c.clientID(ctx)
@@ -314,7 +315,7 @@ func (c *Client) clientID(ctx context.Context) (*clientID, error) {
 	return id, nil
 }
 
-// retry sends the same request to one endpoint after the other, until a node decides it or the context ends.
+// retry sends the same request to each endpoint in turn, until a node gives a final answer or the context ends.
 func (c *Client) retry(ctx context.Context, method, target string, body []byte, header http.Header) (reply, error) {
 	c.mu.Lock()
 	if time.Since(c.movedAt) > time.Minute {
@@ -330,7 +331,7 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 		var p *Problem
 		var netErr *net.OpError
 		isProblem := errors.As(err, &p)
-		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // the outcome of all attempts
+		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // final for the whole call
 			if at != first {
 				c.mu.Lock()
 				c.home, c.movedAt = at, time.Now()
@@ -338,7 +339,7 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 			}
 			return r, err
 		}
-		if errors.Is(err, context.DeadlineExceeded) { // the caller may have no time left for the next endpoint
+		if errors.Is(err, context.DeadlineExceeded) { // switch now, as this call may have no time left to fail over
 			c.mu.Lock()
 			if c.home == at {
 				c.home, c.movedAt = (at+1)%count, time.Now()
@@ -401,13 +402,14 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 // first read is linearizable.
 type Session struct {
 	mu              sync.Mutex
-	tokens          []token // by index. There are several only after calls have overlapped a change of leader
-	doubts, settled int     // how many writes had an unknown outcome, and how many of those a token covers
+	tokens          []token // sorted by index; there are several only if calls overlapped a change of leader
+	doubts, settled int     // the number of writes with an unknown outcome, and how many of them the tokens include
 	lost            bool    // the cluster has refused a token
-	changed         bool    // by a write or a loss, so the cookie has to be set
+	changed         bool    // a write or ErrLost has changed the session, so the cookie must be set
 }
 
-// Tokens can be compared only if they have the same cluster, term and stamp, which together are their history.
+// A token's history is all of its text but the index: the cluster, the term and the term's random stamp. Two indexes
+// can be compared only if their tokens have the same history.
 type token struct {
 	text, history string
 	index         uint64
@@ -439,7 +441,7 @@ func SessionFrom(ctx context.Context) *Session {
 	return new(Session)
 }
 
-// state returns the tokens, and a positive number if the tokens may lack a write.
+// state returns the tokens, and a count that is positive if they may not include a write whose outcome is unknown.
 func (s *Session) state() (tokens []token, doubts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -449,7 +451,8 @@ func (s *Session) state() (tokens []token, doubts int) {
 	return s.tokens, doubts
 }
 
-// update takes the result of a request that was sent in this state, and returns whether the reply had a token.
+// update records the result of a request, and returns whether the reply had a token. `sent` and `doubts` are what state
+// returned before the request.
 func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -469,7 +472,8 @@ func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	return true
 }
 
-// add takes a token that covers the first token of `sent`.
+// add stores `got`, which replaces the token that the request carried (sent[0]). Of tokens with the same history, only
+// the newest is kept.
 func (s *Session) add(got token, sent []token) {
 	var kept []token
 	for _, held := range s.tokens {
@@ -491,7 +495,8 @@ func (s *Session) swapChanged(changed bool) (old bool) {
 	return old
 }
 
-// Sign returns the session as text for a cookie or a job. An unsigned token could be forged to read uncommitted data.
+// Sign returns the session as text for a cookie or a job. The text is signed because a forged token could be used to
+// read uncommitted data.
 func (s *Session) Sign(secret string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -508,7 +513,7 @@ func (s *Session) Sign(secret string) string {
 	return text + "." + signature(secret, text)
 }
 
-// Verify continues the session of Sign. If none of the secrets fits, the session has no token.
+// Verify restores a session from the text that Sign returned. If no secret matches, the session has no token.
 func Verify(signed string, secrets ...string) *Session {
 	signed, _ = url.PathUnescape(signed)
 	text, given, _ := strings.Cut(signed, ".")
@@ -537,7 +542,8 @@ func signature(secret, text string) string {
 }
 
 // Middleware puts each user's session into the request's context, and keeps its token in the cookie that Tidemark's
-// Python and JavaScript packages use too. The first secret signs, and all are accepted.
+// Python and JavaScript packages use too. Cookies are signed with `secret`; those signed with `olderSecrets` are
+// accepted too.
 func Middleware(next http.Handler, secret string, olderSecrets ...string) http.Handler {
 	if secret == "" {
 		panic("tidemark: the cookie needs a secret, which is the same on all web servers")
@@ -547,7 +553,7 @@ func Middleware(next http.Handler, secret string, olderSecrets ...string) http.H
 		session := sessionOf(request, secrets)
 		r := &response{ResponseWriter: w, request: request, session: session, secret: secret}
 		r.body = bufio.NewWriter(writerFunc(r.send))
-		defer r.setCookies() // after a panic, for the error page of a handler further out
+		defer r.setCookies() // so that an outer handler's error page has the cookies after a panic
 		next.ServeHTTP(r, request.WithContext(WithSession(request.Context(), session)))
 		r.isFinished = true
 		r.flush()
@@ -561,7 +567,7 @@ func sessionOf(request *http.Request, secrets []string) *Session {
 	value := ""
 	for _, cookie := range request.Cookies() {
 		if cookie.Name == "tidemark" && value != "" && value != cookie.Value {
-			return new(Session) // either cookie may be the older one
+			return new(Session) // trust neither of two different cookies, because either may be outdated
 		} else if cookie.Name == "tidemark" {
 			value = cookie.Value
 		}
@@ -635,7 +641,7 @@ func (r *response) sendHeaders() {
 	}
 }
 
-// setCookies returns false if it has been called before.
+// setCookies adds the cookies to the response's headers. If called again, it does nothing and returns false.
 func (r *response) setCookies() bool {
 	if r.hasCookies {
 		return false
@@ -646,15 +652,17 @@ func (r *response) setCookies() bool {
 		http.SetCookie(r, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true,
 			SameSite: http.SameSiteLaxMode, Secure: isHTTPS})
 	}
-	// The handler may still write. While this cookie lasts, the user's requests begin with a linearizable read.
+	// An unfinished handler may still write to Tidemark, too late for the token cookie. So while the cookie
+	// tidemark_pending lasts, the user's requests begin with a linearizable read.
 	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
 	if r.isPending {
 		set("tidemark_pending", "1", 30)
 	}
-	// Not after mere reads. Otherwise a slow page view would replace the token of a later write.
+	// Reads alone do not set the cookie. Otherwise a slow page view could overwrite the token of a later write.
 	if r.session.swapChanged(false) {
 		set("tidemark", r.session.Sign(r.secret), 365*86400)
-		// A shared cache would hand the cookie to other users, and CDNs prefer their own headers.
+		// Forbid caching, or a shared cache would hand the cookie to other users. CDN-specific headers would override
+		// Cache-Control, so remove them.
 		for name := range r.Header() {
 			if strings.HasSuffix(name, "-Cache-Control") || name == "Surrogate-Control" || name == "X-Accel-Expires" {
 				delete(r.Header(), name)

@@ -1,4 +1,4 @@
-// The tests of what tidemark_server.check_client does not cover. go_test.py starts their nodes.
+// These tests cover what tidemark_server.check_client does not. go_test.py starts the nodes that they need.
 package tidemark
 
 import (
@@ -90,7 +90,7 @@ func TestTxnReturnsEachResultOrHasNoEffect(t *testing.T) {
 	equal(t, len(must(db.Txn(background))), 0)
 }
 
-func TestConcurrentWritesCountOnceEach(t *testing.T) {
+func TestConcurrentWritesAreEachAppliedOnce(t *testing.T) {
 	db, ctx, sum := connect(t), WithSession(background, new(Session)), 0
 	var group sync.WaitGroup
 	for i := 0; i < 50; i++ {
@@ -105,7 +105,7 @@ func TestConcurrentWritesCountOnceEach(t *testing.T) {
 	equal(t, sum, 50)
 }
 
-func TestTextThatIsNotUTF8IsRefusedAndBytesAreKept(t *testing.T) {
+func TestInvalidUTF8IsRefusedInStringsButPreservedInByteSlices(t *testing.T) {
 	db, bad := connect(t), "a\xffb"
 	for _, value := range []any{bad, &bad, []string{bad}, map[string]int{bad: 1}, struct{ Text any }{bad}, json.RawMessage(`"` + bad + `"`)} {
 		if _, err := db.Put(background, t.Name(), value, 0); err == nil {
@@ -173,7 +173,7 @@ func TestAWriteThatIsCancelledInFlightHasAnUnknownOutcome(t *testing.T) {
 	fails(t, err, context.Canceled)
 }
 
-func TestCallsWithAShortDeadlineLeaveAnEndpointThatHangs(t *testing.T) {
+func TestAfterATimeoutAtAHungEndpointTheNextCallUsesAnother(t *testing.T) {
 	hung := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer hung.Close()
 	well := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "1") }))
@@ -189,7 +189,7 @@ func TestCallsWithAShortDeadlineLeaveAnEndpointThatHangs(t *testing.T) {
 	fails(t, get(10*time.Second), nil)
 }
 
-func TestTheVectorsOfTheManualAreSignedAndVerified(t *testing.T) {
+func TestSignAndVerifyMatchTheManualsTestVectors(t *testing.T) {
 	page := string(must(os.ReadFile(variable(t, "PAGE"))))
 	vectors := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(.+)` \\| `([\\w-]{43})` \\|$").FindAllStringSubmatch(page, -1)
 	equal(t, len(vectors), 4)
@@ -203,7 +203,7 @@ func TestTheVectorsOfTheManualAreSignedAndVerified(t *testing.T) {
 	}
 }
 
-// visit returns the response of a handler behind the middleware, its body, and the values of the cookies that it sets.
+// visit runs a handler behind the middleware, and returns the response, its body, and the cookies that it sets.
 func visit(method, cookie string, handler http.HandlerFunc) (*http.Response, string, map[string]string) {
 	recorder, request := httptest.NewRecorder(), httptest.NewRequest(method, "/", nil)
 	request.Header.Set("Cookie", cookie)
@@ -222,7 +222,7 @@ func visit(method, cookie string, handler http.HandlerFunc) (*http.Response, str
 	return recorder.Result(), recorder.Body.String(), cookies
 }
 
-func TestTheCookieCoversAWriteAfterTheResponseHasBegunAndIsNotCached(t *testing.T) {
+func TestAWriteAfterWriteHeaderStillSetsTheCookieAndDisablesCaching(t *testing.T) {
 	db := connect(t)
 	response, body, cookies := visit("POST", "", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "public")
@@ -241,7 +241,7 @@ func TestTheCookieCoversAWriteAfterTheResponseHasBegunAndIsNotCached(t *testing.
 	equal(t, []any{body, len(cookies)}, []any{"new", 0})
 }
 
-func TestAResponseThatLeavesBeforeAPostEndsSetsThePendingCookie(t *testing.T) {
+func TestSendingHeadersBeforeAPostHandlerReturnsSetsThePendingCookie(t *testing.T) {
 	long := strings.Repeat("a", 10_000)
 	for method, want := range map[string]string{"POST": "1", "GET": ""} {
 		response, _, cookies := visit(method, "", func(w http.ResponseWriter, _ *http.Request) {
@@ -262,7 +262,7 @@ func TestAHandlerThatWritesAndPanicsSetsTheCookie(t *testing.T) {
 	equal(t, []any{response.StatusCode, len(Verify(cookies["tidemark"], "secret").tokens)}, []any{500, 1})
 }
 
-func TestOnlyOneValidCookieWithoutAPendingWriteIsTrusted(t *testing.T) {
+func TestASignedCookieIsTrustedUnlessAnotherConflictsOrAWriteIsPending(t *testing.T) {
 	signed := someToken + "." + signature("secret", someToken)
 	for cookie, want := range map[string]string{
 		"tidemark=" + signed: signed,
@@ -277,7 +277,7 @@ func TestOnlyOneValidCookieWithoutAPendingWriteIsTrusted(t *testing.T) {
 	}
 }
 
-func TestALossIsReportedAndTheNextRequestStartsAnew(t *testing.T) {
+func TestALostHistoryReturnsErrLostAndResetsTheCookie(t *testing.T) {
 	var err error
 	_, _, cookies := visit("GET", "tidemark="+someToken+"."+signature("secret", someToken), func(_ http.ResponseWriter, r *http.Request) {
 		_, err = connect(t).Get(r.Context(), "key", new(any))

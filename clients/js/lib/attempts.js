@@ -3,35 +3,38 @@
 
 /**
  * How a try has ended:
- * - "served": with a success, or an error from the log, which is the outcome of all tries.
- * - "again": the client has learned something from the try, so the same endpoint is asked once more.
- * - "broken": without an answer. "untrusted": the endpoint's certificate was refused.
- * - "busy": with an error that another endpoint, or a later try, may not have.
+ * - "served": with a success, or with an error decided by the Raft log, which is final for the whole call.
+ * - "again": retry at the same endpoint, for example with a new connection or a new access token.
+ * - "broken": without an answer. "untrusted": the endpoint's certificate failed verification.
+ * - "busy": with a temporary error, so another endpoint or a later try may succeed.
  * - "lacks": the endpoint no longer has the changes that were asked for.
  * - "denied": the endpoint refuses access. "refused": with any other error.
- * - "outside": the endpoint refuses access to these keys, perhaps because its own access token covers only a prefix.
+ * - "outside": access to these keys is refused; the endpoint may be a replica whose own token covers only a prefix.
  * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
- * Only "unknown" says that a write which was not served may have taken effect.
+ * The result of the whole call. A failed write may have taken effect only if the verdict is "unknown".
  * @typedef {"served" | "unknown" | "refused" | "lacks" | "unavailable"} Verdict
  *
  * @typedef {{at: number, began: number, overdueAt: number}} Attempt
  *
  * @typedef {object} Plan
- * @property {"read" | "write" | "open"} kind "open" asks for an id for writes, and may be repeated at will
+ * @property {"read" | "write" | "open"} kind "open" requests a client id for writes, and is always safe to retry
  * @property {number} deadline
- * @property {number} patienceMs after which the next endpoint is asked as well
+ * @property {number} patienceMs how long to wait for a try before also asking the next endpoint
  * @property {number} waitsMs how long a node may hold the request
- * @property {boolean} [hasFallback] the sender has a fallback, and needs time for the fallback
+ * @property {boolean} [hasFallback] give up early, to leave the caller time for a fallback such as single reads
  * @property {boolean} [isUrgent] the request is rare and must not wait behind a queue, like a lock's renewal
  */
 
-const LONG_PATIENCE = 2.5; // half of the timeout
-const AWAIT_WITNESS_MS = 5000; // a witness that has served this kind of call may just be restarting
-const ERRORS_BEFORE_PAUSE = 5; // otherwise a long list would multiply the load of a cluster that is in trouble
+const LONG_PATIENCE = 2.5; // a multiple of patienceMs; the product is half of the call's timeout
+// After one endpoint refuses access, the call asks another (a witness) to confirm the refusal. It waits this long for a
+// witness that has served this kind of call before, because that witness may just be restarting.
+const AWAIT_WITNESS_MS = 5000;
+// Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
+const ERRORS_BEFORE_PAUSE = 5;
 
 class Attempts {
-  /** The oldest first. @type {Attempt[]} */
+  /** The tries in flight, oldest first. @type {Attempt[]} */
   open = [];
   /** When the next endpoint is asked. */
   nextAt = -Infinity;
@@ -49,7 +52,7 @@ class Attempts {
   #fallBackAt = Infinity;
   #pauses = 0;
   #errors = 0;
-  /** In this round. @type {number[]} */
+  /** The endpoints asked in the current pass through the list. @type {number[]} */
   #asked = [];
   /** @type {number | undefined} */
   #again;
@@ -58,7 +61,10 @@ class Attempts {
   /** The endpoints that have refused access. @type {Set<number> | undefined} */
   #denying;
   #deniedAt = Infinity;
-  /** The unreachable endpoints that were given up since access was refused. @type {Set<number> | undefined} */
+  /**
+   * The endpoints found unreachable after access was refused. They are not asked to confirm the refusal.
+   * @type {Set<number> | undefined}
+   */
   #unreachable;
   /** @type {Set<number> | undefined} */
   #lacking;
@@ -85,14 +91,14 @@ class Attempts {
     return this.#isOver || now >= this.#plan.deadline;
   }
 
-  /** Whether an endpoint may have the changes that other endpoints lack. @param {number} now */
+  /** Whether any endpoint has not yet reported the requested changes as compacted. @param {number} now */
   mayFindChanges(now) {
     return this.#router.order(now).some((at) => !this.#lacking?.has(at));
   }
 
   /**
-   * Is called once `nextAt` has come. Returns the endpoint to ask, for which `begin` or `skip` follows. If no endpoint
-   * is returned, the call is over, or waits for its open tries.
+   * Call this once `nextAt` is reached. Returns the endpoint to ask, which the caller must pass to `begin` or `skip`.
+   * Returns undefined if the call is over or should wait for the tries in flight.
    * @param {number} now
    */
   choose(now) {
@@ -125,7 +131,8 @@ class Attempts {
   begin(at, now) {
     const { kind, patienceMs, waitsMs, hasFallback, isUrgent } = this.#plan;
     if (hasFallback) {
-      // The fallback costs more. But only a reply shows which requests an endpoint serves by itself.
+      // The fallback costs more, so wait longer at an endpoint that has served this kind of call. Any other endpoint
+      // may be slow because it has to forward the request.
       const stretch = this.#router.hasAccepted(at, kind) ? LONG_PATIENCE : 1;
       this.#fallBackAt = Math.min(this.#fallBackAt, now + stretch * patienceMs);
     }
@@ -139,7 +146,7 @@ class Attempts {
   }
 
   /**
-   * The endpoint is not asked in this round, and the next endpoint not before `until`.
+   * Skips this endpoint in the current pass through the list, and delays the next try until `until`.
    * @param {number} at @param {number} until
    */
   skip(at, until) {
@@ -149,8 +156,8 @@ class Attempts {
   }
 
   /**
-   * Returns the endpoints that have failed, whose connections are to be renewed.
-   * @param {Attempt} one @param {Outcome} outcome @param {boolean} mayHaveEffect of this try
+   * Records how a try ended. Returns the endpoints that have failed, so that the caller replaces their connections.
+   * @param {Attempt} one @param {Outcome} outcome @param {boolean} mayHaveEffect whether this try may have been applied
    * @param {number} retryAfterMs @param {number} now @returns {number[]}
    */
   ended(one, outcome, mayHaveEffect, retryAfterMs, now) {
@@ -163,7 +170,7 @@ class Attempts {
     if (this.#plan.hasFallback && (this.#isRefused || (hasFailed && !this.open.length))) {
       this.#isOver = true;
     } else if (this.#isRefused) {
-      // Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
+      // Wait for earlier tries (for a write, all tries), because a slow endpoint may be about to serve the call.
       this.#isOver = !this.open.some((other) => this.#plan.kind === "write" || other.began < one.began);
       this.nextAt = this.#witnessesUntil();
     } else if (outcome === "again") {
@@ -177,19 +184,22 @@ class Attempts {
   }
 
   /**
-   * The caller has closed all open tries. Returns the endpoints that have failed.
-   * @param {boolean} wasSent whether one of the tries may have arrived @param {number} now
+   * Call this after cancelling all tries in flight. Returns the endpoints that have failed.
+   * @param {boolean} wasSent whether any try may have reached a node @param {number} now
    */
   abandon(wasSent, now) {
     this.#mayHaveEffect ||= wasSent;
-    // The newest first, so that the home stays where it is if all are silent.
+    // Blame the newest try first, so that the client keeps its current endpoint if no endpoint has answered.
     const overdue = this.open.splice(0).reverse().filter((one) => one.overdueAt <= now);
     if (this.#plan.hasFallback) return []; // the fallback will show whether an endpoint is to blame
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
   }
 
-  /** When the open tries are given up, if all tries follow a refusal of access and none can have an effect. */
+  /**
+   * Returns when to stop waiting for the tries that were sent to confirm a refusal of access. Returns Infinity for a
+   * write, or if no try is in flight, or if a try in flight began before the refusal.
+   */
   #witnessesUntil() {
     const { kind } = this.#plan;
     if (kind === "write" || !this.open.length || this.open[0].began < this.#deniedAt) return Infinity;
@@ -198,7 +208,8 @@ class Attempts {
   }
 
   /**
-   * Only the first hedge is charged to the router's budget. Otherwise a call would fail at two endpoints that hang.
+   * Whether the next try would be the call's first hedge (a parallel try beside a slow one). The router rate-limits
+   * only first hedges. Otherwise two hung endpoints would be enough to fail a call.
    */
   #isFirstHedge() {
     return this.open.length === 1 && !this.#hasFailure &&
@@ -221,7 +232,8 @@ class Attempts {
     if (outcome === "refused") this.#isRefused = true;
     if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      // This refusal need not be a revocation, even if the endpoint has served other keys.
+      // A replica's own token may cover fewer keys than the client's. So ask a second endpoint about an "outside"
+      // refusal, even if this endpoint has accepted the client's token before.
       const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
       if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
@@ -238,7 +250,8 @@ class Attempts {
     if (!this.open.length && !this.#suspects && !this.#hasFailure) return [];
     const overtaken = this.open.filter((one) => one.began < winner.began && one.at !== winner.at);
     for (const one of overtaken) this.#blame(one, "slow", now);
-    // If the winner has had an error too, the trouble was the whole cluster's.
+    // If the endpoint that served the call also returned an error earlier, the errors were cluster-wide, so no endpoint
+    // is blamed for them.
     if (!this.#suspects?.has(winner.at)) this.#suspects?.forEach((one) => this.#blame(one, "error", now));
     if (this.#hasFailure) this.#router.rescued(winner.at, now);
     return overtaken.map(({ at }) => at);
@@ -260,7 +273,8 @@ class Attempts {
   }
 
   /**
-   * If the pause ends after the deadline, no try follows, because a late try could only leave the outcome unknown.
+   * Returns the delay before the next try. The delay is not shortened to fit the deadline, because a try at the last
+   * moment would only leave a write's outcome unknown.
    * @param {Outcome} outcome @param {number} retryAfterMs @param {number} now
    */
   #pauseMs(outcome, retryAfterMs, now) {

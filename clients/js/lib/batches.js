@@ -1,8 +1,8 @@
 "use strict";
 // Sends the reads of one turn of the event loop as batch reads, because most of a read's cost is that of HTTP.
 //
-// A batch is not repeated, and ends early if it is slow. A read that the batch has not answered is sent alone if there
-// is time left, and gets its own error.
+// A batch is abandoned if it fails or takes too long. Each read that the batch did not answer is then sent alone if
+// there is time left, so that it gets its own result or error.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");

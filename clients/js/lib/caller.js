@@ -29,12 +29,12 @@ const { Trust } = require("./trust.js");
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
  * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
  * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
- * @property {boolean} [hasFallback] the call ends early after a failure or a slow try, as the sender has a fallback
+ * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
  * @property {number} [deadline] if the call has begun with another request
  * @property {boolean} [inBackground] it does not keep the process alive
  * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
- * @property {boolean} [opens] the request asks for an id for writes
- * @property {boolean} [reopens] asks for a new id, because an endpoint did not know the last id
+ * @property {boolean} [opens] the request asks for a client id, which writes need
+ * @property {boolean} [reopens] the request asks for a new client id, because a node refused the previous one
  * @property {Writer} [writer] in place of the present one
  *
  * `judged` are the session's tokens, which `token` proves.
@@ -102,7 +102,8 @@ function wrongPortIn(answer) {
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
- * Whether the endpoint does not accept the access token, or the host name. For a batch, the single reads will tell.
+ * Whether the endpoint refused the access token or the host name. Always false for a batch, which falls back to single
+ * reads that detect the refusal themselves.
  * @param {Request} request @param {number} status
  */
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
@@ -362,13 +363,13 @@ class Caller {
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
-    // An endpoint that does not know the id may have joined another cluster since its last probe.
+    // After a client id was refused, check the endpoint's cluster, which may have changed since the last probe.
     const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
 
   /**
-   * Tells the attempts and the router how the try has ended. Returns the reply if the try has succeeded.
+   * Tells `Attempts` and the router how the try has ended. Returns the reply if the try has succeeded.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Tries} tries @param {Findings} found
    */
   #conclude(request, headers, ended, tries, found) {
@@ -376,7 +377,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // Any user's old cookie can cause this error, so the connections stay open.
+    // The name may now point to another cluster, so look it up again. Keep the connections, because any user's old
+    // cookie can also cause this error.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
@@ -421,7 +423,7 @@ class Caller {
     }
     if (result.status === 404 && request.pathTarget && !byPath) {
       (found.lackKeyRoute ??= new Set()).add(endpoint);
-      found.mayHaveEffect = problem?.effect === "unknown"; // a request without a route has reached no node
+      found.mayHaveEffect = problem?.effect === "unknown"; // a proxy's 404 means that the request reached no node
       return "again";
     }
     if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
@@ -460,7 +462,7 @@ class Caller {
    */
   #assessProblem(request, headers, status, problem, found) {
     if (request.writes && UNUSABLE_ID.includes(problem.reason)) {
-      found.mayHaveEffect = false; // only earlier tries are in doubt
+      found.mayHaveEffect = false; // this try was refused, but earlier tries may have been applied
       return found.refuse(new UnusableId(found.why, problem));
     }
     if (problem.reason === "access_denied" && this.#access.renew(headers)) {

@@ -1,27 +1,28 @@
 "use strict";
-// Which cluster a client of "nearest" uses, if its endpoints name several.
+// Chooses the cluster that a client with the route "nearest" uses, if its endpoints belong to different clusters.
 
 const { sortedBy } = require("./evidence.js");
 
 const GONE_AFTER_PROBES = 2;
-const LEADERLESS_ROUNDS = 15; // 30 s of calls. A timer would also run while the client is idle and learns nothing
+// About 30 s of activity. This counts probe rounds instead of time, because an idle client sends no probes.
+const LEADERLESS_ROUNDS = 15;
 const FOUNDER_VOTES = 1_000_000;
 
 /**
  * @typedef {object} Voice
  * @property {number} rank
  * @property {number} votes
- * @property {boolean} [isHeard] a probe has ended
- * @property {string} [cluster] the cluster that the endpoint named last
+ * @property {boolean} [isHeard] at least one probe of this endpoint has been answered or has failed
+ * @property {string} [cluster] the cluster id that the endpoint last reported
  * @property {boolean} [hasLeader]
- * @property {boolean} [isNameless] the endpoint is ready and names no cluster, as in release 0.7
- * @property {number} misses the probes in a row without an answer
+ * @property {boolean} [isNameless] the endpoint is ready but reports no cluster id, like nodes of release 0.7
+ * @property {number} misses the number of consecutive unanswered probes
  */
 
 class ClusterChoice {
   /** @type {string | undefined} */
   cluster;
-  /** While false, the choice follows the majority, and writes wait. */
+  /** While false, `cluster` can still change with the majority of the endpoints, and writes wait. */
   isAgreed = false;
   /** @type {Map<number, Voice>} */
   #voices = new Map();
@@ -38,7 +39,10 @@ class ClusterChoice {
     this.#decide();
   }
 
-  /** The client has used only this endpoint, so later endpoints cannot outvote it. @param {number} at */
+  /**
+   * Marks the only endpoint that the client has used so far, so that endpoints added later cannot outvote it.
+   * @param {number} at
+   */
   found(at) {
     if (!this.cluster) /** @type {Voice} */ (this.#voices.get(at)).votes = FOUNDER_VOTES;
   }
@@ -60,7 +64,7 @@ class ClusterChoice {
     voice.isHeard = true;
     voice.isNameless = !cluster && health === "ready";
     voice.hasLeader = Boolean(cluster && hasLeader);
-    // An overloaded node names no cluster either, but it is not gone.
+    // Only unanswered probes count as misses. An overloaded node may answer without a cluster id, but it is still up.
     voice.misses = health === "silent" ? voice.misses + 1 : 0;
     if (cluster || voice.isNameless) voice.cluster = cluster;
     if (this.isAgreed && voice.hasLeader && cluster === this.cluster) this.#leaderlessRounds = 0;

@@ -71,7 +71,7 @@ class Endpoint {
     for (const connection of this.#idle.splice(0)) connection.close();
   }
 
-  /** The name no longer has the address. Exchanges that are under way go on. */
+  /** Stops keeping connections, because the name no longer resolves to this address. Requests in flight continue. */
   retire() {
     this.#isRetired = true;
     this.close();
@@ -94,7 +94,8 @@ class Endpoint {
     text += `\r\n${body ?? ""}`;
     const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
-    // With new certificates, a refusal is like a kept connection that has broken: a new connection may work.
+    // If the node's certificate fails verification but the CA file has changed, a new connection may work. Setting
+    // `wasKept` makes the caller retry, as it does when a reused connection breaks.
     return this.#connect(!request.isProbe, timeoutMs, tls).exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }

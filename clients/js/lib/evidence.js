@@ -1,15 +1,15 @@
 "use strict";
-// What a client knows about one endpoint: a single address of an entry in the client's list.
+// What a client knows about one endpoint. Each address of a configured host is a separate endpoint.
 
-const MARGIN_MS = 15; // endpoints whose round trips differ by no more are equally near
-const STALE_HANDICAP_MS = 60_000; // any endpoint with fresh data is better
+const MARGIN_MS = 15; // endpoints whose round trips differ by at most this much count as equally near
+const STALE_HANDICAP_MS = 60_000; // a latency penalty so large that any endpoint with fresh data is preferred
 const [MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [32_000, 60_000];
 
 /**
  * The result of a probe.
  * @typedef {object} Answer
- * @property {"ready" | "stale" | "unready" | "silent"} health "stale" if only stale-if-error keeps it ready
- * @property {number} ms is infinite if the endpoint is silent
+ * @property {"ready" | "stale" | "unready" | "silent"} health "stale": ready only thanks to stale-if-error
+ * @property {number} ms the round trip, or Infinity if there was no answer
  * @property {string} [cluster]
  * @property {boolean} [hasLeader]
  * @property {boolean} [isReplica]
@@ -35,20 +35,19 @@ class Backoff {
 
 class Evidence {
   isProbed = false;
-  /** The shortest time of any answer to a probe. */
+  /** The shortest round trip of any probe so far. */
   unloaded = Infinity;
   /** The last probe was answered, but not with "ready". */
   lags = false;
   isStale = false;
   isReplica = false;
   answeredAt = -Infinity;
-  /** When a probe or a try last got no answer, unless a probe has been answered since. */
+  /** When a probe or a try last went unanswered. An answered probe resets this to -Infinity. */
   silentAt = -Infinity;
   forwardsUntil = -Infinity;
   failing = new Backoff(2000);
   /**
-   * A delay that reads have shown and probes miss. The delay is added to the times of probes while `handicapped`
-   * lasts.
+   * Extra latency that shows in reads but not in probes. Added to the probes' round trips until `handicapped` expires.
    */
   handicapMs = 0;
   handicapped = new Backoff(16_000);
@@ -57,14 +56,15 @@ class Evidence {
   deniedAt = -Infinity;
 
   /**
-   * @param {number} at @param {number} rank the index of the endpoint's list entry
-   * @param {number} lot random, drawn once, so that clients watch different endpoints @param {number} time
+   * @param {number} at @param {number} rank the position of the endpoint's host in the configured list
+   * @param {number} lot a fixed random tie-breaker, so that different clients probe different endpoints
+   * @param {number} time
    */
   constructor(at, rank, lot, time) {
     this.at = at;
     this.rank = rank;
     this.lot = lot;
-    /** The times of the last two probes; infinite unless the endpoint was ready. */
+    /** The round trips of the last two probes. A probe that did not find the endpoint ready counts as Infinity. */
     this.older = this.newer = time;
   }
 
@@ -106,7 +106,7 @@ class Evidence {
 }
 
 /**
- * Returns the items in the order of their keys, whose parts may be infinite. Equal items keep their order.
+ * A stable sort by key. Each key is an array that is compared element by element, and may contain Infinity.
  * @template T @param {Iterable<T>} items @param {(item: T) => (number | boolean | string)[]} keyOf
  */
 function sortedBy(items, keyOf) {

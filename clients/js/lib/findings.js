@@ -1,5 +1,5 @@
 "use strict";
-// What the tries of a request have shown, while none has succeeded.
+// Collects the errors of a request's failed tries, and picks the error to report.
 
 const { MayHaveHappened, Unavailable } = require("./errors.js");
 
@@ -9,11 +9,11 @@ class Findings {
   why = "the time was over";
   /** @type {Record<string, any> | undefined} */
   problem;
-  /** Whether the try that has ended last may have had an effect. */
+  /** Whether the most recently finished try may have been applied. */
   mayHaveEffect = true;
-  /** That of all tries. @type {TidemarkError | undefined} */
+  /** An error that is the final result of the request, whichever try got it. @type {TidemarkError | undefined} */
   outcome;
-  /** The error of a single try. @type {TidemarkError | undefined} */
+  /** An error that applies to one try only. @type {TidemarkError | undefined} */
   refusal;
   /** A refusal of access. @type {TidemarkError | undefined} */
   denial;

@@ -1,6 +1,6 @@
 "use strict";
-// Node.js runs only two lookups at a time, and a lookup that gets no answer keeps its slot for ten seconds or more. So
-// the lookups that no call waits for take turns, in the whole process, and leave a slot to the application.
+// Node.js runs only two DNS lookups at a time, and an unanswered lookup holds its slot for ten seconds or more. So
+// background lookups run one at a time across the whole process, which leaves a slot free for the application.
 
 const dns = require("node:dns");
 
@@ -13,8 +13,8 @@ let running = 0;
 const waiting = new Set();
 
 /**
- * A name that the name server answers need not wait behind an unanswered name. A direct DNS query takes no lookup
- * slot, but cannot replace the lookup, because the query ignores /etc/hosts and the search domains.
+ * Starts a queued lookup early if a direct DNS query for its name succeeds, so that it does not wait behind a lookup
+ * that hangs. The query needs no slot, but cannot replace the lookup, because it ignores /etc/hosts and search domains.
  * @param {string} host @param {() => void} start
  */
 async function startIfAnswered(host, start) {
@@ -28,7 +28,7 @@ async function startIfAnswered(host, start) {
 }
 
 /**
- * The lookup begins when its turn has come, or `start` is called.
+ * Queues a lookup. It begins when its turn comes, or at once if the returned `start` is called.
  * @param {string} host @param {number} [family] @returns {Lookup}
  */
 function lookUp(host, family) {

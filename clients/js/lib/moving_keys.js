@@ -1,9 +1,10 @@
 "use strict";
-// The keys of web sessions while a site moves in from an old store, such as Redis (docs/redis.md).
+// Stores web sessions while a site migrates to Tidemark from an old store, such as Redis (docs/redis.md).
 //
-// Each id has a marker. `true` means that the session was copied or has ended, so the old store no longer counts for
-// that id. `false` only changes the marker's version, after a save in the old store. A copy is conditional on the
-// version that it saw before it read the old store. Otherwise the copy could undo a logout or a save.
+// Each session id can have a marker key in Tidemark. `true` means that the session was copied or has ended, so the old
+// store is ignored for that id. `false` is written after a save in the old store, only to change the marker's version.
+// Copying a session to Tidemark succeeds only if the marker is unchanged since before the old store was read. Otherwise
+// the copy could undo a logout or a save.
 
 const { promisify } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
@@ -19,21 +20,25 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @typedef {import("../index.js").Entry | undefined} Marker
  */
 
-const IN_FLIGHT_MS = 3_600_000; // the lifetime of a marker that only has to stop the copies that have begun
+const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker that is needed only to make copies in progress fail
 const BATCH_SIZE = 1000;
 
 /** @param {Data} one @param {Data} other */
 const differOnlyByRenewal = (one, other) =>
   areEqual({ ...one, cookie: null }, { ...other, cookie: null }) && areAlike(one.cookie, other.cookie);
 
-/** connect-redis renews only the key's lifetime, so the stored date may have passed long ago. @param {Data} data */
+/**
+ * Recomputes the cookie's expiry date. connect-redis renews only the TTL of the Redis key, so the stored date may have
+ * passed long ago.
+ * @param {Data} data
+ */
 function renewed(data) {
   const { cookie } = data;
   if (typeof cookie?.originalMaxAge !== "number") return data;
   return { ...data, cookie: { ...cookie, expires: new Date(Date.now() + cookie.originalMaxAge).toISOString() } };
 }
 
-/** The session's text serves as its version. @param {Data} data @returns {Stored} */
+/** The old store has no versions, so the session's JSON serves as its version. @param {Data} data @returns {Stored} */
 const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), expires: 0, isInOldStore: true });
 
 /**
@@ -44,13 +49,14 @@ const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), e
 function movingKeys(db, keys, move) {
   const { from, step, ...rest } = move ?? {};
   noOthers(rest);
-  // A client of Redis has the first three methods too, and its `destroy` closes the connection.
+  // Requiring `createSession` rejects a Redis client passed by mistake. Such a client has the other three methods, but
+  // its `destroy` closes the connection.
   if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
     throw new TypeError("move.from must be a store of express-session");
   }
   if (step !== 1 && step !== 2) throw new TypeError("move.step must be the number 1 or 2");
   const markers = `${keys.prefix}moved/`;
-  const clearedKey = `${markers}cleared`; // its version stops the copies that overlap a `clear`
+  const clearedKey = `${markers}cleared`; // `clear` writes this key, which makes concurrent copies fail
   let hasWarned = false;
 
   /** @param {string} sid */
@@ -77,14 +83,17 @@ function movingKeys(db, keys, move) {
   /** @param {string} sid @param {Data} data @param {Marker} marker @param {Marker} cleared */
   function copy(sid, data, marker, cleared) {
     const [key, markerKey] = [keys.keyOf(sid), markerKeyOf(sid)];
-    // In a session of its own, so that a page view sets no cookie.
+    // The write uses a separate Tidemark session, so that a mere page view does not set the token cookie.
     return keys.writeWith(data, keys.expiryOf(data), (value, ttlMs) => db.txn([
       ["if_index", markerKey, marker?.modIndex ?? 0], ["if_index", clearedKey, cleared?.modIndex ?? 0],
       ["w", key, value], ["set_ttl", key, ttlMs], ["w", markerKey, true],
     ], { session: new Session() }));
   }
 
-  /** For a session that Tidemark did not have a moment ago. @param {string} sid */
+  /**
+   * Loads a session that was just found missing in Tidemark from the old store. At step 2, also copies it to Tidemark.
+   * @param {string} sid
+   */
   async function fetchOld(sid) {
     for (;;) {
       const [marker, cleared] = await Promise.all([markerOf(sid), step === 2 && db.read(clearedKey, linearizable())]);
@@ -105,7 +114,8 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Returns false if the session was already copied or has ended.
+   * Changes the marker's version, so that copies in progress fail. Returns false if the session was already copied or
+   * has ended.
    * @param {string} sid @param {Marker} marker @param {Session} session
    */
   async function stopCopies(sid, marker, session) {
@@ -117,14 +127,16 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Throws ConditionFailed if the session was copied or has ended meanwhile. The caller then merges its changes in
-   * Tidemark.
-   * @param {string} sid @param {Data} data @param {Marker} marker @param {Session | undefined} session of a change
+   * Saves a session in the old store. Throws ConditionFailed if the session was copied or has ended meanwhile. The
+   * caller then merges its changes in Tidemark.
+   * @param {string} sid @param {Data} data @param {Marker} marker
+   * @param {Session | undefined} session undefined if the save only renews the expiry date
    */
   async function saveOld(sid, data, marker, session) {
     await old("set", sid, copyOf(data));
     if (session ? await stopCopies(sid, marker, session) : !(await markerOf(sid))?.value) return inOldStore(data);
-    // Servers that know only the old store must not see a session that this save has brought back.
+    // If the session has ended, this save has recreated it. Delete it again, or servers that use only the old store
+    // would still find it.
     if (!(await keys.fetch(sid, linearizable()))) await old("destroy", sid);
     throw new ConditionFailed("the session has left the old store");
   }
@@ -147,7 +159,7 @@ function movingKeys(db, keys, move) {
 
   /** @param {string} sid @param {Session} session */
   async function remove(sid, session) {
-    // Nobody can tell how long the old store would keep its session, so that marker never expires.
+    // If the old store has the session, the marker never expires, because that store's expiry time is unknown.
     const isInOldStore = await loadOld(sid).then(Boolean, () => true);
     try {
       await db.put(markerKeyOf(sid), true, { session, ttlMs: isInOldStore ? undefined : IN_FLIGHT_MS });
@@ -187,7 +199,7 @@ function movingKeys(db, keys, move) {
     find: async (sid, session) => (await keys.find(sid, session)) ?? fetchOld(sid),
     /** @param {string} sid @param {Data} data */
     touch: async (sid, data) => void (from.touch && (await old("touch", sid, data))),
-    // The old store comes first, so a session that is copied meanwhile may count twice, but is never missed.
+    // The old store is read first, so a session that is copied meanwhile may count twice, but is never missed.
     count: async () => (await allOld()).length + (await keys.count()),
     all: async () => (await allOld()).concat(await keys.all()),
     put, remove, clear,

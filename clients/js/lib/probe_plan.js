@@ -1,8 +1,9 @@
 "use strict";
-// Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
+// Chooses which endpoints to probe, so that the cost of probing stays bounded however many endpoints there are.
 //
-// An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in each round. Now
-// and then the client visits an unwatched endpoint, and then stops watching the least useful endpoint.
+// An endpoint is "watched" while the client keeps a probe connection to it, and is then probed in every round. Now and
+// then the client probes ("visits") an unwatched endpoint, and then stops watching the least useful one. The "home" is
+// the endpoint that calls currently go to.
 
 const { Backoff, MARGIN_MS, sortedBy } = require("./evidence.js");
 
@@ -33,13 +34,13 @@ class ProbePlan {
     for (const table of [this.watched, this.#probedAt, this.#renewals]) table.delete(one);
   }
 
-  /** Whether a good answer changes nothing. @param {Evidence} one */
+  /** Whether a "ready" answer from this endpoint would leave the plan unchanged. @param {Evidence} one */
   isSteady(one) {
     return this.watched.has(one) && !this.#renewals.has(one);
   }
 
   /**
-   * Returns the candidates that get a probe.
+   * Returns the candidates to probe in this round.
    * @param {Evidence[]} candidates @param {Evidence} home @param {number} now
    */
   round(candidates, home, now) {
@@ -74,7 +75,8 @@ class ProbePlan {
   }
 
   /**
-   * Another node behind a balancer may be healthy. But a handshake costs a node many times more than a probe.
+   * Whether to reconnect to an endpoint that is not ready. Behind a load balancer, a new connection may reach a healthy
+   * node. Reconnects back off, because a handshake costs a node far more than a probe.
    * @param {Evidence} one @param {import("./evidence.js").Answer} answer @param {number} now
    */
   #isRenewalDue(one, { health }, now) {
@@ -88,7 +90,8 @@ class ProbePlan {
   }
 
   /**
-   * Every other visit is to an endpoint that would be better than the home.
+   * Picks the unwatched endpoint to probe next, normally the least recently probed. Every second pick prefers an
+   * endpoint that could be better than the current one.
    * @param {Evidence[]} others @param {Evidence} home
    */
   #visit(others, home) {

@@ -11,9 +11,9 @@ const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
 const MAX_HOLD_MS = 250;
 
 class Resolver {
-  /** The addresses of one IP family, which survive a failed lookup. @type {Address[]} */
+  /** The name's addresses in one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
   addresses = [];
-  /** A name is first looked up when a connection needs it. */
+  /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
   dueAt = Infinity;
   askedAt = -Infinity;
   /** Is called after each lookup. */
@@ -26,7 +26,10 @@ class Resolver {
   #pending;
   /** @type {unknown} */
   #error;
-  /** Until this time, probes reuse the last error. So names without an answer leave the turn to other names. */
+  /**
+   * Until this time, probes get the last error instead of a new lookup, so that a name whose lookups hang does not hold
+   * up other names.
+   */
   #restsUntil = -Infinity;
 
   /** @param {string} host @param {number} [family] */
@@ -49,13 +52,14 @@ class Resolver {
     return now >= this.dueAt + LOOK_UP_EVERY_MS;
   }
 
-  /** An address has failed, and may have been replaced. */
+  /** Schedules the next lookup sooner, because an address has failed and the name may point elsewhere by now. */
   hurry() {
     if (this.addresses.length && !this.isLiteral) this.dueAt = Math.min(this.dueAt, this.askedAt + AFTER_FAILURE_MS);
   }
 
   /**
-   * Precedes a call's new connection. The node may have gone, and another cluster may have its address by now.
+   * Refreshes the addresses before a call opens a new connection, and throws if the name no longer resolves to `own`. A
+   * node of another cluster may have taken over that address.
    * @param {Address | undefined} own @param {number} patienceMs
    */
   async confirm(own, patienceMs) {
@@ -72,10 +76,10 @@ class Resolver {
   }
 
   /**
-   * Returns where to connect: this address, or by default the first address, and then the other IP family.
-   * @param {Address | undefined} own @param {boolean} isUrgent whether a call waits
-   * @param {number} failures each failure puts another fallback first, as a fallback may accept connections and then
-   * hang
+   * Returns the addresses to try: `own` (by default the name's first address), and then the addresses of the other IP
+   * family as fallbacks.
+   * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
+   * @param {number} failures rotates the fallbacks, because the first one may accept connections and then hang
    */
   async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
@@ -109,7 +113,7 @@ class Resolver {
     if (!found.length) throw new Error("the name has no address");
     const { family } = found.find((one) => one.family === this.addresses[0]?.family) ?? found[0];
     this.addresses = found.filter((one) => one.family === family);
-    // In a fixed order, so that an address keeps its fallback.
+    // Sorted, so that the order of the DNS answer does not change which fallback is tried first.
     this.#fallbacks = found.filter((one) => one.family !== family).sort((a, b) => a.address.localeCompare(b.address));
   }
 }

@@ -44,38 +44,41 @@ class Router {
   #hedgeAt = -Infinity;
   #leftSilenceAt = -Infinity;
   #overloadedUntil = -Infinity;
-  /** The probability of leaving a slow home at the next probe. */
+  /** The probability of leaving the current endpoint (the home) if its next probe is slow. */
   #chance = FIRST_CHANCE;
-  /** The client left its last home because that home was slow. */
+  /** Whether the client left its previous endpoint because that endpoint was slow. */
   #hasFled = false;
   /** At a near endpoint, because the way to the others is congested. */
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
-  /** The waits of the last sampled reads, if all were long. @type {number[]} */
+  /** How long the node made each sampled read wait, since the last read with a short wait. @type {number[]} */
   #waits = [];
-  /** When two endpoints last refused the access token, by the kind of call. @type {Map<string, number>} */
+  /**
+   * For each kind of call, when a second endpoint last confirmed a refusal of the access token.
+   * @type {Map<string, number>}
+   */
   #deniedTwiceAt = new Map();
 
   /**
-   * Each entry of the list begins as one endpoint.
+   * Starts with one endpoint for each of the `count` configured hosts.
    * @param {number} count @param {boolean} isNearest @param {() => number} random
    */
   constructor(count, isNearest, random) {
     this.#isNearest = isNearest;
     this.#random = random;
     this.#plan = new ProbePlan(isNearest);
-    /** While false, calls wait for probes. */
+    /** Whether the first endpoint has been chosen. Until then, calls wait for probes. */
     this.isSettled = !isNearest;
     for (let rank = 0; rank < count; ++rank) this.add(rank);
   }
 
-  /** While false, writes wait for probes. */
+  /** Whether the choice of cluster is made. Until then, writes wait for probes. */
   get isAgreed() {
     return !this.#probesAll || this.#clusters.isAgreed;
   }
 
-  /** Whether the client keeps to one cluster. */
+  /** Whether the client has chosen a cluster, and avoids the endpoints of other clusters. */
   get hasCluster() {
     return this.#probesAll && this.#clusters.cluster !== undefined;
   }
@@ -89,7 +92,7 @@ class Router {
   }
 
   /**
-   * The entry at this place in the list has one more address. Returns the new id, which is never used again.
+   * Adds an endpoint for a new address of the configured host at position `rank`. Returns its id; ids are never reused.
    * @param {number} rank
    */
   add(rank) {
@@ -101,7 +104,7 @@ class Router {
     return at;
   }
 
-  /** Another endpoint must remain. @param {number} at @param {number} now */
+  /** REQUIRES: at least one other endpoint remains. @param {number} at @param {number} now */
   remove(at, now) {
     this.#plan.remove(/** @type {Evidence} */ (this.#all.get(at)));
     this.#all.delete(at);
@@ -114,12 +117,15 @@ class Router {
     return this.#clusters.foreign(at);
   }
 
-  /** Whether silence may be a long queue, to which further tries would add. @param {number} now */
+  /**
+   * Whether a missing answer may just mean a long queue at the node, which extra tries would make longer.
+   * @param {number} now
+   */
   isOverloaded(now) {
     return this.#probesAll && now < this.#overloadedUntil;
   }
 
-  /** An answer has come, but very late. @param {number} now */
+  /** Records that an answer came very late, so the cluster counts as overloaded for a while. @param {number} now */
   foundQueue(now) {
     this.#overloadedUntil = now + OVERLOAD_MS;
   }
@@ -130,7 +136,7 @@ class Router {
   }
 
   /**
-   * Whether a call may start another try beside its slow try at this endpoint.
+   * Whether a call whose try at this endpoint is slow may start a second try in parallel.
    * @param {number} at @param {number} now
    */
   allowHedge(at, now) {
@@ -150,7 +156,7 @@ class Router {
   }
 
   /**
-   * Whether a try must first ask for the endpoint's cluster, and tell `checked`.
+   * Whether a try must first ask which cluster the endpoint belongs to, and pass the answer to `checked`.
    * @param {number} at @param {number} now
    */
   needsCheck(at, now) {
@@ -200,7 +206,7 @@ class Router {
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
     } else if (one.isUsable(now)) {
       this.#move(one, "returned", now);
-      // No probe would correct an old failure.
+      // Forget the failures of this and later endpoints. They are no longer probed, so nothing else would clear them.
       for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
     }
     return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
@@ -217,13 +223,13 @@ class Router {
     this.reason = "nearest";
   }
 
-  /** The first write has waited long enough for probes. */
+  /** Makes the choice of cluster final, because the first write has waited long enough for probes. */
   agree() {
     this.#clusters.isAgreed = true;
   }
 
   /**
-   * A try has got no answer, or an error that another endpoint did not have.
+   * Records that a try got no answer, or got an error although another endpoint then served the call.
    * @param {number} at @param {number} began @param {"broken" | "slow" | "error"} how @param {number} now
    */
   failed(at, began, how, now) {
@@ -257,8 +263,9 @@ class Router {
   }
 
   /**
-   * The endpoint has refused access. Returns whether the refusal is final.
-   * @param {number} at @param {string} kind @param {boolean} isSecond the call's second refusal @param {number} now
+   * Records a refusal of access. Returns whether the refusal is final, so that no other endpoint needs to be asked.
+   * @param {number} at @param {string} kind @param {boolean} isSecond whether another endpoint has refused this call
+   * @param {number} now
    */
   denied(at, kind, isSecond, now) {
     const one = this.#all.get(at);
@@ -275,7 +282,7 @@ class Router {
       .map(({ at }) => at);
   }
 
-  /** The client has another access token. */
+  /** Forgets which endpoints accepted or refused the access token, because the token has changed. */
   forgetAccess() {
     this.#deniedTwiceAt.clear();
     for (const one of this.#all.values()) one.accepted.clear();
@@ -286,13 +293,17 @@ class Router {
     this.#isLazy ||= at === this.home;
   }
 
-  /** A reply was marked as stale. @param {number} at @param {number} now */
+  /**
+   * Records a reply that was marked as stale, so that the client prefers endpoints with fresh data.
+   * @param {number} at @param {number} now
+   */
   foundStale(at, now) {
     if (at === this.home && this.#probesAll && this.#isFree(now)) this.#handicap(STALE_HANDICAP_MS, now);
   }
 
   /**
-   * A token read got a fresh answer after `ms`. The node spent `waitedMs` of that time waiting.
+   * Records that a read with a session token got a fresh answer after `ms`. The node held the read for `waitedMs` of
+   * that time.
    * @param {number} at @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
    */
   sampled(at, ms, waitedMs, isForwarded, now) {
@@ -334,7 +345,7 @@ class Router {
     if (this.#hasBetter(now)) this.#choose("unready", this.#watched(now), now);
   }
 
-  /** Decides whether to leave the home, after a probe of `one`. @param {Evidence} one @param {number} now */
+  /** Decides whether to switch endpoints, after a probe of `one`. @param {Evidence} one @param {number} now */
   #compare(one, now) {
     const home = this.#home;
     if (home.best === Infinity || home.handicap) {
@@ -350,7 +361,8 @@ class Router {
     } else if (!this.#hasBetter(now)) {
       this.#chance = FIRST_CHANCE;
     } else {
-      // All clients see the same queue. The queue's growth shows which share of the clients is too much for the node.
+      // All clients see the same queue, so each leaves only with some probability, or they would overload the next node
+      // together. The queue's growth rate estimates the fraction of clients that has to leave.
       const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
       const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
       this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
@@ -362,7 +374,8 @@ class Router {
   }
 
   /**
-   * Random choices may overload a node. The node's few new clients then leave at once, before the queue is long.
+   * Shortly after a periodic random switch, returns the equally near endpoints that answer faster than the new one.
+   * Random switches can overload a node, so its new clients leave again at once, before its queue grows long.
    * @param {number} now
    */
   #betterThanDraw(now) {
@@ -373,7 +386,8 @@ class Router {
   }
 
   /**
-   * Two homes in a row rarely hang. More likely, many clients are moving together from queue to queue.
+   * Records that the client left an endpoint that did not answer. If this happens twice in a short time, assume
+   * overload: two hung nodes are less likely than many clients moving together and overloading each node in turn.
    * @param {number} now
    */
   #leftSilence(now) {
@@ -408,7 +422,10 @@ class Router {
     return [...this.#all.values()].filter((one) => this.#isUsable(one, now));
   }
 
-  /** Returns the usable endpoints whose times are recent. @param {number} now @param {Evidence} [probed] */
+  /**
+   * Returns the usable endpoints whose round trips were measured recently.
+   * @param {number} now @param {Evidence} [probed]
+   */
   #watched(now, probed) {
     return this.#usable(now).filter((one) => one === probed || one.at === this.home || this.#plan.watched.has(one));
   }
@@ -423,7 +440,7 @@ class Router {
     this.#drawAt = now + DRAW_EVERY_MS * (0.75 + this.#random() / 2);
   }
 
-  /** Takes a new home even if no endpoint is usable. @param {number} now */
+  /** Switches to the best endpoint of the client's cluster, even if none is usable. @param {number} now */
   #leave(now) {
     const usable = this.#usable(now);
     if (usable.length) this.#choose("unready", usable, now);
@@ -431,7 +448,7 @@ class Router {
   }
 
   /**
-   * Picks at random among the best of these endpoints. Keeps the home if `among` is empty.
+   * Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty.
    * @param {Reason} reason @param {Evidence[]} among @param {number} now
    */
   #choose(reason, among, now) {

@@ -1,6 +1,6 @@
 "use strict";
-// A client's router, with its endpoints and the probes that inform the router. Only calls start probes and lookups, so
-// an idle client sends nothing.
+// Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Only calls start
+// probes and lookups, so an idle client sends nothing.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
@@ -41,9 +41,9 @@ function answerOf({ status, headers }, isNearest, ms) {
 }
 
 class Routing {
-  /** One for each address. @type {Map<number, Endpoint>} */
+  /** One endpoint for each address, by the router's id. @type {Map<number, Endpoint>} */
   endpoints;
-  /** From this time on, a call has to `prepare` and `look`. */
+  /** When the next probe or DNS lookup is due. From then on, a call must run `prepare` or `look`. */
   lookAt = -Infinity;
   #entries;
   #isNearest;
@@ -52,16 +52,23 @@ class Routing {
   #forProbes = new Map();
   /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /** The node that answered the probe of an endpoint of release 0.7. @type {Map<number, string | undefined>} */
+  /**
+   * The node name in each endpoint's probe answer. Used to detect forwarded reads, which release 0.7 does not mark.
+   * @type {Map<number, string | undefined>}
+   */
   #nodes = new Map();
-  /** The foreign cluster that was last warned of, by endpoint. @type {Map<number, string>} */
+  /**
+   * For each endpoint that belongs to another cluster, the cluster id in the last warning.
+   * @type {Map<number, string>}
+   */
   #warned = new Map();
   /** Each function resumes a call if the call's wait is over. @type {Set<() => void>} */
   #waiting = new Set();
   #heldUntil = -Infinity;
 
   /**
-   * @param {Endpoint[]} entries of the list, which are only templates for the endpoints @param {boolean} isNearest
+   * @param {Endpoint[]} entries the configured hosts, used only as templates for the endpoints
+   * @param {boolean} isNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
   constructor(entries, isNearest, onRoute) {
@@ -124,7 +131,8 @@ class Routing {
   }
 
   /**
-   * After a failure: a balancer may have a healthy node, and the name may have new addresses.
+   * After a failure, closes the endpoint's idle connections and schedules a DNS lookup. A new connection may reach a
+   * healthy node behind a load balancer, and the name may have new addresses.
    * @param {number} at @param {boolean} writes
    */
   renew(at, writes) {
@@ -135,14 +143,15 @@ class Routing {
     this.hurry(endpoint);
   }
 
-  /** Has the endpoint's name looked up soon. @param {Endpoint} endpoint */
+  /** Schedules an early DNS lookup of the endpoint's name. @param {Endpoint} endpoint */
   hurry({ resolver }) {
     resolver.hurry();
     this.lookAt = Math.min(this.lookAt, resolver.dueAt);
   }
 
   /**
-   * Another service may have taken over the address and answered. A new connection waits for the lookup.
+   * Call this after an answer that suggests another service has taken over the address. Schedules a DNS lookup. If the
+   * lookup is due now, also closes the idle connections, so that the next try waits for it.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
@@ -151,7 +160,7 @@ class Routing {
   }
 
   /**
-   * Waits until lookups and the first probes have shown where to go.
+   * Waits until DNS lookups and the first probes have shown which endpoint to use.
    * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
    */
   async prepare(waiter, writes, patienceMs, deadline) {
@@ -177,7 +186,10 @@ class Routing {
     }
   }
 
-  /** Returns whether a try may follow this answer to /readyz. @param {number} at @param {Response} response */
+  /**
+   * Records the endpoint's answer to /readyz. Returns whether the request may now be sent to that endpoint.
+   * @param {number} at @param {Response} response
+   */
   checked(at, response) {
     this.change((now) => this.router.checked(at, answerOf(response, true, Infinity), now));
     this.#notify();
@@ -191,7 +203,10 @@ class Routing {
     this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, isForwarded, now));
   }
 
-  /** Gives each address of the entry an endpoint. @param {number} rank @param {Endpoint} entry */
+  /**
+   * Updates the endpoints to match the addresses that this configured name resolves to.
+   * @param {number} rank @param {Endpoint} entry
+   */
   #follow(rank, entry) {
     const { addresses, dueAt } = entry.resolver;
     const own = [...this.endpoints].filter(([, one]) => one.resolver === entry.resolver);
@@ -201,7 +216,7 @@ class Routing {
     const added = addresses.filter(({ address }) => !known.includes(address));
     this.change((now) => {
       for (const one of added) this.endpoints.set(this.router.add(rank), entry.twin(one));
-      // The home goes last, so that the client moves only once.
+      // Remove the current endpoint last, so that the client switches only once.
       for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
         this.router.remove(at, now);
         for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
@@ -213,7 +228,7 @@ class Routing {
     this.#notify();
   }
 
-  /** Otherwise a process would in time keep connections to every endpoint. */
+  /** Closes idle connections to all but the current endpoint, or the client would end up connected to all of them. */
   #closeSpare() {
     for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
   }
@@ -292,7 +307,8 @@ class Routing {
       this.#forProbes.get(needless)?.close();
     }
     if (!this.router.isSettled && answer.health === "ready") {
-      // Lookups take turns, so the first name would get more than its share of all processes.
+      // DNS lookups run one at a time, so wait longer while any is pending. Otherwise too many clients would choose the
+      // first name in the list.
       const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
       setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
     }

@@ -75,7 +75,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   const expiryOf = ({ cookie }) => (cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + ttlMs);
 
   /**
-   * Gives `write` the value and the lifetime of a session's key, and returns its result.
+   * Calls `write` with the encoded session and its TTL. If the value is too large, tries again with a shorter encoding.
    * @template T @param {Data} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
    */
   function writeWith(data, expires, write) {
@@ -96,10 +96,13 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   /** @param {string} sid @param {Session} session @returns {Promise<unknown>} */
   const remove = (sid, session) => db.delete(keyOf(sid), { session });
 
-  /** Another store's prefix, or the application's own keys, may begin with this prefix. @param {string} key */
+  /**
+   * Checks for a hash after the prefix, because other stores or the application may have keys with the same prefix.
+   * @param {string} key
+   */
   const isSessionKey = (key) => HASH.test(key.slice(prefix.length));
 
-  /** Linearizable, and outside of the user's session. @param {boolean} keysOnly */
+  /** A linearizable scan that neither uses nor advances the user's session token. @param {boolean} keysOnly */
   const scan = (keysOnly) => db.scan(prefix, { keysOnly, maxStalenessMs: 0, session: new Session() });
 
   async function count() {

@@ -154,7 +154,8 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     const names = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base[name], data[name]))
       .concat(await hiddenChanges(known, data));
-    // An old store may ignore a touch, and count on `resave` to renew the session.
+    // A session in the old store is saved even if unchanged, because that store may ignore `touch` and rely on `resave`
+    // to renew sessions.
     const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
     return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
       merge(known, data, names, session);

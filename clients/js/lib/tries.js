@@ -1,5 +1,5 @@
 "use strict";
-// The exchanges of one call that are under way. `Attempts` makes the decisions.
+// Runs the HTTP requests (tries) of one call. `Attempts` decides where and when to send them.
 
 /**
  * @typedef {import("./connection.js").Response | import("./connection.js").Broken} Result
@@ -49,28 +49,31 @@ class Tries {
     const at = this.#attempts.choose(now);
     if (at === undefined) return undefined;
     if (!this.#routing.endpoints.has(at)) return void this.#attempts.skip(at, now);
-    if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]); // only the connection may be silent
+    // The earlier try at this endpoint may hang only because of its connection, so use a new connection.
+    if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]);
     return at;
   }
 
   /**
-   * All connections are busy. Returns whether the call has got a slot in time, or undefined to choose again.
+   * Waits for a connection slot when all are busy. Returns whether the call got one in time, or undefined if the caller
+   * should choose an endpoint again.
    * @param {number} at @param {number} timeoutMs @param {number} deadline
    */
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
-    // A further try would replace the slow one, which helps only if its connection is silent.
+    // A new try here would have to cancel the slow one, which helps only if that try's connection is dead. So give the
+    // slow try half of the timeout first.
     const slow = this.#attempts.open.find((one) => one.at === at);
     if (slow && now < slow.began + timeoutMs / 2) {
       return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
     }
-    // The wait ends early, because a write that is sent in the last moment would only be left in doubt.
+    // Stop waiting before the deadline, because a write sent at the last moment would end with an unknown outcome.
     const hasSlot = endpoint.slots.take(this.#request, deadline - now - timeoutMs / 10, Boolean(this.#attempts.latest));
-    this.giveUp(); // those tries hold slots themselves
+    this.giveUp(); // cancel this call's earlier tries, because they hold slots too
     const kind = Number(Boolean(this.#request.writes));
     const [failures, wasHome] = [endpoint.failures[kind], router.home === at];
     if (!(await hasSlot)) return false;
-    // If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
+    // If the endpoint failed during the wait, choose another one. Otherwise each waiting call would time out there.
     const hasFailed = failures !== endpoint.failures[kind] && endpoints.size > 1;
     const isLeft = (wasHome && router.home !== at) || router.foreign(at);
     if (!hasFailed && !isLeft && !this.#request.signal?.aborted) return true;
@@ -157,7 +160,7 @@ class Tries {
   }
 
   /**
-   * Goes on with the exchange unless the endpoint names another cluster.
+   * Asks /readyz first, and sends the request unless the endpoint reports that it belongs to another cluster.
    * @param {Try} one @param {Request} request @param {Record<string, string>} headers @param {number} overdueMs
    * @returns {Promise<Result>}
    */

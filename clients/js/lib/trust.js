@@ -5,7 +5,11 @@ const { X509Certificate } = require("node:crypto");
 const { readFileSync, statSync } = require("node:fs");
 const { resolve } = require("node:path");
 
-/** Without this check, Node.js would silently trust nothing, or the system's certificates. @param {string} file */
+/**
+ * Reads a CA file, and throws unless it has valid certificates. Given a bad file, Node.js would silently trust either
+ * nothing or the system's CAs.
+ * @param {string} file
+ */
 function readCertificates(file) {
   const text = readFileSync(file, "utf8");
   const certificates = text.split(/(?=-----BEGIN )/).filter((part) => /^-----BEGIN [A-Z0-9 ]*CERTIFICATE/.test(part));
@@ -20,7 +24,9 @@ function readCertificates(file) {
 class Trust {
   #file;
 
-  /** @param {{ca?: string | Uint8Array, caFile?: string, tls?: object}} options `ca` is by default the file's text */
+  /**
+   * @param {{ca?: string | Uint8Array, caFile?: string, tls?: object}} options `ca` defaults to the text of `caFile`
+   */
   constructor({ ca, caFile, tls }) {
     this.#file = caFile === undefined ? undefined : resolve(caFile);
     if (this.#file) ca ??= readCertificates(this.#file);
@@ -29,12 +35,13 @@ class Trust {
   }
 
   /**
-   * Reads the file again. Returns whether the options now differ from `refusing`, which refused a certificate.
+   * Reads the CA file again. Returns whether the TLS options now differ from `refusing`, the options with which a
+   * node's certificate failed verification.
    * @param {object | undefined} refusing
    */
   renew(refusing) {
     try {
-      // Opening a pipe again may block.
+      // Only a regular file is read again, because reopening a pipe may block.
       const ca = this.#file && statSync(this.#file).isFile() && readCertificates(this.#file);
       if (ca && ca !== this.options?.ca) this.options = { ...this.options, ca };
     } catch {

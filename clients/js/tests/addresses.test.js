@@ -1,5 +1,5 @@
 "use strict";
-// One name for several addresses, endpoints of another cluster, and a new CA.
+// Tests DNS names with several or changing addresses, endpoints of another cluster, and replacing the CA.
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
@@ -21,7 +21,7 @@ const served = ({ method }) => ({ status: 200, body: BODIES[method] });
 const naming = (cluster) => (request) => (request.url !== "/readyz" ? served(request)
   : { status: 200, headers: { "Tidemark-Cluster": cluster.repeat(8), "Tidemark-Leader": "n1" } });
 
-/** Made-up nodes at one port of several addresses. `found` has the addresses that the name resolves to. */
+/** Starts fake nodes on the same port of several loopback addresses. The test's DNS name resolves to `found`. */
 async function world(t, count) {
   const [real, state] = [performance.now.bind(performance), { nodes: [], found: [], lookups: 0, skippedMs: 0 }];
   let port = 0;
@@ -65,7 +65,7 @@ async function world(t, count) {
   return state;
 }
 
-test("nearest finds the address that is ready, and keeps the name", async (t) => {
+test("with nearest, a client finds the ready address, and still sends the DNS name as Host", async (t) => {
   const { nodes: [unready, ready], client, readsUntil, name } = await world(t, 2);
   unready.answer = (request) => (request.url === "/readyz" ? BUSY : served(request));
   const db = client("nearest");
@@ -73,7 +73,7 @@ test("nearest finds the address that is ready, and keeps the name", async (t) =>
   assert.deepEqual([db.route.endpoint, ready.seen.at(-1).headers.host], [name, name]);
 });
 
-test("a plain list stays at an address that works, without probes", async (t) => {
+test("with ordered, a client stays at a working address, without probes", async (t) => {
   const all = await world(t, 3);
   const [broken, working, later] = all.nodes;
   [all.found, broken.answer] = [[broken, working], () => CUT];
@@ -82,7 +82,7 @@ test("a plain list stays at an address that works, without probes", async (t) =>
 });
 
 for (const route of ["ordered", "nearest"]) {
-  test(`with ${route}, a client follows the name, and outlives a failed lookup`, async (t) => {
+  test(`with ${route}, a client survives a failed DNS lookup and moves to the name's new address`, async (t) => {
     const all = await world(t, 2);
     const [[old, added], db] = [all.nodes, all.client(route)];
     all.found = [old];
@@ -103,7 +103,7 @@ test("a failure triggers a new lookup of the name", async (t) => {
   await db.put("k", 2);
 });
 
-test("a silent address triggers a lookup before the next try", async (t) => {
+test("an address that does not answer triggers a DNS lookup before the next try", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -113,7 +113,7 @@ test("a silent address triggers a lookup before the next try", async (t) => {
   assert.equal(old.calls, 2);
 });
 
-test("a moved name is looked up before a closed connection is replaced", async (t) => {
+test("the DNS name is looked up again before a closed connection is replaced", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   [all.found, old.answer] = [[old], (request) => ({ ...served(request), headers: { connection: "close" } })];
@@ -123,7 +123,7 @@ test("a moved name is looked up before a closed connection is replaced", async (
   assert.equal(old.calls, 1);
 });
 
-test("a moved name is looked up after another service has answered", async (t) => {
+test("the DNS name is looked up again after another service has answered", async (t) => {
   const all = await world(t, 2);
   const [old, added] = all.nodes;
   for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
@@ -137,7 +137,7 @@ test("a moved name is looked up after another service has answered", async (t) =
   }
 });
 
-test("a moved name is looked up after another cluster has refused a session", async (t) => {
+test("the DNS name is looked up again after another cluster has refused a session", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -149,7 +149,7 @@ test("a moved name is looked up after another cluster has refused a session", as
   await db.get("k");
 });
 
-test("the other IP family is only a fallback", async (t) => {
+test("an address of the other IP family is a fallback for connecting, not a separate endpoint", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];
   // An IPv4 address in the form of IPv6, at which nothing listens.
@@ -166,13 +166,13 @@ test("the client leaves a fallback address that hangs", async (t) => {
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
 
-test("a long list keeps few connections for probes", async (t) => {
+test("a client with many endpoints keeps at most five probe connections", async (t) => {
   const { nodes, client, readsUntil } = await world(t, 20);
   const probing = () => nodes.reduce((sum, node) => sum + node.open - Math.sign(node.calls), 0);
   await readsUntil(client("nearest"), () => nodes.every((node) => node.seen.length) && probing() <= 5, 10);
 });
 
-test("a stale reply moves the client", async (t) => {
+test("a stale reply makes the client switch to an endpoint with fresh data", async (t) => {
   const { nodes: [stale, fresh], client, readsUntil } = await world(t, 2);
   fresh.answer = () => BUSY;
   stale.answer = (one) => ({ ...served(one), headers: one.url === "/readyz" ? {} : { "Tidemark-Stale": 5000 } });
@@ -198,7 +198,7 @@ test("no write goes to another cluster, even if that cluster was down at first",
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
 });
 
-test("calls succeed despite an endpoint that may read only some keys", async (t) => {
+test("a read goes to the next endpoint if the first refuses the key as outside its prefixes", async (t) => {
   const all = await world(t, 2);
   const [narrow, wide] = all.nodes;
   all.found = [narrow];
@@ -215,7 +215,7 @@ test("calls succeed despite an endpoint that refuses the host name", async (t) =
   await client("ordered").put("k", 1);
 });
 
-test("lookups for probes take turns, unless a call waits or the name server has answered", async (t) => {
+test("DNS lookups run one at a time, unless a call needs the result or a direct DNS query succeeds", async (t) => {
   const [begun, asked, ends] = [[], new Queue(), []];
   t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));
   t.mock.method(dns.promises.Resolver.prototype, "resolve4", async (host) => assert.equal(host, "answered"));
@@ -231,7 +231,7 @@ test("lookups for probes take turns, unless a call waits or the name server has 
   await Promise.all(lookups.map(({ result }) => result));
 });
 
-test("caFile is read again, and an unusable file leaves the old certificates", async (t) => {
+test("caFile is read again, and an unusable file leaves the old certificates in use", async (t) => {
   const folder = mkdtempSync(`${tmpdir()}/tidemark-`);
   t.after(() => rmSync(folder, { recursive: true }));
   const [old, renewed] = ["old", "new"].map((name) => {

@@ -1,5 +1,5 @@
 "use strict";
-// length, all and clear of the store for express-session.
+// Tests the methods `length`, `all` and `clear` of the store for express-session.
 
 const assert = require("node:assert/strict");
 const { createHash } = require("node:crypto");
@@ -12,7 +12,7 @@ const { fixture, times } = require("./support.js");
 
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 
-test("length, all and clear cover several pages, and leave alone whatever else begins with the prefix", async (t) => {
+test("length, all and clear handle several pages of sessions, and ignore other keys under the prefix", async (t) => {
   const { db, prefix } = await fixture(t);
   const [store, ...others] = ["", "admin/", "2"].map((more) => sessionStore(session, db, { prefix: prefix + more }));
   assert.deepEqual([await call(store, "length"), await call(store, "all")], [0, []]);
@@ -31,7 +31,7 @@ test("length, all and clear cover several pages, and leave alone whatever else b
   assert.equal(await db.count(prefix), 3);
 });
 
-test("all leaves out a session whose time is over", async (t) => {
+test("all() omits expired sessions", async (t) => {
   const { db, prefix } = await fixture(t);
   const store = sessionStore(session, db, { prefix, ttlMs: 1_000_000 });
   await call(store, "set", "id", { cookie: {} });
@@ -39,7 +39,7 @@ test("all leaves out a session whose time is over", async (t) => {
   assert.deepEqual(await call(store, "all"), []);
 });
 
-test("a request in flight does not undo a clear, and the response to the clear sets the cookie", async (t) => {
+test("a request in flight does not undo clear(), and calling clear() sets the token cookie", async (t) => {
   const { app, visit, park } = await site(t);
   app.get("/clear", (req, res) => req.sessionStore.clear(() => res.end()));
   await visit("/login");

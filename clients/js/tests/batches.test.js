@@ -178,7 +178,7 @@ test("the keys of a replica's prefix get a batch of their own", async (t) => {
   assert.deepEqual(proxy.seen.slice(1).map(({ body }) => JSON.parse(body).keys).sort(), [others, own]);
 });
 
-test("a batch without an answer leaves time for single reads, and the first batch gives up sooner", async (t) => {
+test("an unanswered batch falls back to single reads in time, and sooner at a new endpoint", async (t) => {
   const { client, proxy, keys } = await begin(t);
   const db = client(proxy.endpoint, { timeoutMs: 10_000 });
   proxy.meddle = (request) => (request.method === "POST" ? never() : request.forward());

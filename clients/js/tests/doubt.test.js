@@ -1,6 +1,6 @@
 "use strict";
 // Under any order of connections, replies, refusals and timeouts, a write that may have been applied is never reported
-// as failed. Whole calls run in virtual time, and only the exchanges are made up.
+// as failed. The real client runs in virtual time, and only its HTTP exchanges are faked.
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
@@ -69,7 +69,7 @@ class World {
 
 test("a write that may have been applied is never reported as failed", async (t) => {
   const [world, seen] = [new World(), new Set()];
-  // Not with t.mock, which would record each call.
+  // Patched by hand, because t.mock would record every call.
   for (const [object, name, fake] of [
     [performance, "now", () => world.now], [Math, "random", () => world.random()],
     [globalThis, "setTimeout", world.setTimeout], [globalThis, "clearTimeout", (timer) => world.timers.delete(timer)],

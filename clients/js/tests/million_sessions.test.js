@@ -1,5 +1,5 @@
 "use strict";
-// The store for express-session with a million sessions, and the client's default timeout.
+// Tests that the store for express-session handles a million sessions with the client's default timeout.
 
 const assert = require("node:assert/strict");
 const { createHash } = require("node:crypto");

@@ -15,7 +15,7 @@ const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
-// The servers: 0 has only Redis, 1 and 2 are the steps, and 3 has only Tidemark.
+// The web servers are numbered: 0 uses only Redis, 1 and 2 run those migration steps, and 3 uses only Tidemark.
 const DAY = 86_400_000;
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 let server, redis;
@@ -40,7 +40,7 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
   const given = await fixture(t);
   const { through: db, prefix } = given;
   const plain = new RedisStore({ client: redis, prefix, ...ofRedis });
-  // `hooks.around` runs before and after each call that a step makes to Redis.
+  // `hooks.around` runs before and after each call that server 1 or 2 makes to Redis.
   const hooks = { around() {} };
   const methods = ["get", "set", "touch", "destroy", "all", "clear"];
   const from = Object.fromEntries(methods.map((method) => [method, (...all) => {
@@ -83,7 +83,7 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
     }
     await visit(at, `/login?user=${user}`);
     const cookie = `connect.sid=${cookies["connect.sid"]}`;
-    /** What a request with this login's id gets, whatever cookies the browser has got since. */
+    /** Returns the session that server `at` finds for this login's session id, ignoring any later cookies. */
     const seenAt = async (at) => JSON.parse((await send(endpoints[at], { url: "/me", headers: { cookie } })).body);
     return { visit, seenAt, redisKey: prefix + /s:([^.]+)/.exec(decodeURIComponent(cookie))[1] };
   }
@@ -109,7 +109,7 @@ async function atEachMoment(hooks, scenario) {
   }
 }
 
-test("in each mixed fleet, also on the way back to step 1, users keep their sessions and logouts hold", async (t) => {
+test("sessions and logouts survive every stage of a rolling migration, including a rollback to step 1", async (t) => {
   const { login } = await fleet(t);
   let seed = 89;
   const pick = (items) => items[(seed = (seed * 48271) % 2147483647) % items.length];
@@ -130,7 +130,7 @@ test("in each mixed fleet, also on the way back to step 1, users keep their sess
       }
       assert.deepEqual(await users[at].visit(pick(servers), "/me"), users[at].data);
     }
-    // Some users stay away until the last fleet that knows Redis.
+    // Half of the users skip this check while any server is at step 0 or 1, so some sessions are copied late.
     const present = servers.includes(1) || servers.includes(0) ? users.slice(10) : users;
     for (const user of present) assert.deepEqual(await user.visit(pick(servers), "/me"), user.data);
     for (const user of ended.slice(-20)) assert.deepEqual(await user.seenAt(pick(servers)), {});
@@ -151,7 +151,7 @@ for (const [slow, url, fast] of [
 }
 
 for (const [slow, fast] of [[1, 2], [2, 1], [2, 2]]) {
-  test(`changes at step ${slow} and at step ${fast} are both kept`, async (t) => {
+  test(`concurrent session changes on servers at step ${slow} and step ${fast} are both kept`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);
@@ -161,7 +161,7 @@ for (const [slow, fast] of [[1, 2], [2, 1], [2, 2]]) {
   });
 }
 
-test("a copy does not undo a logout that is in progress", async (t) => {
+test("copying a session to Tidemark does not undo a concurrent logout", async (t) => {
   const { hooks, login } = await fleet(t);
   await atEachMoment(hooks, async (overlap) => {
     const ada = await login(0);
@@ -170,7 +170,7 @@ test("a copy does not undo a logout that is in progress", async (t) => {
   });
 });
 
-test("a copy does not undo a clear", async (t) => {
+test("copying a session to Tidemark does not undo a concurrent clear()", async (t) => {
   const { hooks, login, stores } = await fleet(t);
   await atEachMoment(hooks, async (overlap) => {
     const ada = await login(0);
@@ -179,7 +179,7 @@ test("a copy does not undo a clear", async (t) => {
   });
 });
 
-test("a session that Redis brings back after its logout stays ended", async (t) => {
+test("a logged-out session stays ended even if it reappears in Redis", async (t) => {
   const { db, prefix, login } = await fleet(t);
   const ada = await login(0);
   const text = await redis.get(ada.redisKey);
@@ -190,7 +190,7 @@ test("a session that Redis brings back after its logout stays ended", async (t) 
   assert.deepEqual([marker.value, marker.ttlMs], [true, undefined]);
 });
 
-test("a session that connect-redis has renewed beyond its stored date is renewed, saved and copied", async (t) => {
+test("a live Redis session whose stored expiry date has passed can still be renewed, saved and copied", async (t) => {
   const { db, prefix, login } = await fleet(t);
   for (const [at, url] of [[1, "/me"], [1, "/set?a=1"], [2, "/me"]]) {
     const ada = await login(0);
@@ -212,7 +212,7 @@ test("with resave and disableTouch, a page view at step 1 renews the session in 
   assert.deepEqual([(await redis.ttl(ada.redisKey)) > 1000, await db.count(prefix)], [true, 0]);
 });
 
-test("length and all count each session once, wherever it is", async (t) => {
+test("length and all count each session once, whether it is in Redis, in Tidemark or in both", async (t) => {
   const { login, stores } = await fleet(t);
   const [, copied, , ended] = await Promise.all([login(0, "a"), login(0, "b"), login(2, "c"), login(0, "d")]);
   await copied.visit(2, "/me");

@@ -1,4 +1,4 @@
-// The driver with which tidemark_server.check_client tests the client (docs/any-language.md).
+// tidemark_server.check_client runs this program to test the Go client (docs/any-language.md).
 package main
 
 import (

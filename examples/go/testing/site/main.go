@@ -1,4 +1,4 @@
-// A web server that writes and reads one key: site ENDPOINT SECRET. It prints its address.
+// A web server that writes and reads one key, and prints its address at startup. Usage: site ENDPOINT SECRET
 package main
 
 import (
