@@ -1,8 +1,9 @@
-"""The tries of a call, as one table for all languages. router_world.py has the verbs.
+"""Tests how a call retries and fails over, with one table of cases for the clients in all languages.
 
-A case is a script. `0:busy` means that endpoint 0 is asked next, and answers busy. `0?` means that endpoint 0 is asked,
-and stays silent until `0=busy`. `=unknown` is the verdict, `@1` the home, and `+31` lets 31 seconds pass. `read` and
-`write` begin a call. The lengths of pauses differ between the languages, so the table leaves them out.
+Each case is a script. `read` and `write` begin a call. `0:busy` means that endpoint 0 is asked next, and answers busy.
+`0?` means that endpoint 0 is asked, and does not answer until a step such as `0=busy`. `=unknown` checks the call's
+result, `@1` checks that the client now uses endpoint 1, and `+31` lets 31 seconds pass. router_world.py lists the
+possible answers and results. Pauses between tries differ between the languages, so their lengths are not checked.
 """
 
 import contextlib
@@ -15,50 +16,63 @@ from router_world import World, programs, started
 PLAIN = "ordered", 1, 1, 1
 SIDECARS = "nearest", ("ready", 1, "-", "replica"), ("ready", 1, "-", "replica"), 60
 CASES = {
-    "the home serves": (PLAIN, "write 0:served =served @0"),
-    "a broken connection moves the client at once": (PLAIN, "read 0:unsent @1 1:cut @2 2:served =served @2"),
-    "an error counts if another endpoint serves": (PLAIN, "write 0:busy @0 1:served =served @1"),
-    "an error of all endpoints counts against none": (PLAIN, "write 0:busy 1:busy 2:busy +10 =unavailable @0"),
-    "an error does not count if the winner had it too": (PLAIN, "write 0:busy 1:busy 2:busy 0:busy 1:served @0"),
-    "a slow try stays open, and may win": (PLAIN, "write 0? 1? 0=served =served @0"),
-    "a slow try that is overtaken has failed": (PLAIN, "read 0? 1:served =served @1"),
-    "the home stays if all are silent": (PLAIN, "read 0? 1? 2? +10 =unavailable @0"),
+    "the current endpoint serves the call": (PLAIN, "write 0:served =served @0"),
+    "a broken connection makes the client switch endpoints at once": (
+        PLAIN, "read 0:unsent @1 1:cut @2 2:served =served @2"),
+    "an error makes the client switch if another endpoint serves the call": (
+        PLAIN, "write 0:busy @0 1:served =served @1"),
+    "the client does not switch if all endpoints return errors": (
+        PLAIN, "write 0:busy 1:busy 2:busy +10 =unavailable @0"),
+    "the client does not switch to an endpoint that also returned an error": (
+        PLAIN, "write 0:busy 1:busy 2:busy 0:busy 1:served @0"),
+    "a slow try stays open, and may still serve the call": (PLAIN, "write 0? 1? 0=served =served @0"),
+    "the client switches if a later try is served before a slow one": (PLAIN, "read 0? 1:served =served @1"),
+    "the client does not switch if no endpoint answers": (PLAIN, "read 0? 1? 2? +10 =unavailable @0"),
     "a write that was never sent had no effect": (PLAIN, "write 0:unsent 1:busy 2:refused =refused"),
-    "a write that was cut stays in doubt": (PLAIN, "write 0:cut 1:refused +10 =unknown"),
-    "an unknown outcome outlasts later errors": (PLAIN, "write 0:unknown 1:busy 2:unsent +10 =unknown"),
-    "a write without an answer stays in doubt": (PLAIN, "write 0? 1:refused +10 =unknown"),
-    "a later outcome ends the doubt": (PLAIN, "write 0:cut 1:unknown 2:served =served"),
-    "a read is never in doubt": (PLAIN, "read 0:cut 1:unknown 2? +10 =unavailable"),
-    "a refusal does not fail a slow try": (PLAIN, "read 0? 1:refused =open 0=served =served @0"),
-    "a refusal holds once the slow try has failed": (PLAIN, "write 0? 1:refused 0=busy =refused"),
-    "each endpoint is asked once for changes": (PLAIN, "read 0:lacks 1:lacks 2:lacks =lacks @0"),
-    "a lack of changes is no failure": (PLAIN, "read 0:lacks 1:served =served @0"),
-    "a refusal of access needs a witness": (PLAIN, "write 0:denied 1:served =served @1"),
-    "a refusal of access is final after a success": (PLAIN, "write 0:served write 0:denied =refused @0"),
-    "a refusal of a key needs a witness even after a success": (
+    "a write whose connection was cut has an unknown outcome": (PLAIN, "write 0:cut 1:refused +10 =unknown"),
+    "an unknown outcome stays unknown after later errors": (PLAIN, "write 0:unknown 1:busy 2:unsent +10 =unknown"),
+    "a write without an answer has an unknown outcome": (PLAIN, "write 0? 1:refused +10 =unknown"),
+    "a successful retry resolves an unknown outcome": (PLAIN, "write 0:cut 1:unknown 2:served =served"),
+    "a read never has an unknown outcome": (PLAIN, "read 0:cut 1:unknown 2? +10 =unavailable"),
+    "a refusal does not fail the call while an earlier try is open": (
+        PLAIN, "read 0? 1:refused =open 0=served =served @0"),
+    "a refusal is reported once the earlier try has failed": (PLAIN, "write 0? 1:refused 0=busy =refused"),
+    "each endpoint is asked only once for compacted changes": (PLAIN, "read 0:lacks 1:lacks 2:lacks =lacks @0"),
+    "the client does not leave an endpoint that has compacted the changes": (PLAIN, "read 0:lacks 1:served =served @0"),
+    "another endpoint is asked after a refusal of access": (PLAIN, "write 0:denied 1:served =served @1"),
+    "a refusal of access is final if the endpoint accepted the token before": (
+        PLAIN, "write 0:served write 0:denied =refused @0"),
+    "another endpoint is asked after a key is refused, even after a success": (
         PLAIN, "read 0:served read 0:outside 1:served =served"),
     "a second refusal of a key is final": (
         PLAIN, "read 0:served read 0:cut 1:served read 1:outside 0:outside =refused"),
-    "the right to read says nothing about writes": (PLAIN, "read 0:served write 0:denied 1:served =served"),
-    "a new token has no successes": (PLAIN, "write 0:served new_token write 0:denied 1:served =served"),
-    "a second refusal is remembered for 30 s": (
+    "a successful read does not make the refusal of a write final": (
+        PLAIN, "read 0:served write 0:denied 1:served =served"),
+    "a success with the old access token does not make a refusal final": (
+        PLAIN, "write 0:served new_token write 0:denied 1:served =served"),
+    "for 30 s after two endpoints refuse access, one refusal is final": (
         PLAIN, "read 0:denied 1:denied =refused @0 +29 read 0:denied =refused +2 read 0:denied 2:served =served"),
-    "a witness that is down is not waited for": (PLAIN, "write 0:denied 1:unsent 2:unsent =refused"),
-    "a witness that has served such calls is waited for a while": (
+    "a refusal of access is reported if the other endpoints are down": (
+        PLAIN, "write 0:denied 1:unsent 2:unsent =refused"),
+    "after a refusal of access, an endpoint that served before is retried for 5 s": (
         ("ordered", 1, 1),
         "write 0:served write 0:unsent 1:denied 0:unsent 0:served write 0:unsent 1:denied +5 0:unsent =refused"),
-    "a write in doubt goes on after a refusal of access": (
+    "a write with an unknown outcome is still retried after a refusal of access": (
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
-    "a witness that hangs is waited for until it is overdue": (
+    "after a refusal of access, a read waits for a hung endpoint until the try is overdue": (
         ("ordered", 1, 1), "read 0:denied 1? +1 =open +2 =refused"),
-    "a witness that hangs does not hold up a second refusal": (PLAIN, "read 0:denied 1? 2:denied +1 =refused"),
-    "a witness that hangs may have applied a write": (("ordered", 1, 1), "write 0:denied 1? +6 =open +4 =unknown"),
-    "a refusal of access does not fail a slow try": (("ordered", 1, 1), "read 0? 1:denied +3 =open 0=served =served"),
-    "a witness that is busy is asked again": (("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
-    "a refusal of access leaves the doubt": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
-    "at a long queue, a call that has asked a second endpoint may ask a third": (
+    "a hung endpoint does not hold up a read that two others have refused": (
+        PLAIN, "read 0:denied 1? 2:denied +1 =refused"),
+    "a write is unknown if an endpoint hangs after a refusal of access": (
+        ("ordered", 1, 1), "write 0:denied 1? +6 =open +4 =unknown"),
+    "a refusal of access does not fail the call while an earlier try is open": (
+        ("ordered", 1, 1), "read 0? 1:denied +3 =open 0=served =served"),
+    "after a refusal of access, a busy endpoint is asked again": (
+        ("ordered", 1, 1), "write 0:denied 1:busy 1:served =served"),
+    "an unknown outcome stays unknown after refusals of access": (PLAIN, "write 0:cut 1:denied 2:denied +10 =unknown"),
+    "under overload, a call that has asked a second endpoint may ask a third": (
         ("nearest", 1, 30, 60), "read 0? 1? 0=served =served read 0? 1? 2:served =served"),
-    "a voter is a better witness than a replica": (SIDECARS, "write 0:denied 2:served =served"),
+    "after a refusal of access, a voter is asked before a replica": (SIDECARS, "write 0:denied 2:served =served"),
 }
 
 
@@ -89,7 +103,7 @@ def play(world, script):
 
 
 def random_write(world, draw):
-    """Returns the verdict, and the verdicts that would be correct."""
+    """Runs a write whose tries end at random. Returns its result, and the results that would be correct."""
     world("call", "write", 10_000)
     waiting, ends = [], []
     while True:
@@ -107,7 +121,7 @@ def random_write(world, draw):
 
 
 def overloaded(world):
-    """Returns when each of three calls that begin together asks a second endpoint, if it does."""
+    """Starts three calls together under overload. Returns the ms until each asks a second endpoint, or None."""
     world.begin("nearest", 1, 1)
     world("random", 99)
     world.answers[0] = 600
@@ -147,14 +161,14 @@ class Attempts(unittest.TestCase):
                     verdicts.add(verdict)
             self.assertEqual(verdicts, {"served", "unknown", "refused", "unavailable"})
 
-    def test_at_a_long_queue_one_call_asks_another_endpoint_after_half_of_the_timeout(self):
+    def test_under_overload_only_one_call_asks_a_second_endpoint_and_only_after_half_the_timeout(self):
         for language, world in self.worlds():
             with self.subTest(language):
                 first, *others = overloaded(world)
                 self.assertIn(first, (5000, 5100))
                 self.assertEqual(others, [None, None])
 
-    def test_a_read_that_is_served_late_shows_a_long_queue(self):
+    def test_a_late_read_counts_as_overload_but_a_late_write_does_not(self):
         for language, world in self.worlds():
             for kind, ms in ("write", 1500), ("read", 10_000):
                 with self.subTest((kind, language)):

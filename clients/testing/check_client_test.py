@@ -1,4 +1,4 @@
-"""Our clients pass tidemark_server.check_client, and clients with a mistake fail."""
+"""Checks that our clients pass tidemark_server.check_client, and that deliberately faulty clients fail it."""
 
 import pathlib
 import re
@@ -9,7 +9,7 @@ from checking import SERVER, check_client
 
 HERE = pathlib.Path(__file__).absolute().parent
 PAGE = (HERE.parents[1] / "docs/any-language.md").read_text()
-# The scenario that catches each mistake, and what the scenario's line of output says.
+# For each mistake of faulty_driver.py: the scenario that catches it, and a pattern for the failure message.
 MISTAKES = {
     "drops the token": ("own-write", "carried no token"),
     "lets the token go back": ("late-reply", "but its `get` carried"),
@@ -52,13 +52,13 @@ class CheckClient(unittest.TestCase):
         scenarios = ",".join(scenario for scenario, _ in MISTAKES.values())
         self.assert_passes("--only", scenarios, sys.executable, HERE / "faulty_driver.py", "none")
 
-    def test_each_scenario_names_a_section_of_the_page(self):
+    def test_each_scenario_refers_to_an_existing_section_of_the_manual(self):
         source = (SERVER / "python/tidemark_server/check_client/_scenarios.py").read_text()
         named = set(re.findall(r'^@_scenario\("([^"]+)"', source, re.MULTILINE))
         headings = {line.lower().replace(" ", "-") for line in re.findall("^#+ (.*)", PAGE, re.MULTILINE)}
         self.assertTrue(named and named <= headings, named - headings)
 
-    def test_a_scenario_is_skipped_and_not_passed_without_its_feature(self):
+    def test_a_scenario_is_skipped_if_the_driver_lacks_the_feature_that_it_needs(self):
         status, said = check_client("--only", "late-reply,signed-cookie", *answering('{"id": 1, "value": []}'))
         self.assertEqual((status, said.splitlines()[-1]), (0, "0 passed, 0 failed, 2 skipped"))
 

@@ -11,7 +11,7 @@ SERVER = pathlib.Path(__file__).absolute().parents[2] / "packaging/server"
 
 
 def check_client(*arguments):
-    """Lays the package out as in its wheel. Returns the exit status and all output."""
+    """Runs the checker from a copy of the package, laid out as in its wheel. Returns the exit status and all output."""
     with tempfile.TemporaryDirectory(dir=os.environ.get("TEST_TMPDIR")) as folder:
         package = pathlib.Path(shutil.copytree(SERVER / "python/tidemark_server", f"{folder}/tidemark_server"))
         shutil.copy(SERVER / "guard.sh", package)

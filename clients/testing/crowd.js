@@ -1,5 +1,5 @@
 "use strict";
-// A crowd of clients with the package's router and attempts, in virtual time. crowd.py describes the model.
+// Simulates many clients in virtual time, with the package's Router and Attempts. crowd.py describes the model.
 //
 //   node crowd.js FIRST_SEED COUNT [LOAD_PERCENT]
 
@@ -102,7 +102,7 @@ class Client {
     const { events, random } = this.world;
     const [began, home] = [events.now, this.router.home];
     const first = this.nodes[home].ask(this, 1, began);
-    if (first[0] === "served" && first[1] < TIMEOUT / 5) return this.world.record(began, first[1]); // saves time
+    if (first[0] === "served" && first[1] < TIMEOUT / 5) return this.world.record(began, first[1]); // fast path
     const plan = { kind: "read", deadline: began + TIMEOUT, patienceMs: TIMEOUT / 5, waitsMs: 0, hasFallback: false };
     const attempts = new Attempts(this.router, plan, random);
     let isOver = false;
@@ -141,7 +141,7 @@ class World {
     this.crowd = Array.from({ length: count * each }, (_, i) => new Client(this, i % regions, true, this.nodes));
     const perMs = this.crowd.reduce((sum, client) => sum + 1 / client.gap, 0);
     for (const node of this.nodes) node.cost = load * count / perMs;
-    // These clients are too few, and too slow, to add load.
+    // These two clients use the route "ordered". They read too rarely to add noticeable load.
     this.plain = [this.nodes, [...this.nodes].reverse()].map((nodes) => new Client(this, 0, false, nodes));
     for (const client of this.plain) client.gap = 2000;
     for (const client of [...this.crowd, ...this.plain]) this.events.at(random() * 5000, client.tick);

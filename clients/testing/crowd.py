@@ -1,12 +1,14 @@
-"""A crowd of clients with the package's router and attempts, in virtual time.
+"""Simulates many clients in virtual time, with the package's Router and Attempts classes.
 
     crowd.py FIRST_SEED COUNT [LOAD_PERCENT]
 
-A seed draws 2 to 10 nodes, or 50 if it is a multiple of 50, in one or two regions. Each node has one queue for reads
-and probes, and 20 to 25 clients, which read one to three times a second whether or not they get answers. A node also
-serves the reads that their clients have given up. Then some nodes answer late, stop, hang or are unready for up to
-20 s, or new ones are added. From 90 s after that, the reads of a minute are measured. Each seed prints a line of JSON,
-in which `strayed` counts the clients with a plain list that have not ended at their first endpoint.
+Each seed creates 2 to 10 nodes (50 if the seed is a multiple of 50) in one or two regions. Each node has one queue for
+reads and probes. There are 20 to 25 clients per node, which read one to three times a second whether or not they get
+answers. A node still spends time on reads that have timed out at the client.
+
+Then comes a disturbance: some nodes answer late, stop, hang or are unready for up to 20 s, or new nodes are added.
+Starting 90 s later, reads are measured for a minute. Each seed prints a line of JSON, in which `strayed` counts the
+clients with the route "ordered" that are not using their first endpoint at the end.
 """
 
 import heapq
@@ -60,7 +62,7 @@ class Client:
             return
         outcome, seconds = self.nodes[router.home].ask(self, 1, now)
         if outcome == "served" and seconds < TIMEOUT / 5:
-            world.record(now, seconds)  # saves time
+            world.record(now, seconds)  # fast path, which speeds up the simulation
         else:
             Call(self, outcome, seconds, now)
 

@@ -1,4 +1,7 @@
-"""A crowd of each language's clients settles after a disturbance. crowd.py has the model. $SEEDS: number of seeds."""
+"""Checks for each language that many clients return to fast reads after a disturbance of the nodes.
+
+crowd.py describes the simulation. $SEEDS sets the number of seeds.
+"""
 
 import json
 import os
@@ -11,7 +14,7 @@ SEEDS = int(os.environ.get("SEEDS", "10"))
 
 
 class Crowd(unittest.TestCase):
-    def test_nine_of_ten_reads_are_fast_and_none_fails_and_a_plain_list_is_at_its_first_endpoint(self):
+    def test_after_a_disturbance_reads_are_fast_and_succeed_and_ordered_clients_use_their_first_endpoint(self):
         for language, words in programs("crowd").items():
             with self.subTest(language):
                 results = list(map(json.loads, subprocess.check_output([*words, "1", str(SEEDS)]).splitlines()))

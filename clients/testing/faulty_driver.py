@@ -1,4 +1,4 @@
-"""A small client and its driver for tidemark_server.check_client, with one mistake: faulty_driver.py MISTAKE
+"""A small client with one deliberate mistake, to test tidemark_server.check_client: faulty_driver.py MISTAKE
 
 The client implements only what the scenarios in check_client_test.py need.
 """

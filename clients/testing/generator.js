@@ -1,6 +1,6 @@
 "use strict";
 
-/** Returns a function like Math.random, whose numbers follow from the seed. */
+/** Returns a seeded, deterministic replacement for Math.random. */
 function generator(seed) {
   let state = Math.imul(seed, 0x2545f491);
   return () => {

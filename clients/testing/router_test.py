@@ -1,4 +1,4 @@
-"""The rules of routing, as one table for all languages. docs/internals/clients.md has a row for each scenario."""
+"""Tests the routing rules against the routers of all languages. docs/internals/clients.md lists each scenario."""
 
 import contextlib
 import unittest
@@ -164,7 +164,7 @@ def forwarding(world):
     world.begin("nearest", 1, 80)
     world.reads(9, 1)
     world.reads(11, 82, "forwarded")
-    world.reads(200, 82, "forwarded", every=1)  # two of these count
+    world.reads(200, 82, "forwarded", every=1)  # the router samples only two of these reads
     world.reads(8, 1)
     world.reads(9, 82, "forwarded")
     world.is_at(0, "nearest")
@@ -271,7 +271,7 @@ def stale(world):
     world.probes(40)
     world.assertEqual(world.home, 0)
 
-    world.begin("nearest", 1, 40)  # the probes of release 0.7 do not tell
+    world.begin("nearest", 1, 40)  # nodes of release 0.7 report staleness only in replies, not in probes
     away = []
     for _ in range(3):
         world("stale", 0)
@@ -336,7 +336,7 @@ def equal_ranks(world):
 
 @scenario("The list is long")
 def long_list(world):
-    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP limits a connection's age
+    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP has a max connection age
     for other in 1, 80, SILENT, ("unready", 1), *closing:
         world.begin("nearest", 1, *[other] * 49)
         world.opened, probed = 0, []

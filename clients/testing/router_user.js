@@ -1,5 +1,5 @@
 "use strict";
-// Drives the router and the attempts alone, on a virtual clock. router_world.py has the format.
+// Drives the Router and Attempts classes without I/O, on a virtual clock. router_world.py describes the protocol.
 
 const { Attempts } = require("../js/lib/attempts.js");
 const { Router } = require("../js/lib/router.js");

@@ -1,4 +1,4 @@
-"""Drives the router and the attempts alone, on a virtual clock. router_world.py has the format."""
+"""Drives the Router and Attempts classes without I/O, on a virtual clock. router_world.py describes the protocol."""
 
 import math
 import sys

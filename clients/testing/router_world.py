@@ -1,7 +1,8 @@
-"""Simulates the environment of a router, and of a call's attempts, on a virtual clock.
+"""Simulates the endpoints around a client's Router and Attempts classes, on a virtual clock.
 
-Each language has a program around these classes. The program reads lines of the form `NOW_MS VERB ARGUMENTS`, and
-answers each with `HOME REASON`, followed by the verb's result. AT is an endpoint, and a truth value is 0 or 1.
+In each language, a program `router_user` wraps these two classes. It reads lines of the form `NOW_MS VERB ARGUMENTS`.
+It answers each line with the endpoint in use and the reason for using it, followed by the verb's result. Below, AT is
+an endpoint's number, and TRUTH is 0 or 1.
 
     new ordered|nearest COUNT    random PERCENT    settle    agree    wrote    lazy AT    stale AT    rescued AT
     add RANK -> AT               remove AT         due -> AT...       order -> AT...
@@ -10,7 +11,7 @@ answers each with `HOME REASON`, followed by the verb's result. AT is an endpoin
     failed AT broken|slow|error BEGAN_MS                              read AT MS WAITED_MS own|forwarded
 
 An ANSWER is `ready|stale|unready|silent MS CLUSTER|-`, followed by any of `leader`, `replica` and `closed`.
-The verbs for attempts follow. All calls use the same router, and a try is sent at once.
+The following verbs drive Attempts. All calls use the same router, and a try counts as sent as soon as it begins.
 
     call read|write TIMEOUT_MS   next -> AT, if one is to be asked now             new_token
     ended AT served|unsent|cut|busy|unknown|lacks|denied|outside|refused      (the oldest open try at that endpoint)
@@ -29,7 +30,7 @@ ROUND_MS = 2010  # a little more than the time between probes
 
 
 def programs(name):
-    """$LANGUAGES selects among the programs, as in "python,javascript"."""
+    """Returns each language's command for the program `name`. $LANGUAGES selects some, as in "python,javascript"."""
     known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
              "c++": [f"client/testing/{name}"]}
     return {language: known[language] for language in os.environ.get("LANGUAGES", ",".join(known)).split(",")}
@@ -49,8 +50,11 @@ def started(stack, words, **options):
 
 
 class World(unittest.TestCase):
-    """`answers` has each endpoint's answer to a probe: the round trip if the endpoint is ready, and otherwise a tuple
-    of words."""
+    """Drives one language's router through simulated probes and calls.
+
+    `answers` holds each endpoint's answer to a probe: either the round trip in ms of a ready endpoint, or a tuple with
+    the words of an ANSWER (see above).
+    """
 
     def __init__(self, ask, language):
         super().__init__()

@@ -1,4 +1,4 @@
-"""One name for several addresses, endpoints of another cluster, and a new CA."""
+"""Tests host names with several addresses, endpoints that belong to another cluster, and replacing the CA file."""
 
 import contextlib
 import shutil
@@ -14,7 +14,7 @@ import tidemark
 from loopback import wait_for
 from support import CUT, STACK, Case, Proxy, bare, fake_clock, other_cluster, problem
 
-NAME = "localhost:1"  # which nodes accept as a host
+NAME = "localhost:1"  # nodes accept "localhost" in the Host header
 
 
 def calls(proxy):
@@ -22,7 +22,7 @@ def calls(proxy):
 
 
 def naming(cluster):
-    """Answers probes as a node of this cluster does."""
+    """Returns a proxy handler that answers probes as a ready node of this cluster, and forwards other requests."""
     ready = 200, {"Tidemark-Cluster": cluster * 8, "Tidemark-Leader": "n1"}, b"{}"
     return lambda request: ready if request.path == "/readyz" else request.forward()
 
@@ -52,21 +52,21 @@ class Names(Case):
 
         wait_for(read)
 
-    def test_nearest_finds_the_address_that_is_ready_and_keeps_the_name(self):
+    def test_nearest_finds_the_ready_address_and_still_sends_the_dns_name_as_host(self):
         self.found = unready, ready = self.proxy(), self.proxy()
         unready.meddle = lambda request: problem(503, 11) if request.path == "/readyz" else request.forward()
         db = self.client(NAME, route="nearest")
         self.reads_until(db, lambda: calls(ready))
         self.assertEqual((db.route.endpoint, set(ready.headers("GET", "Host"))), (NAME, {NAME}))
 
-    def test_a_plain_list_stays_at_an_address_that_works_without_probes(self):
+    def test_an_ordered_client_stays_at_a_working_address_without_probes(self):
         self.found = broken, working = self.proxy(), self.proxy()
         broken.meddle, later = lambda _: CUT, self.proxy()
         db = self.client([NAME, later.endpoint])
         self.reads_until(db, lambda: self.lookups > 3, step=20)
         self.assertEqual((len(broken.seen), len(later.seen), calls(working)), (1, 0, len(working.seen)))
 
-    def test_a_client_follows_the_name_and_outlives_a_failed_lookup(self):
+    def test_a_client_survives_a_failed_dns_lookup_and_follows_a_change_of_address(self):
         for route in "ordered", "nearest":
             old, new = self.proxy(), self.proxy()
             self.found, self.lookups = [old], 0
@@ -92,8 +92,8 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual(len(old.seen), 2)
 
-    def test_a_moved_name_is_looked_up_before_a_closed_connection_is_replaced(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+    def test_the_dns_name_is_looked_up_again_before_a_closed_connection_is_replaced(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # a lookup can be slow on a loaded machine
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME, timeout=200)
         old.meddle = lambda one: setattr(one, "close_connection", True) or one.forward()
@@ -102,8 +102,8 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((calls(old), calls(new)), (1, 1))
 
-    def test_a_moved_name_is_looked_up_after_another_service_has_answered(self):
-        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # for a loaded machine
+    def test_the_dns_name_is_looked_up_again_after_another_service_has_answered(self):
+        self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # a lookup can be slow on a loaded machine
         for answer in problem(401, 10, "access_denied"), bare(400):
             old, new = self.proxy(), self.proxy()
             self.found, db = [old], self.client(NAME, timeout=200)
@@ -114,7 +114,7 @@ class Names(Case):
                 db.get(self.key)
             db.get(self.key)
 
-    def test_a_moved_name_is_looked_up_after_another_cluster_has_refused_a_session(self):
+    def test_the_dns_name_is_looked_up_again_after_another_cluster_has_refused_a_session(self):
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME)
         db.get(self.key)
@@ -123,10 +123,10 @@ class Names(Case):
         self.assertRaises(tidemark.HistoryLost, db.get, self.key)
         old.meddle = lambda one: one.forward()
         now = time.monotonic() + self.skipped
-        with fake_clock(lambda: now):  # so that no regular lookup comes due
+        with fake_clock(lambda: now):  # stop the clock, so that no periodic lookup happens
             self.reads_until(db, lambda: calls(new), step=0)
 
-    def test_a_name_server_that_hangs_holds_a_new_connection_only_briefly(self):
+    def test_a_name_server_that_hangs_delays_a_new_connection_only_briefly(self):
         self.found, db, never = [self.proxy()], self.client(NAME, timeout=100), self.gate()
         db.get(self.key)
         db.close()
@@ -151,14 +151,14 @@ class Names(Case):
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual((calls(hung), calls(working)), (1, 1))
 
-    def test_a_long_list_keeps_few_connections_for_probes(self):
+    def test_a_client_with_many_endpoints_keeps_at_most_five_probe_connections(self):
         self.found = [self.proxy() for _ in range(9)]
         db = self.client(NAME, route="nearest")
         routing = getattr(db, "_inner", db)._operations.caller._routing.get()
         self.reads_until(db, lambda: all(one.seen for one in self.found) and not routing.has_probes, step=0.1)
         self.assertLessEqual(sum(one.has_connection for one in routing._for_probes.values()), 5)
 
-    def test_a_stale_reply_moves_the_client(self):
+    def test_a_stale_reply_makes_the_client_switch_to_a_fresh_endpoint(self):
         self.found = stale, fresh = self.proxy(), self.proxy()
         fresh.meddle = lambda _: problem(503, 11)
         stale.meddle = lambda one: (200, {} if one.path == "/readyz" else {"Tidemark-Stale": "5000"}, b"1")
@@ -204,7 +204,7 @@ class AsyncNames(Names):
 
 
 class Certificates(Case):
-    def test_the_ca_is_read_again_and_an_unusable_file_leaves_the_old_ca(self):
+    def test_the_ca_file_is_reloaded_and_the_old_ca_is_kept_if_the_file_is_invalid(self):
         folder = self.enterContext(type(STACK)()).dir
         contexts = {}
         for name in "old", "new":

@@ -1,4 +1,4 @@
-"""A site moves from Django's cache sessions in a real Redis, while servers of two deployments run side by side."""
+"""Tests migrating Django sessions from a real Redis, while servers at different migration steps run side by side."""
 
 import contextlib
 import datetime
@@ -22,7 +22,7 @@ from tidemark import django_move
 
 CACHE = "django.contrib.sessions.backends.cache"
 SESSIONS = "django.contrib.sessions.middleware.SessionMiddleware"
-# 0 has only Redis, 1 and 2 are the steps, and 3 has only Tidemark.
+# Server settings by migration step: 0 uses only Redis, 1 and 2 use both stores, and 3 uses only Tidemark.
 SERVERS = [
     {"SESSION_ENGINE": CACHE, "MIDDLEWARE": [SESSIONS]},
     *({"SESSION_ENGINE": "tidemark.django_move", "TIDEMARK_SESSION_MOVE": {"from": CACHE, "step": step}}
@@ -71,7 +71,7 @@ class User:
         return response.json() if response.status_code == 200 else response.status_code
 
     def seen_at(self, at):
-        """What a request with this login's id gets, whatever cookies the browser has got since."""
+        """Returns the session data that server `at` finds for the original session id, ignoring any later cookies."""
         with server(at):
             return Client(HTTP_COOKIE=f"sessionid={self.id}").get("/me").json()
 
@@ -101,7 +101,10 @@ class Move(Case):
             TIDEMARK={"endpoints": self.faults.endpoint, "timeout": 100}, TIDEMARK_SESSION_PREFIX=self.prefix))
 
     def overlaps(self, slow, fast):
-        """Yields a user for each moment before or after a call to Redis at which `fast` can interrupt `slow`."""
+        """Runs the request `fast` in the middle of the request `slow`, and yields the user afterwards.
+
+        Repeats this with a new user for each point just before or after one of `slow`'s calls to Redis.
+        """
         for moment in itertools.count():
             ada, calls = User(0), itertools.count()
             with around_redis(lambda: next(calls) == moment and ada.visit(*fast)):  # noqa: B023
@@ -111,7 +114,7 @@ class Move(Case):
                 return
             yield ada
 
-    def test_in_each_mixed_fleet_users_keep_their_sessions_and_logouts_hold(self):
+    def test_users_stay_logged_in_or_out_with_servers_at_mixed_migration_steps(self):
         pick = random.Random(89).choice
         users, ended = [(User(0, f"user{i}"), {"user": f"user{i}"}) for i in range(20)], []
         for servers in (0, 1), (1,), (1, 2), (2,), (2, 1), (2,), (2, 3), (3,):
@@ -125,7 +128,7 @@ class Move(Case):
                     ended.append(user)
                     user, data = users[at] = User(pick(servers), f"user{at}"), {"user": f"user{at}"}
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
-            # Some users stay away until the last fleet that knows Redis.
+            # Skip this visit for half of the users until all servers copy sessions (step 2).
             for user, data in users[10:] if min(servers) < 2 else users:
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
             for user in ended[-20:]:
@@ -137,7 +140,7 @@ class Move(Case):
                 for ada in self.overlaps(*order):
                     self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4, order)
 
-    def test_a_save_does_not_undo_a_logout_that_an_old_server_has_made_since_the_load(self):
+    def test_a_save_does_not_undo_a_concurrent_logout_on_a_redis_only_server(self):
         ada = User(0)
         with server(1):
             session = django_move.SessionStore(ada.id)
@@ -157,13 +160,13 @@ class Move(Case):
             self.assertEqual(ada.visit(at, "/login?role=admin"), both := {"user": "ada", "role": "admin"})
             self.assertEqual((ada.visit(0 if at == 1 else 3, "/me"), ada.seen_at(at)), (both, {}))
 
-    def test_a_cleared_session_is_replaced_wherever_it_is(self):
+    def test_clearing_a_session_replaces_its_data_in_either_store(self):
         for made_at, at in itertools.product((0, 2), (1, 2)):
             ada = User(made_at)
             ada.visit(at, "/clear?a=1")
             self.assertEqual(ada.seen_at(at), {"a": "1"})
 
-    def test_a_session_that_redis_brings_back_after_its_logout_stays_ended(self):
+    def test_a_logged_out_session_stays_ended_even_if_it_reappears_in_redis(self):
         ada = User(0)
         ada.visit(1, "/logout")
         caches["default"].set(cache.KEY_PREFIX + ada.id, {"user": "ada"})
@@ -172,13 +175,13 @@ class Move(Case):
             self.assertFalse(django_move.SessionStore().exists(ada.id))
         self.assertEqual([(entry.value, entry.ttl) for entry in self.db.scan(self.prefix)], [(True, None)])
 
-    def test_a_copy_has_the_lifetime_of_its_session(self):
+    def test_a_session_copied_to_tidemark_keeps_its_expiry(self):
         ada = User(0)
         caches["default"].set(cache.KEY_PREFIX + ada.id, {"user": "ada", "_session_expiry": 5000})
         ada.visit(2, "/me")
         self.assertAlmostEqual(next(self.db.scan(self.prefix)).ttl, 4900, delta=101)
 
-    def test_an_unchanged_save_at_step_1_renews_the_session_in_redis_alone(self):
+    def test_saving_an_unchanged_session_at_step_1_renews_it_in_redis_and_writes_nothing_to_tidemark(self):
         ada = User(0)
         caches["default"].touch(cache.KEY_PREFIX + ada.id, 1000)
         with override_settings(SESSION_SAVE_EVERY_REQUEST=True):
@@ -202,7 +205,7 @@ class Move(Case):
             ada.visit(2, "/set?a=1")
         self.assertEqual((ada.seen_at(2), ada.seen_at(3)), ({"user": "ada", "a": "1"}, {}))
 
-    def test_an_outage_of_redis_fails_a_request_without_logging_its_user_out_and_a_logout_still_holds(self):
+    def test_a_redis_outage_fails_requests_but_neither_logs_users_out_nor_prevents_a_logout(self):
         ada, bob = User(0), User(2, "bob")
         down = {"default": settings.CACHES["default"] | {"LOCATION": f"redis://127.0.0.1:{STACK.port()}"}}
         with override_settings(CACHES=down), mock.patch.dict("django_redis.pool.ConnectionFactory._pools", clear=True):

@@ -1,5 +1,8 @@
-"""Under any order of connections, replies, refusals and timeouts, a write that may have been applied is never reported
-as failed. Whole calls run in virtual time, and only the exchanges are made up."""
+"""Checks that a write that may have been applied is never reported as failed.
+
+Whole calls run in virtual time, with random orders of connections, replies, refusals and timeouts. Only the HTTP
+exchanges are faked.
+"""
 
 import collections
 import concurrent.futures
@@ -35,7 +38,7 @@ class World:
         self.may_be_applied = self.is_acknowledged = False
 
     def pause(self, is_endless=False):
-        """Returns whether the pause ended before the exchange was given up."""
+        """Waits for a random time, or forever. Returns False if the client gave up on the request first."""
         seconds = math.inf if is_endless else self.random.choice((0, 0.01, 0.1, 0.5)) * self.random.random() * TIMEOUT
         self.timers.append((self.now + seconds, future := concurrent.futures.Future()))
         return (yield Wait(future, math.inf))
@@ -58,7 +61,7 @@ class World:
         return Broken(OSError(), True, end == "cut kept") if isinstance(end, str) else response(*end)
 
     def write(self, db):
-        """Returns the name of the error, if there is one."""
+        """Runs one write to its end. Returns the name of the error's class, or None on success."""
         self.may_be_applied = self.is_acknowledged = False
         steps = db._operations.caller.call(tidemark._operations.put_request("k", 1, None, None), tidemark.Session())
         try:

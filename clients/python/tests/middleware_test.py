@@ -23,7 +23,7 @@ class Signing(unittest.TestCase):
         self.assertEqual((session.token, tidemark.sign_token(session, ["secret", "older"])),
                          ("9f3a1c20:12:2:5be1c09a", signed))
 
-    def test_the_vectors_of_the_manual_are_signed_and_verified(self):
+    def test_signing_and_verifying_match_the_test_vectors_in_the_manual(self):
         page = (pathlib.Path(__file__).absolute().parents[3] / "docs/any-language.md").read_text(encoding="utf-8")
         vectors = re.findall(r"^\| `(.+)` \| `(.+)` \| `([\w-]{43})` \|$", page, re.MULTILINE)
         self.assertEqual(len(vectors), 4)

@@ -7,24 +7,26 @@ from typing import Literal
 
 from ._router import Router
 
-Kind = Literal["read", "write", "open"]  # "open" asks for an id for writes, and may be repeated at will
+Kind = Literal["read", "write", "open"]  # "open" requests a client id for writes, and is always safe to repeat
 Outcome = Literal[
-    "served",  # with a success, or an error from the log, which is the outcome of all tries
+    "served",  # a success, or an error from applying the log entry; either is the final result of the call
     "again",  # the client has learned something from the try, so the same endpoint is asked once more
-    "broken",  # without an answer
+    "broken",  # the try got no answer
     "untrusted",  # the endpoint's certificate was refused
-    "busy",  # with an error that another endpoint, or a later try, may not have
+    "busy",  # an error that another endpoint, or a later try, may not return
     "lacks",  # the endpoint no longer has the changes that were asked for
     "denied",  # the endpoint refuses access
-    "outside",  # the endpoint refuses access to these keys, perhaps because its own access token covers only a prefix
-    "refused",  # with any other error
+    "outside",  # access to these keys is refused; the endpoint may be a replica whose own token covers only a prefix
+    "refused",  # any other error
 ]
-# Only "unknown" says that a write which was not served may have taken effect.
+# The result of the whole call. Of the failures, only "unknown" means that a write may have taken effect.
 Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
 _OVERLOAD_STRETCH = 2.5
-_AWAIT_WITNESS = 5  # a witness that has served this kind of call may just be restarting
-_ERRORS_BEFORE_PAUSE = 5  # otherwise a long list would multiply the load of a cluster that is in trouble
+# After access is refused, the call asks another endpoint to confirm the refusal. If that endpoint has served this kind
+# of call before, the call waits this many seconds for it, because it may just be restarting.
+_AWAIT_WITNESS = 5
+_ERRORS_BEFORE_PAUSE = 5  # without pauses, trying many endpoints would multiply the load on a struggling cluster
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -44,21 +46,22 @@ class Attempts:
     _suspects: tuple[Attempt, ...] = ()  # the tries that were answered with an error
     _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
     _denied_at = math.inf
-    _unreachable: frozenset[int] = frozenset()  # since then
+    _unreachable: frozenset[int] = frozenset()  # the endpoints that could not be reached since access was refused
     _lacking: frozenset[int] = frozenset()
     _untrusted: frozenset[int] = frozenset()
 
     def __init__(self, router: Router, kind: Kind, deadline: float, patience: float, waits: float,
                  random: Callable[[], float], is_urgent: bool = False) -> None:
-        """A node may hold the request for `waits`. After `patience` more, the next endpoint is asked as well.
+        """`waits` is how long a node may hold the request, as in a long poll.
 
-        An urgent request is rare and must not wait behind a queue, like a lock's renewal.
+        If a try has no answer after `waits` plus `patience` seconds, the next endpoint is asked as well. `is_urgent` is
+        for rare requests that must not wait behind a queue, such as a lock's renewal.
         """
         self._is_urgent = is_urgent
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
         self._patience = self._first_patience = patience
         self.open: list[Attempt] = []  # the oldest first
-        self._asked: list[int] = []  # in this round
+        self._asked: list[int] = []  # the endpoints asked in the current pass through the list
 
     @property
     def verdict(self) -> Verdict:
@@ -70,20 +73,20 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether one try is open and none has failed, so that the try's success cannot move the client."""
+        """Whether exactly one try is open and none has failed. A success then causes no switch of endpoints."""
         return len(self.open) == 1 and not self._suspects and not self._has_failure
 
     def is_over(self, now: float) -> bool:
         return self._is_over or now >= self._deadline
 
     def may_find_changes(self, now: float) -> bool:
-        """Whether an endpoint may have the changes that other endpoints lack."""
+        """Whether some endpoint may still have the requested changes, because it has not reported them as compacted."""
         return not self._lacking.issuperset(self._router.order(now))
 
     def choose(self, now: float) -> int | None:
-        """Is called once `next_at` has come. Returns the endpoint to ask, for which `begin` or `skip` follows.
+        """Returns the endpoint to ask next. Call this once `next_at` is reached, and then call `begin` or `skip`.
 
-        If no endpoint is returned, the call is over, or waits for its open tries.
+        None means that the call is over, or has to wait for its open tries.
         """
         if not self._asked:
             return self._router.home
@@ -116,13 +119,13 @@ class Attempts:
         return self.latest
 
     def skip(self, at: int, until: float) -> None:
-        """The endpoint is not asked in this round, and the next endpoint not before `until`."""
+        """Skips the endpoint in this pass through the list, and delays the next try until `until`."""
         self._asked.append(at)
         self._again, self.next_at = None, until
 
     def ended(self, one: Attempt, outcome: Outcome, may_have_effect: bool, retry_after: float,
               now: float) -> list[int]:
-        """Returns the endpoints that have failed, whose connections are to be renewed."""
+        """Records how a try ended. Returns the endpoints that have failed, whose connections the caller replaces."""
         if outcome == "served":
             return self._served_by(one, now)
         self.open.remove(one)
@@ -141,24 +144,32 @@ class Attempts:
         return [one.at] if outcome in ("broken", "untrusted", "busy") else []
 
     def abandon(self, was_sent: bool, now: float) -> list[int]:
-        """The caller has closed all open tries, of which one may have been sent. Returns the failed endpoints."""
+        """Records that the caller has closed all open tries. Returns the endpoints whose tries were overdue.
+
+        `was_sent` says whether any of these tries may have been sent.
+        """
         self._may_have_effect |= was_sent
-        # The newest first, so that the home stays where it is if all are silent.
+        # Report the newest try first, so that the client keeps its current endpoint if no endpoint has answered.
         overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
         for one in overdue:
             self._blame(one, "slow", now)
         return [one.at for one in overdue]
 
     def _witnesses_until(self) -> float:
-        """When the open tries are given up, if all tries follow a refusal of access and none can have an effect."""
+        """Returns when to stop waiting for other endpoints to confirm a refusal of access.
+
+        The time is infinite for a write, if no try is open, or if an open try began before the refusal.
+        """
         if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
             return math.inf
         is_awaited = any(self._router.has_accepted(one.at, self._kind) for one in self.open)
         return max(self._denied_at + (_AWAIT_WITNESS if is_awaited else 0), *(one.overdue_at for one in self.open))
 
     def _is_first_hedge(self) -> bool:
-        """Only the first hedge is charged to the router's budget. Otherwise a call would fail at two endpoints that
-        hang."""
+        """Whether the next try would be the call's first hedged request: a second try beside a slow one.
+
+        The router rate-limits only the first hedge. Otherwise a call could fail just because two endpoints hang.
+        """
         return (len(self.open) == 1 and not self._has_failure
                 and all(one.began <= self.open[0].began for one in self._suspects))
 
@@ -178,7 +189,8 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # This refusal need not be a revocation, even if the endpoint has served other keys.
+            # An endpoint that has served other keys may be a replica whose own token does not cover this key. So its
+            # refusal does not prove that access was revoked, and another endpoint has to confirm it.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
@@ -193,7 +205,8 @@ class Attempts:
         overtaken = [one for one in self.open if one.began < winner.began and one.at != winner.at]
         for one in overtaken:
             self._blame(one, "slow", now)
-        # If the winner has had an error too, the trouble was the whole cluster's.
+        # If the endpoint that served the call also returned an error earlier, the problem was cluster-wide, so no
+        # endpoint is blamed for its error.
         if all(one.at != winner.at for one in self._suspects):
             for one in self._suspects:
                 self._blame(one, "error", now)
@@ -212,8 +225,10 @@ class Attempts:
         return [at for at in self._router.witnesses(self._kind, now) if at not in unwanted]
 
     def _pause(self, outcome: Outcome, retry_after: float, now: float) -> float:
-        """If the pause ends after the deadline, no try follows, because a late try could only leave the outcome
-        unknown."""
+        """Returns how many seconds to pause before the next try.
+
+        The pause is not shortened to fit the deadline, because a last-moment try could only leave the outcome unknown.
+        """
         candidates = self._candidates(now)
         if all(at in self._asked for at in candidates):
             needs_pause = bool(candidates) and not self._lacking

@@ -42,7 +42,7 @@ MaxAge = Duration | Literal["any"] | None
 _OUTCOMES = (14, 20, 22)
 _MISSING = 20
 _BUSY = (11, 13)
-_DENYING = (401, 403, 421)  # the statuses of an endpoint that does not accept the access token, or the host name
+_DENYING = (401, 403, 421)  # HTTP statuses with which an endpoint rejects the access token or the host name
 # The cluster has forgotten the id, or another process has it too, as after both were resumed from one memory snapshot.
 _UNUSABLE_ID = ("outcome_forgotten", "seq_reused")
 _KEY_ROUTE_RETRY_SECONDS = 60  # an older node may have been upgraded by then
@@ -65,8 +65,8 @@ class Request:
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
     has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
-    opens: bool = False  # the request asks for an id for writes
-    reopens: bool = False  # asks for a new id, because an endpoint did not know the last id
+    opens: bool = False  # whether the request asks for a client id for writes
+    reopens: bool = False  # whether it asks for a new client id because the previous id was rejected
     writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:
@@ -107,11 +107,11 @@ class _Findings:
 
     why = "the time was over"
     problem: dict[str, Any] | None = None
-    outcome: Error | None = None  # of all tries
-    refusal: Error | None = None  # of one try
-    denial: Error | None = None  # of access
+    outcome: Error | None = None  # the request's final result, whichever try got it
+    refusal: Error | None = None  # an error that applies to one try only
+    denial: Error | None = None  # a refusal of access
     compacted: Compacted | None = None
-    lacks_key_route: Endpoint | None = None  # the endpoint that has just reported this
+    lacks_key_route: Endpoint | None = None  # the endpoint that has just answered 404 for /v1/key
 
     def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
         if is_denial:
@@ -434,7 +434,8 @@ class Caller:
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
-            # An endpoint that does not know the id may have joined another cluster since its last probe.
+            # An endpoint that rejected the client id may have joined another cluster since its last probe, so check its
+            # cluster before asking for a new id.
             if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, deadline, exchange)
             return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
@@ -445,14 +446,14 @@ class Caller:
 
     def _conclude(self, request: Request, headers: dict[str, str], ended: Try, tries: Tries, found: _Findings,
                   routing: Routing, now: float) -> Reply | None:
-        """Tells the attempts and the router how the try has ended. Returns the reply if the try has succeeded."""
+        """Reports a finished try to `Attempts` and the router. Returns the reply if the try has succeeded."""
         reply, may_have_effect = self._assess(request, headers, ended, found)
         if not isinstance(reply, Reply):
             is_strange = not found.problem or found.problem.get("reason") in _UNUSABLE_ID
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
             elif found.problem and found.problem.get("reason") == "token_other_cluster":
-                routing.hurry(ended.endpoint)  # any user's old cookie can cause this, so connections stay open
+                routing.hurry(ended.endpoint)  # any user's old cookie can cause this error, so keep the connections
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)
@@ -468,7 +469,10 @@ class Caller:
 
     def _assess(self, request: Request, headers: dict[str, str], ended: Try,
                 found: _Findings) -> tuple[Reply | Outcome, bool]:
-        """Returns the reply, or else the outcome, and whether the try may have had an effect. Adds to the findings."""
+        """Classifies a finished try, and records any error in `found`.
+
+        Returns a pair: the reply or the kind of failure, and whether the try may have had an effect.
+        """
         endpoint, result = ended.endpoint, ended.task.result
         lacks_key_route, found.lacks_key_route = found.lacks_key_route is endpoint, None
         if isinstance(result, Broken):

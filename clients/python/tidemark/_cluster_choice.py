@@ -1,4 +1,4 @@
-"""Which cluster a client of "nearest" uses, if its endpoints name several."""
+"""Chooses the cluster that a client with the route "nearest" uses, if its endpoints belong to different clusters."""
 
 import collections
 import dataclasses
@@ -6,7 +6,7 @@ import dataclasses
 from ._evidence import Answer
 
 _GONE_AFTER_PROBES = 2
-_LEADERLESS_ROUNDS = 15  # 30 s of calls. A timer would also run while the client is idle and learns nothing
+_LEADERLESS_ROUNDS = 15  # about 30 s of activity. Counted in probe rounds, because an idle client sends no probes
 _FOUNDER_VOTES = 1_000_000
 
 
@@ -14,17 +14,18 @@ _FOUNDER_VOTES = 1_000_000
 class _Voice:
     rank: int
     votes: int = 1
-    is_heard: bool = False  # a probe has ended
-    cluster: str | None = None  # the cluster that the endpoint named last
+    is_heard: bool = False  # whether any probe of this endpoint has finished
+    cluster: str | None = None  # the cluster id that the endpoint reported most recently
     has_leader: bool = False
-    is_nameless: bool = False  # the endpoint is ready and names no cluster, as in release 0.7
-    misses: int = 0  # the probes in a row without an answer
+    is_nameless: bool = False  # the endpoint is ready but reports no cluster id, as nodes of release 0.7 do
+    misses: int = 0  # the number of consecutive probes that got no answer
 
 
 class ClusterChoice:
     def __init__(self) -> None:
         self.cluster: str | None = None
-        self.is_agreed = False  # while false, the choice follows the majority, and writes wait
+        # Until this is true, `cluster` follows the majority of the answers so far, and writes wait.
+        self.is_agreed = False
         self._voices: dict[int, _Voice] = {}
         self._leaderless_rounds = 0
 
@@ -36,7 +37,7 @@ class ClusterChoice:
         self._decide()
 
     def found(self, at: int) -> None:
-        """The client has used this endpoint as its only endpoint, so later endpoints cannot outvote it."""
+        """Marks the endpoint that was the client's only one so far, so that endpoints added later cannot outvote it."""
         if not self.cluster:
             self._voices[at].votes = _FOUNDER_VOTES
 
@@ -53,7 +54,7 @@ class ClusterChoice:
         voice, cluster = self._voices[at], answer.cluster
         voice.is_heard, voice.is_nameless = True, not cluster and answer.health == "ready"
         voice.has_leader = bool(cluster and answer.has_leader)
-        # An overloaded node names no cluster either, but it is not gone.
+        # Only a probe without any answer is a miss. An overloaded node reports no cluster id, but is still there.
         voice.misses = voice.misses + 1 if answer.health == "silent" else 0
         if cluster or voice.is_nameless:
             voice.cluster = cluster
@@ -71,7 +72,7 @@ class ClusterChoice:
             for voice in voices:
                 voice.votes = 1
         votes = collections.Counter[str | None]()
-        # All processes with the same list break a tie in the same way.
+        # Sort the endpoints, so that all processes with the same endpoint list break a tie in the same way.
         for voice in sorted((voice for voice in voices if voice.has_leader), key=lambda one: (one.rank, one.cluster)):
             votes[voice.cluster] += voice.votes
         (first, most), (_, second), *_ = *votes.most_common(2), (None, 0), (None, 0)

@@ -1,14 +1,14 @@
-"""What a client knows about one endpoint: a single address of an entry in the client's list."""
+"""What a client knows about one endpoint. Each address of a configured host name is a separate endpoint."""
 
 import dataclasses
 import math
 from typing import Literal, NamedTuple
 
 MARGIN = 0.015  # endpoints whose round trips differ by no more are equally near
-STALE_HANDICAP = 60  # any endpoint with fresh data is better
+STALE_HANDICAP = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
 _MAX_BACKOFF, _FORGIVE_AFTER = 32, 60
 
-Health = Literal["ready", "stale", "unready", "silent"]  # "stale" if only stale-if-error keeps the endpoint ready
+Health = Literal["ready", "stale", "unready", "silent"]  # "stale": ready only because stale-if-error allows old data
 
 
 class Answer(NamedTuple):
@@ -38,9 +38,10 @@ class Backoff:
 @dataclasses.dataclass(slots=True, eq=False)
 class Evidence:
     at: int
-    rank: int  # the index of the endpoint's list entry
-    lot: float  # random, drawn once, so that clients watch different endpoints
-    older: float  # the times of the last two probes; infinite unless the endpoint was ready
+    rank: int  # the position of the endpoint's host in the configured list
+    lot: float  # a fixed random tie-breaker, so that different clients probe different endpoints
+    # `older` and `newer` are the round trips of the last two probes; infinite if the endpoint was not ready.
+    older: float
     newer: float
     is_probed: bool = False
     unloaded: float = math.inf  # the shortest time of any answer to a probe
@@ -48,14 +49,14 @@ class Evidence:
     is_stale: bool = False
     is_replica: bool = False
     answered_at: float = -math.inf
-    silent_at: float = -math.inf  # when a probe or a try last got no answer, unless a probe has been answered since
+    silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # A delay that reads have shown and probes miss. The delay is added to the times of probes while `handicapped`
-    # lasts.
+    # Extra latency that shows in reads but not in probes. Added to the probes' round trips until `handicapped` expires.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
-    accepted: set[str] = dataclasses.field(default_factory=set)  # the kinds of call that the access token may make
+    # The kinds of call for which this endpoint has accepted the access token.
+    accepted: set[str] = dataclasses.field(default_factory=set)
     denied_at: float = -math.inf
 
     @property
@@ -82,7 +83,7 @@ class Evidence:
         if health in ("unready", "silent"):
             time = math.inf
         elif answer.least < time:
-            # What was known before still holds unless the bounds contradict it.
+            # Only bounds on the round trip are known. Keep the previous estimate, clamped to these bounds.
             known = min(self.older, self.newer)
             time = min(max(known if known < math.inf else self.unloaded, answer.least), time)
         self.older, self.newer, self.is_probed = self.newer if self.is_probed else time, time, True

@@ -225,10 +225,10 @@ class Endpoint:
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.lacks_key_route_until = 0.0
-        self._turn = 0  # among the address and its fallbacks
+        self._turn = 0  # which address to connect to first: an index into the address and its fallbacks
 
     def twin(self, address: Address | None) -> "Endpoint":
-        """Returns an endpoint of the same name, with connections of its own."""
+        """Returns a copy of this endpoint for `address`, with separate connections."""
         twin = copy.copy(self)
         twin._begin(address)
         return twin
@@ -291,7 +291,7 @@ class Endpoint:
                     pass
             return (yield from self._connect_trusting(last, deadline))
         except (TimeoutError, GeneratorExit):
-            self._turn = first + 1  # a whole IP family may be silent
+            self._turn = first + 1  # start with the next address next time, since a whole IP family may be unreachable
             raise
 
     def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:

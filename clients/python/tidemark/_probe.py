@@ -1,4 +1,4 @@
-"""One request for /readyz, and what its answer says."""
+"""A health probe: sends one request for /readyz and interprets the response."""
 
 import contextlib
 import json
@@ -17,7 +17,7 @@ _KERNEL_TICK = 0.005
 
 
 def answer_of(response: Response, is_nearest: bool) -> Answer:
-    """Leaves out the times."""
+    """Converts a response from /readyz to an Answer. The caller fills in the round-trip times."""
     get = response.headers.get
     # A plain list must also return to a proxy that does not pass /readyz on.
     is_ready = response.status == 200 or (not is_nearest and response.status < 500)
@@ -36,7 +36,10 @@ def node_of(response: Response) -> str | None:
 
 
 def _seconds_since_input(sock: socket.socket) -> float:
-    """Only Linux reports this time. No thread waits for a probe, so an answer may be found long after arriving."""
+    """Returns how long ago the socket last received data, or 0 if that is unknown. Only Linux reports this time.
+
+    No thread waits for a probe, so its answer may be read long after it arrived.
+    """
     with contextlib.suppress(OSError, struct.error):
         if sys.platform == "linux":
             last_data_recv, = struct.unpack_from("I", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 56), 52)
@@ -67,7 +70,7 @@ class Probe:
             self.task.expire()
 
     def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
-        """The task must have ended. `is_exact` says that a call was waiting for the task."""
+        """Returns the result of the finished probe. `is_exact` says that a call was waiting, so the timing is exact."""
         if not isinstance(self.task.result, Response):
             return Answer("silent")
         most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)

@@ -1,7 +1,8 @@
-"""Which endpoints get a probe, so that probes cost a bounded amount however long the list is.
+"""Decides which endpoints to probe, so that the cost of probing is bounded however many endpoints there are.
 
-An endpoint is watched if a connection for probes to it is open. Watched endpoints get a probe in each round. Now and
-then the client visits an unwatched endpoint, and then stops watching the least useful endpoint.
+An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints are probed in every
+round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are then watched, it
+stops watching the least useful one.
 """
 
 import math
@@ -29,7 +30,7 @@ class ProbePlan:
         self._renewals.pop(one, None)
 
     def is_steady(self, one: Evidence) -> bool:
-        """Whether a good answer changes nothing."""
+        """Whether the endpoint is watched and has no reconnect planned, so that a "ready" answer changes nothing."""
         return one in self.watched and one not in self._renewals
 
     def round(self, candidates: list[Evidence], home: Evidence, now: float) -> list[Evidence]:
@@ -65,8 +66,11 @@ class ProbePlan:
         return sorted(closed, key=lambda other: other.at)
 
     def _is_renewal_due(self, one: Evidence, answer: Answer, now: float) -> bool:
-        """Another node behind a balancer may be healthy. But a handshake costs a node many times more than a
-        probe."""
+        """Whether to reconnect to an endpoint that keeps answering but is not ready.
+
+        If the endpoint is a load balancer, a new connection may reach a healthy node. Reconnects back off, because a
+        handshake costs a node far more than a probe.
+        """
         if answer.health == "ready":
             self._renewals.pop(one, None)
         renewal = self._renewals.get(one)
@@ -76,7 +80,7 @@ class ProbePlan:
         return renewal is not None
 
     def _visit(self, others: list[Evidence], home: Evidence) -> Evidence:
-        """Every other visit is to an endpoint that would be better than the home."""
+        """Picks an unwatched endpoint to probe. Every second pick favours endpoints that could beat the current one."""
         self._visits += 1
         if self._visits % 2 and self._is_nearest:
             limit = home.best - MARGIN

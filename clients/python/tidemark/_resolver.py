@@ -20,8 +20,8 @@ class Resolver:
         self._host, self._port = host, port
         # All calls share the lookup that is under way, so a name server that hangs takes only one thread.
         self._pending = PerProcess(dict[str, _Lookup])
-        self.addresses: list[Address] = []  # of one IP family; kept after a failed lookup
-        self._fallbacks: list[Address] = []  # those of the other
+        self.addresses: list[Address] = []  # all of the same IP family; kept after a failed lookup
+        self._fallbacks: list[Address] = []  # the addresses of the other IP family
         self.asked_at = -math.inf
         self.due_at = math.inf  # a name is first looked up when a connection needs it
         with contextlib.suppress(OSError, UnicodeError):
@@ -37,19 +37,20 @@ class Resolver:
         return now >= self.due_at + _LOOK_UP_EVERY
 
     def hurry(self) -> None:
-        """An address has failed, and may have been replaced."""
+        """Moves the next lookup earlier, because an address has failed and may have been replaced."""
         if self.addresses and not self.is_literal:
             self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
 
     def candidates(self, address: Address | None, failures: int) -> list[Address]:
-        """Returns where to connect: this address, or by default the first address, and then the other IP family."""
+        """Returns the addresses to try: `address` (by default the name's first), then those of the other IP family."""
         addresses, fallbacks = self.addresses, self._fallbacks
         place = addresses.index(address) if address in addresses else 0
-        first = (place + failures) % max(len(fallbacks), 1)  # a fallback may accept connections and then hang
+        # Rotate, because a fallback address may accept connections and then hang.
+        first = (place + failures) % max(len(fallbacks), 1)
         return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
 
     def find(self, now: float, deadline: float) -> Steps[None]:
-        """Waits until there are addresses."""
+        """Looks up the name and waits for the result, unless its addresses are already known."""
         if self.addresses:
             return
         lookup = self.look_up(now)
@@ -60,8 +61,10 @@ class Resolver:
             raise error
 
     def confirm(self, address: Address | None, now: float, deadline: float) -> Steps[None]:
-        """Precedes a call's new connection. The node may have gone, and another cluster may have its address by
-        now."""
+        """Checks that the name still resolves to `address`, before a call opens a new connection.
+
+        The node may be gone, and another cluster may have its address by now. Waits only briefly for the lookup.
+        """
         if self.is_literal or not self.addresses:
             return
         if now >= self.asked_at + _AFTER_FAILURE and not self.pending:
@@ -100,6 +103,6 @@ class Resolver:
             raise OSError("the name has no address")
         families = [family for family, _ in found]
         family = self.addresses[0][0] if self.addresses and self.addresses[0][0] in families else families[0]
-        # In a fixed order, so that an address keeps its fallback.
+        # Sorted, so that each address gets the same fallback address after every lookup.
         self._fallbacks = sorted(one for one in found if one[0] != family)
         self.addresses = [one for one in found if one[0] == family]

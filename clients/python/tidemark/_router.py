@@ -26,11 +26,11 @@ _REMEMBER_DENIAL, _SKIP_SILENT = 30, 5
 
 class Router:
     def __init__(self, count: int, is_nearest: bool, random: Callable[[], float]) -> None:
-        """Each entry of the list begins as one endpoint."""
+        """Starts with one endpoint for each of the `count` configured hosts."""
         self._is_nearest, self._random = is_nearest, random
         self.home = 0
         self.reason: Reason = "first"
-        self.is_settled = not is_nearest  # while false, calls wait for probes
+        self.is_settled = not is_nearest  # until this is true, calls wait for the first probes
         self.probes_at = math.inf
         self.sample_at = math.inf  # from then on, `sampled` wants the next token read
         self.wrote_at = -math.inf
@@ -41,27 +41,29 @@ class Router:
         self._moved_at = self._left_silence_at = self._overloaded_until = self._hedge_at = -math.inf
         self._draw_at = math.inf
         self._is_lazy = False
-        self._chance = _FIRST_CHANCE  # probability of leaving a slow home at the next probe
-        self._has_fled = False  # the client left its last home because that home was slow
+        self._chance = _FIRST_CHANCE  # probability of leaving the current endpoint at the next probe that finds it slow
+        self._has_fled = False  # whether the client left its previous endpoint because that endpoint was slow
         self._staying = Backoff(2)  # at a near endpoint, because the way to the others is congested
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
-        self._waits: list[float] = []  # waits of the last sampled reads, if all were long
-        self._denied_twice_at: dict[str, float] = {}  # by the kind of call
+        # How long the node held each read in the current run of long-waiting sampled reads.
+        self._waits: list[float] = []
+        # For each kind of call, when a second endpoint last confirmed a refusal of access.
+        self._denied_twice_at: dict[str, float] = {}
         for rank in range(count):
             self.add(rank)
 
     @property
     def is_agreed(self) -> bool:
-        """While false, writes wait for probes."""
+        """Whether the client has decided which cluster to use. Until then, writes wait for probes."""
         return not self._probes_all or self._clusters.is_agreed
 
     @property
     def has_cluster(self) -> bool:
-        """Whether the client keeps to one cluster."""
+        """Whether the client has chosen a cluster, and avoids endpoints of other clusters."""
         return self._probes_all and self._clusters.cluster is not None
 
     def add(self, rank: int) -> int:
-        """The entry at this place in the list has one more address. Returns the new id, which is never used again."""
+        """Adds an endpoint for a new address of the configured host at position `rank`. Returns its unique id."""
         if self._is_nearest and self.is_settled and len(self._all) == 1:
             self._clusters.found(self.home)
         at, time = next(self._ids), math.inf if self._is_nearest else 0
@@ -72,7 +74,7 @@ class Router:
         return at
 
     def remove(self, at: int, now: float) -> None:
-        """Another endpoint must remain."""
+        """Removes the endpoint, which must not be the only one."""
         self._plan.remove(self._all.pop(at))
         self._clusters.remove(at)
         self._probes_all &= len(self._all) > 1
@@ -84,7 +86,7 @@ class Router:
         return self._clusters.foreign(at)
 
     def order(self, now: float) -> list[int]:
-        """Returns the endpoints that a call may try, in that order."""
+        """Returns the endpoints that a call may try, best first."""
         def key(one: Evidence) -> tuple[bool, bool, float]:
             is_usable = one.is_usable(now)
             distance = one.rank if not self._is_nearest else one.best if is_usable else one.unloaded
@@ -93,11 +95,11 @@ class Router:
         return [one.at for one in sorted(self._own(), key=key)]
 
     def is_overloaded(self, now: float) -> bool:
-        """Whether silence may be a long queue, to which further tries would add."""
+        """Whether the nodes seem overloaded. A slow try may then be in a long queue, which retries would worsen."""
         return now < self._overloaded_until and self._probes_all
 
     def found_queue(self, now: float) -> None:
-        """An answer has come, but very late. Threads need no lock for this."""
+        """Records a very late answer as a sign of overload. Safe to call without the lock."""
         self._overloaded_until = now + _OVERLOAD_LASTS
 
     def silent_after(self, now: float) -> float:
@@ -105,7 +107,7 @@ class Router:
         return _SILENT_AFTER_IN_OVERLOAD if self.is_overloaded(now) else _SILENT_AFTER
 
     def allow_hedge(self, at: int, now: float) -> bool:
-        """Whether a call may start another try beside its slow try at this endpoint."""
+        """Whether a call whose try at this endpoint is slow may start a second try in parallel."""
         if not self.is_overloaded(now) or at not in self._all or self._all[at].silent_at > -math.inf:
             return True
         if now < self._hedge_at:
@@ -114,7 +116,7 @@ class Router:
         return True
 
     def needs_check(self, at: int, now: float) -> bool:
-        """Whether a try must first ask for the endpoint's cluster, and tell `checked`."""
+        """Whether a try must first ask which cluster the endpoint belongs to, and pass the answer to `checked`."""
         if not self._clusters.cluster or not self._probes_all:
             return False
         one = self._all.get(at)
@@ -142,7 +144,7 @@ class Router:
         return [one.at for one in self._plan.round(candidates, self._all[self.home], now)]
 
     def probed(self, at: int, answer: Answer, now: float) -> list[int]:
-        """Returns the endpoints whose connections for probes are to be closed."""
+        """Records a probe's result. Returns the endpoints whose probe connections the caller should close."""
         one = self._all.get(at)
         if not one or (not self._is_nearest and one.rank >= self._all[self.home].rank):
             return [at]  # the probe was sent before the address was removed, or before the client failed back
@@ -174,11 +176,11 @@ class Router:
             self.reason = "nearest"
 
     def agree(self) -> None:
-        """The first write has waited long enough for probes."""
+        """Stops waiting for a majority for one cluster, because the first write has waited long enough for probes."""
         self._clusters.is_agreed = True
 
     def failed(self, at: int, began: float, how: Literal["broken", "slow", "error"], now: float) -> None:
-        """A try has got no answer, or an error that another endpoint did not have."""
+        """Records that a try got no answer, or got an error although another endpoint then served the call."""
         one = self._all.get(at)
         if not one or (at == self.home and began < self._moved_at):
             return
@@ -198,7 +200,7 @@ class Router:
             self._move(self._all[at], "failed", now)
 
     def accepted(self, at: int, kind: str) -> None:
-        """The endpoint has accepted the access token for this kind of call. Threads need no lock for this."""
+        """Records that the endpoint accepted the access token for this kind of call. Safe to call without the lock."""
         if (one := self._all.get(at)) and kind not in one.accepted:
             one.accepted.add(kind)
             self._denied_twice_at.pop(kind, None)
@@ -207,8 +209,10 @@ class Router:
         return at in self._all and kind in self._all[at].accepted
 
     def denied(self, at: int, kind: str, is_second: bool, now: float) -> bool:
-        """The endpoint has refused access, perhaps as the second to do so in a call. Returns whether the refusal is
-        final."""
+        """Records that the endpoint refused access. Returns whether the refusal is final.
+
+        `is_second` says that another endpoint has already refused the same call.
+        """
         if one := self._all.get(at):
             one.denied_at = now
         if is_second:
@@ -217,14 +221,14 @@ class Router:
         return is_revoked or now < self._denied_twice_at.get(kind, -math.inf) + _REMEMBER_DENIAL
 
     def witnesses(self, kind: str, now: float) -> list[int]:
-        """Returns the endpoints to ask after a refusal of access, in that order."""
+        """Returns the endpoints that can be asked to confirm a refusal of access, best first."""
         alive = [one for one in self._own() if kind in one.accepted or now >= one.silent_at + _SKIP_SILENT]
         alive.sort(key=lambda one: (kind not in one.accepted, one.denied_at, one.is_replica, not one.is_ready,
                                     one.rank))
         return [one.at for one in alive]
 
     def forget_access(self) -> None:
-        """The client has another access token."""
+        """Forgets past acceptances and confirmed refusals of access, because the access token has changed."""
         self._denied_twice_at.clear()
         for one in self._all.values():
             one.accepted.clear()
@@ -234,12 +238,12 @@ class Router:
         self._is_lazy |= at == self.home
 
     def found_stale(self, at: int, now: float) -> None:
-        """A reply was marked as stale."""
+        """Records that the endpoint marked a reply as stale, which makes the client prefer other endpoints."""
         if at == self.home and self._probes_all and self._is_free(now):
             self._handicap(STALE_HANDICAP, now)
 
     def sampled(self, at: int, seconds: float, waited: float, is_forwarded: bool, now: float) -> None:
-        """A token read got a fresh answer after `seconds`. The node spent `waited` of that time waiting."""
+        """Records a session read that got fresh data. It took `seconds`, including `waited` waiting at the node."""
         if at != self.home or now < self.sample_at:
             return
         home, self.sample_at = self._all[at], now + _SAMPLE_EVERY
@@ -285,7 +289,7 @@ class Router:
             self._choose("unready", self._watched(now), now)
 
     def _compare(self, one: Evidence, now: float) -> None:
-        """Decides whether to leave the home, after a probe of this endpoint."""
+        """Decides whether to switch away from the current endpoint, after a probe of the endpoint `one`."""
         home = self._all[self.home]
         if home.older == home.newer == math.inf or home.handicap:
             usable = self._watched(now, one)
@@ -302,8 +306,8 @@ class Router:
         elif not self._has_better(home, now):
             self._chance = _FIRST_CHANCE
         else:
-            # All clients see the same queue. The queue's growth shows which share of the clients is too much for the
-            # node.
+            # All clients see the same queue, so each leaves only with some probability. The faster the queue grows, the
+            # larger the share of clients that has to leave.
             growth = max(home.newer - home.older, 0) if home.is_ready else 0
             chance = self._chance + growth / (growth + _PROBE_EVERY)
             self._chance = min(self._chance * _CHANCE_GROWTH, 1)
@@ -313,15 +317,22 @@ class Router:
                 self._has_fled = True
 
     def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
-        """Random choices may overload a node. The node's few new clients then leave at once, before the queue is
-        long."""
+        """Returns the equally near endpoints that are faster than a current endpoint that was just picked at random.
+
+        The random picks of many clients can overload a node. Its new clients then leave at once, before its queue is
+        long.
+        """
         if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
             return []
         return [one for one in self._watched(now)
                 if one.worst + MARGIN < home.newer and one.unloaded <= home.unloaded + MARGIN]
 
     def _left_silence(self, now: float) -> None:
-        """Two homes in a row rarely hang. More likely, many clients are moving together from queue to queue."""
+        """Records that the client left an unresponsive endpoint. Assumes overload if that happens twice in 30 s.
+
+        Two endpoints rarely hang one after the other. More likely, many clients are switching together and overloading
+        each node in turn.
+        """
         if now < self._left_silence_at + _OVERLOAD_LASTS:
             self._overloaded_until = now + _OVERLOAD_LASTS
         self._left_silence_at = now
@@ -345,7 +356,7 @@ class Router:
         return [one for one in self._all.values() if self._is_usable(one, now)]
 
     def _watched(self, now: float, just_probed: Evidence | None = None) -> list[Evidence]:
-        """Returns the usable endpoints whose times are recent."""
+        """Returns the usable endpoints whose round trips were measured recently."""
         return [one for one in self._all.values()
                 if (one in self._plan.watched or one is just_probed or one.at == self.home)
                 and self._is_usable(one, now)]
@@ -357,14 +368,14 @@ class Router:
         self._draw_at = now + _DRAW_EVERY * (0.75 + self._random() / 2)
 
     def _leave(self, now: float) -> None:
-        """Takes a new home even if no endpoint is usable."""
+        """Switches to the best endpoint of the client's cluster, even if no endpoint is usable."""
         if usable := self._usable(now):
             self._choose("unready", usable, now)
         else:
             self._move(min(self._own(), key=lambda one: one.unloaded if self._is_nearest else one.rank), "unready", now)
 
     def _choose(self, reason: Reason, among: list[Evidence], now: float) -> None:
-        """Picks at random among the best of these endpoints. Keeps the home if `among` is empty."""
+        """Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty."""
         if not among:
             return
         distances = [one.best if self._is_nearest else one.rank for one in among]

@@ -1,4 +1,4 @@
-"""A process's router, with its endpoints and the probes that inform the router. Calls start and watch the probes."""
+"""Connects a process's router to its endpoints and probes. Calls drive the probes; there is no thread for them."""
 
 import contextlib
 import logging
@@ -30,7 +30,7 @@ class Route(NamedTuple):
 
 class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """The entries of the list are only templates for the endpoints. Each address gets one endpoint."""
+        """`entries` has one template for each configured host. Each address of a host gets a copy as its endpoint."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
@@ -41,9 +41,10 @@ class Routing:
         self._for_probes: dict[int, Endpoint] = {}
         self._probes: dict[int, Probe] = {}
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
-        self._followed: dict[int, list[Address]] = {}  # the addresses for which each entry has endpoints
-        self._nodes: dict[int, str | None] = {}  # the node that answered the probe of an endpoint of release 0.7
-        self._warned: dict[int, str] = {}  # the foreign cluster that was last warned of, by endpoint
+        self._followed: dict[int, list[Address]] = {}  # for each configured host, the addresses that have endpoints
+        # For endpoints that report no cluster id (release 0.7), the node that answered the probe.
+        self._nodes: dict[int, str | None] = {}
+        self._warned: dict[int, str] = {}  # for each endpoint of another cluster, the cluster id in the last warning
         self._settle_at = self._agree_at = math.inf
         self._held_until = -math.inf
         self.follow_names()
@@ -72,13 +73,13 @@ class Routing:
             endpoint.close()
 
     def _close_spare(self) -> None:
-        """Otherwise a process would in time keep connections to every endpoint."""
+        """Closes idle connections to all endpoints but the current one, so that they do not accumulate over time."""
         for at, endpoint in self.endpoints.copy().items():
             if at != self.router.home:
                 endpoint.close()
 
     def awaits_lookup(self, silent: Endpoint, patience: float) -> bool:
-        """Whether the next try should wait a moment, because the name of a silent endpoint may have new addresses."""
+        """Whether to delay the next try for a DNS lookup, because the endpoint that does not answer may have moved."""
         resolver, now = silent.resolver, self.clock()
         resolver.hurry()
         if now >= resolver.due_at:
@@ -87,7 +88,7 @@ class Routing:
         return bool(resolver.pending) and now < resolver.asked_at + min(patience / 4, _MAX_LOOKUP_WAIT)
 
     def follow_names(self) -> None:
-        """Gives each address of an entry an endpoint."""
+        """Updates the endpoints to match the addresses that each configured name now resolves to."""
         for rank, entry in enumerate(self._entries):
             if entry.resolver.addresses and entry.resolver.addresses is not self._followed.get(rank):
                 with self.changing():
@@ -103,7 +104,7 @@ class Routing:
         for address in addresses:
             if address not in known:
                 self.endpoints[self.router.add(rank)] = entry.twin(address)
-        # The home goes last, so that the client moves only once.
+        # Remove the current endpoint last, so that the client switches endpoints only once.
         for at in sorted(known.values(), key=lambda at: at == self.router.home):
             if self.endpoints[at].address not in addresses:
                 self.router.remove(at, self.clock())
@@ -113,19 +114,25 @@ class Routing:
                 self._warned.pop(at, None)
 
     def renew(self, at: int, writes: bool) -> None:
-        """After a failure: a balancer may have a healthy node, and the name may have new addresses."""
+        """Closes a failed endpoint's idle connections, and schedules an early DNS lookup.
+
+        A new connection may reach a healthy node behind a load balancer, and the name may have new addresses.
+        """
         if endpoint := self.endpoints.get(at):
             endpoint.failures[writes] += 1
             endpoint.close()
             self.hurry(endpoint)
 
     def hurry(self, endpoint: Endpoint) -> None:
-        """Has the endpoint's name looked up soon."""
+        """Schedules an early DNS lookup of the endpoint's name."""
         endpoint.resolver.hurry()
         self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def doubt(self, endpoint: Endpoint) -> None:
-        """Another service may have taken over the address and answered. A new connection waits for the lookup."""
+        """Handles an answer that may have come from another service, which has taken over the endpoint's address.
+
+        Schedules an early DNS lookup. If it is due now, closes the idle connections, so that the next try waits for it.
+        """
         self.hurry(endpoint)
         if self.clock() >= endpoint.resolver.due_at:
             endpoint.close()
@@ -140,7 +147,7 @@ class Routing:
 
     def check(self, at: int, endpoint: Endpoint, deadline: float,
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
-        """Goes on with the exchange unless the endpoint names another cluster."""
+        """Asks the endpoint which cluster it belongs to, and then runs `exchange` unless that is another cluster."""
         result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
         if isinstance(result, Broken):
             return result._replace(sent=False)
@@ -153,7 +160,7 @@ class Routing:
         return (yield from exchange)
 
     def prepare(self, writes: bool, patience: float, deadline: float) -> Steps[None]:
-        """Waits until lookups and the first probes have shown where to go."""
+        """Waits for the DNS lookups and first probes that are needed to choose an endpoint."""
         router, now = self.router, self.clock()
         with self._lock:
             resolver = self.endpoints[router.home].resolver
@@ -192,7 +199,10 @@ class Routing:
                 self.unwatch()
 
     def watch(self) -> bool:
-        """Collects the answers that have come, and starts what is due. After True, `unwatch` must follow."""
+        """Collects the answers to probes, and starts the probes and DNS lookups that are due.
+
+        Returns False if another call is already doing this. After True, the caller must call `unwatch`.
+        """
         if not self._watcher.acquire(blocking=False):
             return False
         try:
@@ -213,7 +223,7 @@ class Routing:
         return True
 
     def unwatch(self) -> None:
-        # The older a probe or lookup is, the fewer calls look at it. Otherwise a silent probe would slow all calls.
+        # Poll a pending probe or lookup less often as it ages. Otherwise an unanswered probe would slow all calls.
         now = self.clock()
         try:
             began = [probe.advanced_at for probe in self._probes.values()]

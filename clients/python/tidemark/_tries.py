@@ -1,4 +1,4 @@
-"""The exchanges of one call that are under way. `Attempts` makes the decisions."""
+"""Runs the HTTP requests (tries) that one call has in flight. `Attempts` decides where and when to send them."""
 
 import dataclasses
 import math
@@ -51,18 +51,21 @@ class Tries:
             if at is None or not (endpoint := routing.endpoints.get(at)):
                 return None
         if any(one.endpoint is endpoint for one in self.open):
-            routing.renew(at, self._writes)  # only the connection may be silent
+            routing.renew(at, self._writes)  # the endpoint may be healthy and only its connection stuck
         return at, endpoint
 
     def admit(self, at: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
-        """All connections are busy. Returns whether the call has got a permit in time, or None to choose again."""
+        """Waits for a free connection to the endpoint, when all are busy.
+
+        Returns whether the call got a connection permit in time, or None if it should choose an endpoint again.
+        """
         routing, now = self._routing, self._routing.clock()
         # A further try would replace the slow one, which helps only if its connection is silent.
         slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
         if slow and now < slow.began + timeout / 2:
             self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
             return None
-        self.give_up()  # those tries hold permits themselves
+        self.give_up()  # the call's open tries hold permits, so release those first
         self.stop_watching()
         failures, was_home = endpoint.failures[self._writes], routing.router.home == at
         if not (yield from endpoint.permits.acquire(deadline)):
@@ -113,7 +116,7 @@ class Tries:
         if not one.endpoint.address:
             routing.follow_names()
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
-            routing.look_at = min(routing.look_at, now)  # the next call follows the lookup that this try has begun
+            routing.look_at = min(routing.look_at, now)  # so that the next call applies this try's DNS lookup
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return

@@ -20,8 +20,10 @@ class Trust:
         return self._context
 
     def renew(self, refusing: ssl.SSLContext) -> bool:
-        """Reads the file again. Returns whether the context now differs from `refusing`, which refused a
-        certificate."""
+        """Reloads the CA file after the context `refusing` has rejected a certificate.
+
+        Returns whether there is now a different context to retry with.
+        """
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
             if (content := self._read()) and content != self._content:
                 self._context, self._content = ssl.create_default_context(cafile=self._file), content

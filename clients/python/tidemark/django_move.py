@@ -1,11 +1,12 @@
-"""Django's session store while a site moves in from an old store, such as Redis (docs/redis.md). In settings.py:
+"""A Django session store for migrating from another store, such as Redis (docs/redis.md). In settings.py:
 
 SESSION_ENGINE = "tidemark.django_move"
 TIDEMARK_SESSION_MOVE = {"from": "django.contrib.sessions.backends.cache", "step": 1}
 
-Each id has a marker. True means that the session was copied or has ended, so the old store no longer counts for that
-id. False only changes the marker's version, after a save in the old store. A copy is conditional on the version that it
-saw before it read the old store. Otherwise the copy could undo a logout or a save.
+Each session id can have a marker key in Tidemark. The value True means that the session was copied to Tidemark or has
+ended, so the old store is ignored for that id. False is written after a save in the old store, only to change the
+marker's version. Copying a session succeeds only if the marker has not changed since before the old store was read.
+Otherwise the copy could undo a logout or a save.
 """
 
 import contextlib
@@ -24,12 +25,12 @@ from ._errors import ConditionFailed, Error
 from ._operations import Entry
 from ._session import Session
 
-_IN_FLIGHT_SECONDS = 3600  # the lifetime of a marker that only has to stop the copies that have begun
+_IN_FLIGHT_SECONDS = 3600  # the TTL of a marker whose only purpose is to make session copies in progress fail
 _log = logging.getLogger("tidemark")
 
 
 def _move() -> tuple[Any, int]:
-    """Returns the old store's class, and the step."""
+    """Returns the old store's class and the migration step (1 or 2) from the settings."""
     match getattr(settings, "TIDEMARK_SESSION_MOVE", None):
         case {"from": str(engine), "step": 1 | 2 as step, **rest} if not rest and not engine.startswith("tidemark."):
             return importlib.import_module(engine).SessionStore, step
@@ -37,7 +38,7 @@ def _move() -> tuple[Any, int]:
         f'{__name__} needs the setting TIDEMARK_SESSION_MOVE = {{"from": "the old SESSION_ENGINE", "step": 1 or 2}}')
 
 
-@functools.lru_cache(maxsize=100)  # not at every page view
+@functools.lru_cache(maxsize=100)  # so that a warning is not repeated at every page view
 def _warn_once(text: str) -> None:
     _log.warning("%s", text)
 
@@ -46,7 +47,7 @@ def _is_final(marker: Entry | None) -> bool:
     return bool(marker and marker.value)
 
 
-class SessionStore(plain.SessionStore):  # Django signs a session with the name of this class
+class SessionStore(plain.SessionStore):  # Django's signatures depend on this class name, so it must not change
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._old, self._step = _move()
@@ -65,7 +66,8 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
             data = old.load()
             if old.session_key:
                 return dict(data)
-            # The cache's `load` takes an outage for a missing session, which would log the user out. `exists` raises.
+            # The cache backend's `load` reports an outage as a missing session, which would log the user out. `exists`
+            # raises an error in an outage, so it tells the two cases apart.
             if not old.exists(session_key):
                 break
         return None
@@ -89,7 +91,7 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
         return super().load()
 
     def _can_be_stored(self, data: dict[str, Any]) -> bool:
-        """A cache pickles its sessions, so a session may hold what SESSION_SERIALIZER refuses."""
+        """Whether SESSION_SERIALIZER accepts the data. The cache backend uses pickle, which accepts more types."""
         try:
             self.serializer().dumps(dict(data))
         except (TypeError, ValueError) as error:
@@ -98,13 +100,13 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
         return True
 
     def _copy(self, session_key: str, data: dict[str, Any], marker: Entry | None) -> bool:
-        """Returns False if the session has to stay in the old store."""
+        """Copies the session to Tidemark. Returns False if the session has to stay in the old store."""
         if not self._can_be_stored(data):
             return False
         key, marker_key = self._key(session_key), self._marker_key(session_key)
         value, ttl = self._value_and_ttl(data, self.get_expiry_age(expiry=data.get("_session_expiry")))
         try:
-            # In a session of its own, so that a page view sets no cookie.
+            # Use a separate Tidemark session, so that a mere page view does not set the user's token cookie.
             plain.client().txn([("if_index", marker_key, marker.mod_index if marker else 0), ("w", key, value),
                                 ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
         except ConditionFailed:
@@ -157,7 +159,8 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
             if self._stop_copies(session_key, marker, is_changed=bool(changes) or before is None):
                 return
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
-            # Servers that know only the old store must not see a session that this save has brought back.
+            # The session has ended, but the save above may have recreated it in the old store. Delete it there, so that
+            # servers which use only the old store do not see it.
             self._old().delete(session_key)
             raise base.UpdateError
         if before is None:
@@ -170,7 +173,10 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
             raise base.UpdateError from None
 
     def _stop_copies(self, session_key: str, marker: Entry | None, is_changed: bool) -> bool:
-        """Returns False if the session was copied or has ended while it was saved in the old store."""
+        """After a save in the old store, makes any copy in progress fail if the data has changed.
+
+        Returns False if the session was copied or has ended in the meantime.
+        """
         if not is_changed:
             return not _is_final(self._marker(session_key))
         while not _is_final(marker):
@@ -184,7 +190,7 @@ class SessionStore(plain.SessionStore):  # Django signs a session with the name 
     def delete(self, session_key: str | None = None) -> None:
         if not (session_key := session_key or self.session_key):
             return
-        ttl = None  # nobody can tell how long the old store would keep its session
+        ttl = None  # by default the marker never expires, because the session's lifetime in the old store is unknown
         with contextlib.suppress(Exception):  # an outage of the old store must not keep the session alive in Tidemark
             ttl = None if self._old().exists(session_key) else _IN_FLIGHT_SECONDS
         try:
