@@ -15,8 +15,8 @@ constexpr Duration kFirstPause = Duration::Millis(20);
 constexpr Duration kMaxPause = Duration::Millis(1'000);
 // The next endpoint does not wait longer for a look-up or a connection.
 constexpr Duration kConnectTimeout = Duration::Millis(1'000);
-// A call with many endpoints pauses each time it has got this many errors. Otherwise it would try
-// all endpoints in quick succession, and multiply the load on a struggling cluster.
+// If there are many endpoints, a call pauses after every kErrorsBeforePause errors. Otherwise it
+// would try all endpoints in quick succession, and multiply the load on a struggling cluster.
 constexpr int kErrorsBeforePause = 5;
 
 Duration PauseAfter(int failures) {
@@ -89,7 +89,7 @@ Time Attempts::NextTime() const {
   const bool awaits_witnesses = follows_router_ && denial_ && !plan_.is_write && !asked_.empty() &&
                                 asked_.front().at >= denied_at_;
   if (awaits_witnesses && (held_refusal_ || candidates_.empty())) {
-    return std::min(next_turn_, plan_.deadline);  // FollowRouter set next_turn_ to the wait's end
+    return std::min(next_turn_, plan_.deadline);  // FollowRouter sets when this wait ends
   }
   if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();

@@ -34,8 +34,8 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
-  // If true, the router chooses the endpoints instead of `endpoints`, and is told which ones fail.
-  // A refusal then does not end the call while an earlier attempt may still succeed.
+  // If true, the router decides which endpoints to try, and is told which ones fail. A refusal then
+  // does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
@@ -159,8 +159,8 @@ class Attempts {
 
   Router* const router_;  // null unless the plan is routed
   const CallKind kind_;
-  // Whether `candidates_` is filled from the router. Most calls succeed at their first endpoint, so
-  // this begins only when a second attempt is needed.
+  // Whether the call takes `candidates_` from the router. Most calls succeed at their first
+  // endpoint, so a call asks the router only when it needs a second attempt.
   bool follows_router_ = false;
   // A refusal of access. It becomes the call's result unless another endpoint gives a final answer.
   std::optional<Reply> denial_;

@@ -29,8 +29,8 @@ Time Attempts::OverdueAt(const Asked& asked) const {
   return std::max(asked.at, plan_.quiet_until) + std::min(plan_.attempt_timeout, FifthOfTimeout());
 }
 
-// Updates the endpoints to try from the router. During a call, DNS names may gain or lose
-// addresses, and an endpoint may turn out to belong to another cluster.
+// Asks the router again which endpoints to try. The answer can change during a call: DNS names may
+// gain or lose addresses, and an endpoint may turn out to belong to another cluster.
 void Attempts::FollowRouter(Time now) {
   if (result_.decided) return;
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
@@ -112,9 +112,9 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
   if (has_blamed_) router_->Rescued(endpoint, now);
 }
 
-// A second refusal of access is normally final. But several nodes may have an outdated tokens file,
-// so a token that is refused on connecting counts as the second refusal only if no endpoint is left
-// to try.
+// Reports a failed connection to the router. Normally a call gives up when access is refused twice.
+// But several nodes may have an outdated tokens file, so if the token is refused while connecting,
+// that counts as the second refusal only when no endpoint is left to try.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -142,19 +142,21 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// Returns whether the call is only seeking a second opinion on a refusal of access. That excludes a
-// write that may have been applied: it is retried at all endpoints until one reports its result.
+// Returns whether the call is only seeking a second opinion on a refusal of access. Returns false
+// for a write that may have been applied, because such a write is retried at all endpoints until
+// one reports the result.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
-// After a refusal of access, an unreachable endpoint is not retried. The exception is one that has
-// served this kind of call before: it may just be restarting, so it gets kAwaitWitness to return.
+// After a refusal of access, an unreachable endpoint is not retried. The exception is an endpoint
+// that has served this kind of call before. It may just be restarting, so it is retried for up to
+// kAwaitWitness.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// Reports overdue attempts to the router, newest first. The current endpoint is thus reported last,
-// so the router does not switch to an endpoint that was silent too.
+// Reports overdue attempts to the router, newest first. The router switches endpoints when its
+// current one is reported, and by then it knows to avoid the others that did not answer.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

@@ -40,9 +40,9 @@ struct Tls {
 };
 
 struct Options {
-  // HOST:PORT or HOST, which means port 7411. IPv6 addresses are in brackets: [::1]:7411. A name
+  // HOST:PORT, or HOST for port 7411. IPv6 addresses are in brackets: [::1]:7411. A host name
   // stands for all its addresses, and is looked up again from time to time. Requests go to the
-  // first endpoint that works, unless the client has another Client::Route.
+  // first endpoint that works, unless a different Client::Route is chosen.
   std::vector<std::string> endpoints;
   std::optional<Tls> tls = {};
   std::string token = {};  // ID.SECRET, if the nodes ask for one

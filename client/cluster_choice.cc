@@ -9,8 +9,8 @@ namespace tidemark::client {
 namespace {
 
 constexpr int kGoneAfterProbes = 2;
-// The chosen cluster may be replaced after this many rounds of probes without a leader, or 30 s of
-// activity. A timer would be wrong, because it would also run while an idle client sends no probes.
+// The client may switch clusters if the chosen one has no leader for this many rounds of probes
+// (about 30 s). Rounds are counted instead of time, because an idle client sends no probes.
 constexpr int kLeaderlessRounds = 15;
 constexpr int kFounderVotes = 1'000'000;
 
@@ -60,8 +60,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   }
 }
 
-// Returns whether the chosen cluster seems to be gone, so that the client must choose again. This
-// happens after a restore from a backup, which gives the cluster a new id.
+// Returns whether the chosen cluster seems to be gone, in which case the client must choose again.
+// For example, a cluster gets a new id when it is restored from a backup.
 bool ClusterChoice::MustLetGo() const {
   return leaderless_rounds_ > kLeaderlessRounds ||
          std::ranges::none_of(voices_, [this](const auto& one) {

@@ -14,8 +14,8 @@ namespace tidemark::client {
 class ClusterChoice {
  public:
   ClusterId cluster() const { return cluster_; }  // zero if there is no choice yet
-  // Whether the choice is final. Until then, it follows the majority of the endpoints that have
-  // answered, and writes wait.
+  // Whether the client has committed to a cluster. Until then, writes wait, and cluster() is the
+  // one that most endpoints have reported so far.
   bool is_agreed() const { return is_agreed_; }
   // Returns the endpoint's cluster if it is not the chosen cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const;
@@ -23,8 +23,8 @@ class ClusterChoice {
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // Prevents endpoints that are added later from outvoting this one. For an endpoint that the
-  // client has already used as its only endpoint.
+  // Prevents endpoints that are added later from outvoting this one. Call it if the client has
+  // already been using this endpoint as its only one.
   void MakeFounder(size_t at);
   // To be called at the start of each round of probes.
   void Round();

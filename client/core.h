@@ -61,9 +61,9 @@ struct LineReceived {
 struct Found {
   size_t endpoint = 0;
   std::string name;  // for EndpointWords
-  size_t rank = 0;   // the number of that host's first endpoint, used as its list position
+  size_t rank = 0;   // the host's list position, which is the number of its first endpoint
 };
-// The host name now resolves only to other addresses than this endpoint's.
+// The host name no longer resolves to this endpoint's address.
 struct Lost {
   size_t endpoint = 0;
 };
@@ -212,11 +212,11 @@ class ClientCore {
     std::optional<uint32_t> knows_level = {};
     std::set<uint64_t> held = {};  // requests that wait until that is known
     uint64_t asks_level = 0;       // the number of the `status` that is to tell it
-    ClusterId cluster = {};        // from the reply to that `status`
+    ClusterId cluster = {};        // the cluster id in the node's reply to `status`
     std::string node = {};
     Time used_at = {};
-    // A call has failed here, so the connection is closed when idle. Behind a load balancer, a new
-    // connection may reach a healthier node.
+    // A call has failed on this connection, so the client closes it once it is idle. Behind a load
+    // balancer, a new connection may reach a healthier node.
     bool has_failed = false;
     // The client is closing this idle connection. New requests wait for the next connection.
     bool is_closing = false;

@@ -36,7 +36,8 @@ void ClientCore::On(const Connected& event, Time now) {
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
   endpoint.has_failed = false;
-  TM_ASSERT(!endpoint.knows_level);  // so no request fails here
+  // The node's feature level is still unknown, so Send cannot fail and remove a request below.
+  TM_ASSERT(!endpoint.knows_level);
   for (const uint64_t number : endpoint.requests) Send(number, now);
   if (routing_ != nullptr) routing_->OnLookedUp(now);
 }
@@ -59,7 +60,7 @@ void ClientCore::On(const Disconnected& event, Time now) {
   const auto not_sent = event.denied ? Problem::Kind::kDenied : Problem::Kind::kUnreachable;
   for (const uint64_t number : std::exchange(endpoint.requests, {})) {
     const auto lost = requests_.extract(number);
-    if (lost.empty()) continue;  // its call has ended during this loop
+    if (lost.empty()) continue;  // the request's call ended earlier in this loop
     const Request& request = lost.mapped();
     if (request.unsettled) {
       unsettled_.at(*request.unsettled).requests.erase(number);
@@ -108,8 +109,9 @@ void ClientCore::On(const LineReceived& event, Time now) {
   Advance(&call, now);
 }
 
-// Returns nullopt unless the line is a long txn_ok whose call ignores its operations. Nodes write
-// the members in this order, and no user's text follows the operations.
+// Returns `line` with an empty list of operations if it is a long txn_ok reply and the call ignores
+// the operations. Otherwise returns nullopt. A text search is safe here, because nodes write the
+// fields in a fixed order, and no user data follows the operations.
 std::optional<std::string> ClientCore::WithoutOperations(std::string_view line) const {
   constexpr size_t kHeadBytes = 1'000;
   constexpr std::string_view kType = R"("body": {"type": "txn_ok", "in_reply_to": )";

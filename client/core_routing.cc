@@ -1,5 +1,5 @@
-// The part of ClientCore that delays routed calls until the router has chosen an endpoint, and
-// prevents them from reaching another cluster.
+// The part of ClientCore that handles routed calls. It delays them until the router has chosen an
+// endpoint, and keeps them from reaching another cluster.
 #include <memory>
 #include <set>
 
@@ -69,8 +69,8 @@ void ClientCore::CloseIdleConnections(Time now) {
   }
 }
 
-// Returns whether the call may use `endpoint` only if it belongs to the chosen cluster. The first
-// endpoint of an unrouted call is exempt, because the user asked for that endpoint.
+// Returns whether the call must avoid `endpoint` if that endpoint is in another cluster. The first
+// endpoint of an unrouted call is exempt, because the user asked for it.
 bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
   if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
   return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();
@@ -81,8 +81,9 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
   return KeepsToCluster(call, endpoint) && cluster && cluster != routing_->router().cluster();
 }
 
-// Returns whether the client must ask for the node's cluster id before it sends the call. A node of
-// another cluster is asked again, because a replica's id changes when its upstream is restored.
+// Returns whether the client must ask for the node's cluster id before it sends the call. A node
+// that has reported another cluster is asked again, because a replica's cluster id changes when its
+// upstream is restored from a backup.
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
   if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
   const Router& router = routing_->router();

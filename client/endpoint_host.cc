@@ -151,8 +151,9 @@ void Host::LookUp() {
   });
 }
 
-// Addresses expire in two steps. After their max age, the next request starts a look-up in the
-// background. After twice that age, requests wait for the look-up, which only an idle client sees.
+// Addresses expire in two steps. After max_age_of_addresses, the next request starts a look-up in
+// the background. After twice that time, requests wait for the look-up. Only an idle client reaches
+// the second step.
 void Host::ExpireLater() {
   context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
     if (lookup != lookups_) return;
@@ -182,7 +183,7 @@ void Host::Assign(std::vector<Addresses> nodes) {
     Disconnect(ProbeLinkOf(endpoint));
     if (!links_.at(endpoint)->is_idle()) continue;
     addresses.clear();
-    // One that a call is waiting for comes first.
+    // An endpoint that a call is waiting for is the first to get a new address.
     unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
   }
   for (size_t i = 0; i < nodes.size(); ++i) {

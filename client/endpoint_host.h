@@ -33,8 +33,8 @@ struct HostContext {
   std::vector<Host*> hosts = {};  // by endpoint
   // Once the addresses are this old, the next request triggers a new look-up.
   Duration max_age_of_addresses = Duration::Millis(50'000);
-  // The longest that requests wait for a look-up when their connection's address may have been
-  // reassigned to another cluster or service.
+  // How long requests may wait for a DNS look-up. They wait only if their connection's address may
+  // have been reassigned to another cluster or service.
   Duration max_hold = Duration::Millis(250);
 };
 

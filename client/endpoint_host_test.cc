@@ -91,7 +91,7 @@ class HostTest : public ::testing::Test {
     loop_.RunAfter(time, [&has_passed] { has_passed = true; });
     RunUntil([&] { return has_passed; });
   }
-  // Connects, and then idles through both steps of the addresses' expiry (see Host::ExpireLater).
+  // Connects, and stays idle until the addresses are so old that requests must wait for a look-up.
   void StayIdleForLong() {
     context_.max_age_of_addresses = Duration::Millis(1);
     ConnectToFirstAndStay();
@@ -199,7 +199,7 @@ TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfDnsIsUnchanged) {
   EXPECT_EQ(NodeGets(), kRequest);
 }
 
-TEST_F(HostTest, ANodeThatLacksTheClientIdGetsNoMoreRequestsIfItWasRemovedFromDns) {
+TEST_F(HostTest, ANodeRemovedFromDnsGetsNoMoreRequestsAfterRejectingTheClientId) {
   context_.max_hold = Duration::Millis(60'000);
   ConnectToFirstAndStay();
   NodeSays(kForgotten);

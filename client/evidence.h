@@ -13,10 +13,10 @@
 
 namespace tidemark::client {
 
-// Sums with these do not overflow.
+// Stand-ins for infinity. They are small enough to be added without overflow.
 inline constexpr Duration kEndless{INT64_MAX / 4};
 inline constexpr Time kLongAgo{INT64_MIN / 4};
-// Endpoints whose round trips differ by no more are equally near.
+// Two endpoints count as equally near if their round trips differ by at most this much.
 inline constexpr Duration kMargin = Duration::Millis(15);
 // Added to the round trip of an endpoint that serves stale data, so that any endpoint with fresh
 // data is preferred.
@@ -31,7 +31,7 @@ enum class CallKind { kRead, kWrite, kOpen };
 struct ProbeAnswer {
   enum class Health {
     kReady,
-    kStale,  // the endpoint answers, but with stale data that stale-if-error allows
+    kStale,  // the endpoint serves only stale data, as allowed by stale-if-error
     kUnready,
     kSilent,
   };
@@ -42,7 +42,8 @@ struct ProbeAnswer {
   bool is_replica = false;
 };
 
-// A waiting period that doubles, up to 32 s, each time it is restarted within a minute of its end.
+// An exponential backoff. If Begin is called less than a minute after the previous wait ended, the
+// wait doubles, up to 32 s. Otherwise it starts again at `least`.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -67,11 +68,11 @@ struct Evidence {
   Duration newer = kEndless;
   bool is_probed = false;
   Duration unloaded = kEndless;  // the shortest round trip of any probe
-  bool lags = false;             // it has answered the last probe, but was not ready
+  bool lags = false;             // the endpoint answered the last probe, but was not ready
   bool is_stale = false;
   bool is_replica = false;
   Time answered_at = kLongAgo;
-  // When a probe or an attempt last got no answer, unless a probe has been answered since.
+  // When a probe or an attempt last got no answer. Reset to kLongAgo when a probe is answered.
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};

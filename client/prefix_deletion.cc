@@ -10,9 +10,9 @@
 namespace tidemark::client {
 namespace {
 
-// Large batches save round trips: each page and each transaction takes one to the node and one to a
-// majority. Transactions are smaller than pages, because a node does nothing else while it applies
-// one, and each deletion takes up to 20 µs among millions of keys.
+// Large batches save time, because each page and each transaction needs a round trip to the node
+// and another to a majority. Transactions are smaller than pages, because a node does nothing else
+// while it applies a transaction. With millions of keys, each deletion takes up to 20 µs.
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 

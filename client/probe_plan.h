@@ -16,7 +16,7 @@
 
 namespace tidemark::client {
 
-// Keeps pointers to Evidence objects, so each must stay at its address until Remove is called.
+// Keeps pointers to Evidence objects. Do not move or destroy one before calling Remove for it.
 class ProbePlan {
  public:
   using Endpoints = std::vector<const Evidence*>;

@@ -175,7 +175,8 @@ std::vector<size_t> Router::Due(Time now) {
   probes_at_ = candidates.empty() ? Time::Never() : now + kProbeEvery;
   if (probes_all()) {
     clusters_.Round();
-    // The next read may need that write, which the present home has first.
+    // Periodically switch to a random near endpoint, to spread the load. Postpone this just after a
+    // write, because the next read may need the write, and the current endpoint has it first.
     if (now >= draw_at_ && now >= std::min(wrote_at_ + kQuietAfterWrite, draw_at_ + kDrawEvery) &&
         MayMove(now) && Home().is_ready()) {
       PlanDraw(now);
@@ -195,8 +196,8 @@ void Router::Measured(size_t at, Duration round_trip) {
 
 std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time now) {
   Evidence* const one = Find(at);
-  // Ignore the probe if its endpoint was removed, or if the client has meanwhile returned to an
-  // endpoint that is at least as early in its ordered list.
+  // Ignore the probe if its endpoint was removed. With an ordered list, also ignore it if the
+  // client now uses an endpoint of equal or higher priority.
   if (one == nullptr || (!is_nearest_ && one->rank >= Home().rank)) return {at};
   one->Probed(answer, now);
   if (is_nearest_) {
@@ -207,7 +208,8 @@ std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time no
     if (is_settled_ && MayMove(now)) Compare(*one, now);
   } else if (one->IsUsable(now)) {
     Move(*one, Reason::kReturned, now);
-    // No probe would correct an old failure of these.
+    // Forget the failures of endpoints with equal or lower priority. They are not probed, so they
+    // would otherwise never count as ready again.
     for (auto& [number, later] : all_) {
       if (later.rank >= one->rank) later.older = later.newer = {};
     }
@@ -248,8 +250,8 @@ void Router::Compare(const Evidence& probed, Time now) {
 // higher the faster the queue grows, and zero while the queue shrinks.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
-  // The periodic random choice of an endpoint may send too many clients to one node. So a client
-  // that has just arrived that way leaves after a single slow probe, before the queue grows long.
+  // The periodic random switch may send too many clients to one node. So a client that has just
+  // made such a switch leaves again after one slow probe, before the node's queue grows long.
   if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
     Endpoints better = Watched(now);
     std::erase_if(better, [&home](const Evidence* one) {
@@ -271,9 +273,9 @@ void Router::ConsiderFleeing(Time now) {
   has_fled_ = true;
 }
 
-// Called when the client leaves an endpoint that did not answer. Twice in a short time counts as an
-// overload: two nodes rarely hang in a row, so more likely many clients are switching together and
-// overloading each node in turn.
+// Called when the client leaves an endpoint that did not answer. If that happens twice in a short
+// time, the client assumes an overload. Two nodes rarely hang in a row; it is more likely that many
+// clients are switching together and overloading each node in turn.
 void Router::LeftSilence(Time now) {
   if (now < left_silence_at_ + kOverloadLasts) FoundQueue(now);
   left_silence_at_ = now;
@@ -347,8 +349,8 @@ void Router::Handicap(Duration handicap, Time now) {
   if (HasBetter(now)) Choose(Reason::kUnready, Watched(now), now);
 }
 
-// Leaves an endpoint that forwards most reads, but only if another endpoint is about as fast as the
-// forwarded reads.
+// Leaves an endpoint that forwards most reads, but only if reading from another endpoint would not
+// be noticeably slower.
 void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Endpoints others = Usable(now);
   std::erase(others, &Home());

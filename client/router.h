@@ -49,7 +49,8 @@ class Router {
   size_t home() const { return home_; }
   size_t rank_of_home() const { return Home().rank; }
   Reason reason() const { return reason_; }
-  // Whether the first endpoint has been chosen. Until then, calls wait for probe results.
+  // Whether the router has made its initial choice of an endpoint. Until then, calls wait for probe
+  // results.
   bool is_settled() const { return is_settled_; }
   // Whether the cluster has been chosen. Until then, writes wait for probe results.
   bool is_agreed() const { return !probes_all() || clusters_.is_agreed(); }
@@ -57,11 +58,12 @@ class Router {
 
   // --- Endpoints ---
 
-  // Adds or replaces the endpoint `at`, a new address of the host at position `rank` in the list.
+  // Adds or replaces the endpoint `at` when a host gets a new address. `rank` is that host's
+  // position in the client's list.
   void Add(size_t at, size_t rank, Time now);
   // The last remaining endpoint is never removed.
   void Remove(size_t at, Time now);
-  // Returns the endpoints that a call may try, in that order.
+  // Returns the endpoints that a call may try, best first.
   std::vector<size_t> Order(Time now) const;
 
   // --- One cluster ---
@@ -74,7 +76,8 @@ class Router {
   // Checked.
   bool NeedsCheck(size_t at, Time now) const;
   void Checked(size_t at, const ProbeAnswer& answer, Time now);
-  // Makes the choice of a cluster final, because the first write has waited long enough for probes.
+  // Commits to the current choice of cluster. Called when the first write has waited long enough
+  // for probes.
   void Agree() { clusters_.Agree(); }
 
   // --- Probes ---
@@ -97,7 +100,7 @@ class Router {
   bool IsOverloaded(Time now) const { return now < overloaded_until_ && probes_all(); }
   // Reports a sign of overload, such as a read that was answered only after it was overdue.
   void FoundQueue(Time now);
-  // Whether a call may start another attempt beside its slow attempt at this endpoint.
+  // Whether a call that is still waiting for the endpoint `at` may also try another endpoint.
   bool AllowHedge(size_t at, Time now);
   void Failed(size_t at, Time asked_at, Failure failure, Time now);
   // This endpoint has served a call that another one had failed.
@@ -105,8 +108,8 @@ class Router {
   void Wrote(Time now) { wrote_at_ = now; }
   // Reports that this endpoint has sent a reply that is marked as stale.
   void FoundStale(size_t at, Time now);
-  // Reports a read with a session token that got fresh data. It took `took` in total, of which the
-  // node spent `waited` waiting to catch up.
+  // Reports a read that carried a session token and returned fresh data. `took` is the total time,
+  // and `waited` is the part of it that the node spent catching up.
   void Sampled(size_t at, Duration took, Duration waited, bool is_forwarded, Time now);
 
   // --- Access ---
@@ -118,7 +121,7 @@ class Router {
   bool Denied(size_t at, CallKind kind, bool is_second, Time now);
   // Returns the endpoints to ask for a second opinion after a refusal of access, best first.
   std::vector<size_t> Witnesses(CallKind kind, Time now) const;
-  // Forgets which endpoints accepted or refused access. For when the access token has changed.
+  // Forgets which endpoints accepted or refused access. Call it when the access token changes.
   void ForgetAccess();
 
  private:
@@ -139,8 +142,8 @@ class Router {
   }
   Endpoints Own() const;
   Endpoints Usable(Time now) const;
-  // Returns the usable endpoints that are probed regularly, so that their round trips are up to
-  // date.
+  // Returns the usable endpoints whose round trips are up to date because they are probed
+  // regularly.
   Endpoints Watched(Time now, const Evidence* just_probed = nullptr) const;
   bool HasBetter(Time now) const;
   bool MayMove(Time now) const { return now >= staying_.until(); }
@@ -153,7 +156,7 @@ class Router {
   void LeaveForwarder(Duration fastest_forwarded, Time now);
   void LeaveCongestedLink(Time now);
   void PlanDraw(Time now);
-  // Chooses the endpoint for calls anew, and picks one even if none is usable.
+  // Switches to the best usable endpoint. If none is usable, picks the nearest or the first listed.
   void Leave(Time now);
   // Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty.
   void Choose(Reason reason, Endpoints among, Time now);
@@ -176,9 +179,9 @@ class Router {
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
   double chance_;          // probability of leaving a slow endpoint at its next probe
-  bool has_fled_ = false;  // the client left its previous endpoint because it was slow
-  // While this lasts, the client stays at a near endpoint that lags, because the network path to
-  // the other endpoints is congested.
+  bool has_fled_ = false;  // the client switched because its previous endpoint was slow
+  // Until this expires, the client stays at a near endpoint even though that endpoint lags. Started
+  // when the network path to a farther endpoint is congested.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
   // How long the latest sampled reads waited at the node. A short wait clears the list.

@@ -33,8 +33,8 @@ const protocol::Served* ServedIn(const protocol::Reply& reply) {
   return error != nullptr && error->served ? &*error->served : nullptr;
 }
 
-// A status reply alone counts as unready. Only the read that follows it in a probe can show that
-// the node is ready.
+// A node that has only answered `status` counts as unready. It counts as ready once it has also
+// served the probe's read.
 ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
   return {.health = ProbeAnswer::Health::kUnready,
           .cluster = status.cluster,

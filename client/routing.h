@@ -30,12 +30,13 @@ class Routing {
   bool wants_nearest() const { return wants_nearest_; }
   // Returns the name of the node that has answered the endpoint's probe; empty if none has.
   const std::string& NodeAt(size_t endpoint) const { return probes_.at(endpoint).node; }
-  // Whether a call must wait because the router has not yet chosen an endpoint or, with
-  // `awaits_cluster`, a cluster.
+  // Whether a call must wait because the router has not yet chosen an endpoint. If `awaits_cluster`
+  // is set, the call also waits until the router has chosen a cluster.
   bool Holds(bool awaits_cluster) const {
     return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
   }
-  // Whether calls wait for the look-up of the only host, which may have several addresses.
+  // Whether calls are waiting for a DNS look-up. They do so if only one host is listed, because it
+  // may have several addresses to choose from.
   bool awaits_lookup() const { return awaits_lookup_; }
 
   // Returns a warning for each endpoint that was newly found to belong to another cluster.
@@ -94,7 +95,7 @@ class Routing {
   bool awaits_lookup_;
   bool has_found_ready_ = false;
   Time settle_at_ = Time::Never();  // only while a call is held
-  Time agree_at_ = Time::Never();   // when waiting writes stop waiting for the cluster choice
+  Time agree_at_ = Time::Never();   // the deadline for choosing a cluster, while writes wait
   bool may_warn_ = false;
 };
 

@@ -36,7 +36,7 @@ struct ModelNode {
   int applied_index = 7;
   std::string cluster = {};      // if empty, the node reports no cluster id
   bool denies = false;           // refuses the access token, so no connection is made
-  std::string write_error = {};  // the node's answer to `open` and `write`
+  std::string write_error = {};  // if set, the node's answer to `open` and `write`
   int64_t lags_ms = 0;           // each read waits this long
   std::string calls_reach = {};  // if set, calls reach this node instead of the probed one
   int calls = 0;
@@ -338,7 +338,7 @@ TEST_F(RoutedCalls, TheClientStopsUsingAndDisconnectsFromAnAddressRemovedFromDns
   }
 }
 
-TEST_F(RoutedCalls, UsesAnotherAddressOfANameBeforeTheNextListedHostWithoutProbing) {
+TEST_F(RoutedCalls, FailoverPrefersAnotherAddressOfTheSameHostAndDoesNotProbeTheFailedOne) {
   Begin(kOrdered, {{.is_down = true}, {}});
   nodes_.push_back({});
   core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
@@ -382,7 +382,7 @@ TEST_F(RoutedCalls, TheClientRarelyReconnectsToAReachableEndpointThatCannotServe
 
 // --- Which failures make the client switch endpoints ---
 
-TEST_F(RoutedCalls, ReadsStayAtTheNearestEndpointWhenWritesFailOnAllNodes) {
+TEST_F(RoutedCalls, TheClientKeepsReadingFromTheNearestEndpointWhenAllNodesFailWrites) {
   Begin(kNearest, {{1}, {40}, {80}});
   for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
   EXPECT_FALSE(Put().decided);
@@ -451,7 +451,7 @@ TEST_F(RoutedCalls, NoWriteGoesToANearNodeOfAnotherClusterEvenInAFailover) {
   EXPECT_TRUE(core_->routing()->TakeWarnings(words).empty());
 }
 
-TEST_F(RoutedCalls, NoWriteGoesToAnAddressThatAnotherClusterHasJustTaken) {
+TEST_F(RoutedCalls, NoWriteGoesToAnAddressJustReassignedToAnotherCluster) {
   Begin(kNearest,
         {{.round_trip_ms = 1, .cluster = kOurs}, {.round_trip_ms = 60, .cluster = kOurs}});
   EXPECT_EQ(Put().reply->endpoint, 0U);

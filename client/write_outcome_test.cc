@@ -1,5 +1,5 @@
-// A seeded property test: whatever order connections, replies, refusals and timeouts come in, a
-// write that may have been applied is never reported as failed.
+// A seeded property test. It checks that a write that may have been applied is never reported as
+// failed, in any order of connection events, replies, refusals and timeouts.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -74,7 +74,7 @@ class ErraticEndpoints {
   struct WriteRecord {
     uint64_t call = 0;
     std::string once;
-    int live_copies = 0;  // attempts that were sent and, judging by the replies, may take effect
+    int live_copies = 0;  // attempts sent, minus those whose reply says they had no effect
     bool is_applied = false;
     bool is_never_applied = false;
     bool has_ended = false;

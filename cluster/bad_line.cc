@@ -34,7 +34,7 @@ std::string WhyNoMessage(std::string_view line) {
     return Concat("a message is a JSON object with the strings src and dest and the object body: ",
                   kOnlyMessages);
   }
-  // Two "dest" fields alone do not prove that two messages were joined: a log line may quote
+  // Finding "dest" twice does not prove that two messages were joined. A log line may quote
   // messages, and a valid message may contain another one.
   const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
   return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",

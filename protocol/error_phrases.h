@@ -1,6 +1,6 @@
-// Phrases that Tidemark's own programs look for in error texts. Released clients and replicas look
-// for them too, so an error that contains one must keep it unchanged (see testdata/released). To
-// identify a new kind of error, add a Reason instead of a phrase.
+// Phrases that Tidemark's own programs look for in error texts. Do not change them, because clients
+// and replicas from earlier releases look for them too (see testdata/released). To identify a new
+// kind of error, add a Reason instead of a phrase.
 #ifndef TIDEMARK_PROTOCOL_ERROR_PHRASES_H_
 #define TIDEMARK_PROTOCOL_ERROR_PHRASES_H_
 
@@ -8,8 +8,8 @@
 
 namespace tidemark::protocol::phrases {
 
-// Each of these phrases ends the part of an error text that says what happened to the request. The
-// rest is advice for programs, which the CLI may replace with advice for its user.
+// An error text first says what happened to the request, ending with one of these phrases. The rest
+// of the text is advice for programs, which the CLI may replace with advice for its user.
 inline constexpr char kNothingDone[] = "nothing was done:";
 inline constexpr char kNothingDoneSentence[] = "nothing was done.";
 inline constexpr char kMayStillHappen[] = "may still happen:";
@@ -25,8 +25,8 @@ inline constexpr std::string_view kBeforeAdvice[] = {
 // Appears in a `data_full` error that already suggests the CLI's `limit` command. The CLI then adds
 // no advice of its own.
 inline constexpr char kLimitCommand[] = " limit BYTES`";
-// Ends the error that a node returns if it is sent an access token but does not use tokens. A
-// replica ignores this error and keeps using the connection.
+// A node that does not use access tokens returns an error with this ending when it is sent one. A
+// replica ignores that error and keeps using the connection.
 inline constexpr char kWithoutTokens[] = "without --tokens";
 // Appears in an `access_denied` error if the token is valid but does not cover the key. A client
 // then asks a second endpoint, because a replica's own token may cover fewer keys than the

@@ -65,7 +65,7 @@ struct FeedRequest {
   uint64_t window = 0;   // of kCredit: the bytes that may be unacknowledged; zero for kFeedWindow
   bool confirm = false;  // of kFreshness: asks for FreshnessOk::confirmed
   std::vector<ReplicaReport> reports;  // of kFreshness: the sender, and then the replicas below it
-  // For kSubscribe: allows compressed pages of keys. Only network front ends read this flag.
+  // For kSubscribe: the subscriber accepts compressed pages of keys. Only node/net uses this flag.
   bool zstd = false;
   bool operator==(const FeedRequest&) const = default;
 };

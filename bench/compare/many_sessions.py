@@ -1,4 +1,4 @@
-"""Fills three voters and a replica with many web sessions, and runs each operation that is slow with that much data."""
+"""Stores many web sessions on three voters and a replica, and measures the operations that get slow at that size."""
 import contextlib
 import functools
 import re
@@ -21,7 +21,7 @@ GUARD_BYTES, GUARD_BYTES_PER_KEY = 256 << 20, 700
 
 
 class Cluster(TidemarkWithHttp):
-    """Starts with one voter, because sending the others a snapshot is much faster than replicating every write."""
+    """Starts with one voter. The others join from a snapshot, which is much faster than replicating each write."""
 
     def __init__(self, settings: Settings, keys: int) -> None:
         super().__init__(settings, size=1)
@@ -44,7 +44,7 @@ class Cluster(TidemarkWithHttp):
         return float(found[1])
 
     def catch_up(self) -> None:
-        """Waits until all nodes have caught up with the leader, and then again for the writes made meanwhile."""
+        """Waits for all nodes to catch up with the leader. Does so twice, because writes continue during the wait."""
         def have(index: int) -> bool:
             return all(self.status(node).applied >= index for node in self.processes)
 
@@ -53,7 +53,7 @@ class Cluster(TidemarkWithHttp):
 
     @contextlib.contextmanager
     def phase(self, title: str) -> Iterator[Json]:
-        """Runs the background load during a `with` statement and until all nodes have caught up, and records it."""
+        """Runs the background load until the `with` block ends and all nodes have caught up. Records the results."""
         say(title)
         phase: Json = {"title": title, "errors": 0}
         reader = REPLICA if REPLICA in self.processes else LEADER

@@ -1,5 +1,5 @@
-// Lets clients/testing/router_world.py drive a Router and a call's Attempts. That file describes
-// the format.
+// Lets clients/testing/router_world.py drive a Router and a call's Attempts through stdin and
+// stdout. The commands are described in router_world.py.
 #include <cstddef>
 #include <cstdint>
 #include <iostream>

@@ -38,7 +38,8 @@ absl::StatusOr<Period> PeriodOf(const Authority& authority);
 
 inline constexpr int kDaysOfCertificate = 365;
 
-// Returns a certificate that is valid for kDaysOfCertificate, but only while its CA is valid.
+// Returns a certificate that is valid for kDaysOfCertificate days. It stops working earlier if the
+// CA's certificate expires.
 absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject);
 
 }  // namespace tidemark::net

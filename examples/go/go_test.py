@@ -80,13 +80,14 @@ class Go(unittest.TestCase):
         self.assertEqual(status, 0, said)
         self.assertRegex(said, r"\n\d\d passed, 0 failed, 0 skipped\n$")
 
-    def test_the_cookie_carries_a_write_from_go_to_python_and_back(self):
+    def test_go_and_python_sites_accept_each_others_session_cookie_for_read_your_writes(self):
         replica = nodes.lazy(STACK)
         sites = self.go_site(replica), self.python_site(replica)
         for writer, reader in sites, reversed(sites):
             _, earlier = visit(writer, value="old")
             _, cookie = visit(writer, earlier, value="new")
-            # The old value proves that the reader used the cookie's token: without a token, it would read linearizably.
+            # Getting the old value proves that the reader used the cookie's session token. Without a token, the read
+            # would be linearizable and return the new value.
             self.assertEqual(visit(reader, earlier), ("old", ""))
             self.assertEqual(visit(reader, cookie), ("new", ""))
 

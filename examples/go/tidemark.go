@@ -224,7 +224,8 @@ func (c *Client) call(ctx context.Context, method, target string, body []byte, h
 	defer cancel()
 	session := SessionFrom(ctx)
 	tokens, doubts := session.state()
-	// The client cannot compare tokens from different terms, so linearizable reads exchange them for a single token.
+	// The client cannot compare tokens from different terms. So it first makes linearizable reads to replace them with
+	// one token.
 	for ; len(tokens) > 1; tokens, doubts = session.state() {
 		r, err = c.retry(ctx, http.MethodGet, "/v1/key?key=&max_staleness_ms=0", nil, withToken(http.Header{}, tokens))
 		if !session.update(tokens, doubts, r, err) {
@@ -277,7 +278,7 @@ func (c *Client) write(ctx context.Context, method, target string, body []byte, 
 			c.id = nil
 		}
 		c.mu.Unlock()
-		// If no attempt can have taken effect, the write starts again with a new client id.
+		// If the cluster refused the client id and no attempt can have taken effect, start again with a new id.
 		if !refusesID(err) {
 			return r, err
 		}
@@ -339,7 +340,7 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 			}
 			return r, err
 		}
-		if errors.Is(err, context.DeadlineExceeded) { // switch now, as this call may have no time left to fail over
+		if errors.Is(err, context.DeadlineExceeded) { // later calls start at the next endpoint, even if this call fails
 			c.mu.Lock()
 			if c.home == at {
 				c.home, c.movedAt = (at+1)%count, time.Now()
@@ -403,12 +404,12 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 type Session struct {
 	mu              sync.Mutex
 	tokens          []token // sorted by index; there are several only if calls overlapped a change of leader
-	doubts, settled int     // the number of writes with an unknown outcome, and how many of them the tokens include
+	doubts, settled int     // the number of writes with an unknown outcome, and how many of those precede the tokens
 	lost            bool    // the cluster has refused a token
 	changed         bool    // a write or ErrLost has changed the session, so the cookie must be set
 }
 
-// A token's history is all of its text but the index: the cluster, the term and the term's random stamp. Two indexes
+// A token's history field is its text without the index: the cluster, the term and the term's random stamp. Two indexes
 // can be compared only if their tokens have the same history.
 type token struct {
 	text, history string
@@ -441,7 +442,7 @@ func SessionFrom(ctx context.Context) *Session {
 	return new(Session)
 }
 
-// state returns the tokens, and a count that is positive if they may not include a write whose outcome is unknown.
+// state returns the session's tokens. `doubts` is positive if a write with an unknown outcome may be newer than them.
 func (s *Session) state() (tokens []token, doubts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -451,8 +452,8 @@ func (s *Session) state() (tokens []token, doubts int) {
 	return s.tokens, doubts
 }
 
-// update records the result of a request, and returns whether the reply had a token. `sent` and `doubts` are what state
-// returned before the request.
+// update records the result of a request, and returns whether the reply had a token. `sent` and `doubts` are the
+// results of calling state() before the request.
 func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -541,9 +542,9 @@ func signature(secret, text string) string {
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// Middleware puts each user's session into the request's context, and keeps its token in the cookie that Tidemark's
-// Python and JavaScript packages use too. Cookies are signed with `secret`; those signed with `olderSecrets` are
-// accepted too.
+// Middleware puts each user's session into the request's context, and keeps the session's token in a cookie. Tidemark's
+// Python and JavaScript packages use the same cookie. New cookies are signed with `secret`; cookies signed with one of
+// `olderSecrets` are accepted too.
 func Middleware(next http.Handler, secret string, olderSecrets ...string) http.Handler {
 	if secret == "" {
 		panic("tidemark: the cookie needs a secret, which is the same on all web servers")
@@ -652,8 +653,8 @@ func (r *response) setCookies() bool {
 		http.SetCookie(r, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true,
 			SameSite: http.SameSiteLaxMode, Secure: isHTTPS})
 	}
-	// An unfinished handler may still write to Tidemark, too late for the token cookie. So while the cookie
-	// tidemark_pending lasts, the user's requests begin with a linearizable read.
+	// An unfinished handler may still write to Tidemark, when it is too late to put the new token in a cookie. So set
+	// the cookie tidemark_pending, which makes the user's requests begin with a linearizable read until it expires.
 	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
 	if r.isPending {
 		set("tidemark_pending", "1", 30)

@@ -222,7 +222,7 @@ func visit(method, cookie string, handler http.HandlerFunc) (*http.Response, str
 	return recorder.Result(), recorder.Body.String(), cookies
 }
 
-func TestAWriteAfterWriteHeaderStillSetsTheCookieAndDisablesCaching(t *testing.T) {
+func TestCallingPutAfterWriteHeaderStillSetsTheCookieAndDisablesCaching(t *testing.T) {
 	db := connect(t)
 	response, body, cookies := visit("POST", "", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "public")
@@ -254,7 +254,7 @@ func TestSendingHeadersBeforeAPostHandlerReturnsSetsThePendingCookie(t *testing.
 	}
 }
 
-func TestAHandlerThatWritesAndPanicsSetsTheCookie(t *testing.T) {
+func TestTheCookieIsSetEvenIfTheHandlerPanicsAfterWriting(t *testing.T) {
 	response, _, cookies := visit("POST", "", func(_ http.ResponseWriter, r *http.Request) {
 		must(connect(t).Put(r.Context(), t.Name(), 1, 0))
 		panic("a bug")
@@ -262,7 +262,7 @@ func TestAHandlerThatWritesAndPanicsSetsTheCookie(t *testing.T) {
 	equal(t, []any{response.StatusCode, len(Verify(cookies["tidemark"], "secret").tokens)}, []any{500, 1})
 }
 
-func TestASignedCookieIsTrustedUnlessAnotherConflictsOrAWriteIsPending(t *testing.T) {
+func TestASignedCookieIsTrustedUnlessASecondCookieDiffersOrAWriteIsPending(t *testing.T) {
 	signed := someToken + "." + signature("secret", someToken)
 	for cookie, want := range map[string]string{
 		"tidemark=" + signed: signed,
@@ -277,7 +277,7 @@ func TestASignedCookieIsTrustedUnlessAnotherConflictsOrAWriteIsPending(t *testin
 	}
 }
 
-func TestALostHistoryReturnsErrLostAndResetsTheCookie(t *testing.T) {
+func TestATokenFromAnotherClusterReturnsErrLostAndResetsTheCookie(t *testing.T) {
 	var err error
 	_, _, cookies := visit("GET", "tidemark="+someToken+"."+signature("secret", someToken), func(_ http.ResponseWriter, r *http.Request) {
 		_, err = connect(t).Get(r.Context(), "key", new(any))

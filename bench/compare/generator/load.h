@@ -35,7 +35,7 @@ struct Plan {
   uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
   // If not 0, the values resemble web sessions, and their sizes range from `bytes` to this.
   uint64_t session_bytes = 0;
-  uint64_t ttl_ms = 0;     // the TTL of each written key; 0 means no expiry
+  uint64_t ttl_ms = 0;     // the TTL of each written key, or 0 for no expiry; see also kExpire
   uint64_t batch = 1;      // keys per request, for kFill and kExpire
   uint64_t reads = 1;      // after each write of kSession
   uint64_t rate = 0;       // writes per second, for kWrite and kSession; 0 means no limit
