@@ -125,7 +125,7 @@ class Transcripts(unittest.TestCase):
             start = {"start": [f"n{number + 1}" for number in range(size)]}
             self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
 
-    def test_a_step_that_waits_in_vain_for_a_change_of_leader_is_reported_as_not_carried_out(self):
+    def test_a_step_is_reported_as_not_carried_out_if_the_awaited_leader_change_does_not_happen(self):
         begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:

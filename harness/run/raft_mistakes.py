@@ -133,9 +133,9 @@ COMBINATIONS = [
     ("one_entry", "pre_vote", "drops_clients", "slow"),
     ("all_entries", "drops_clients", "slow"),
 ]
-# HARMLESS_WITH lists the traits with which a mistake cannot cause a wrong answer. With the two traits below, every
-# batch ends with an entry of the leader's term. So whatever a follower accepts is stored on two of three nodes in the
-# current term, and is never overwritten.
+# HARMLESS_WITH maps a mistake to the traits that together keep it from causing a wrong answer. With the two traits
+# below, every batch ends with an entry of the leader's term. So whatever a follower accepts is stored on two of three
+# nodes in the current term, and is never overwritten.
 ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
 HARMLESS_WITH = {
     "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
@@ -145,15 +145,15 @@ HARMLESS_WITH = {
     # With a no-op, the first batch that a follower accepts always truncates its stale entries, so its log length is a
     # correct acknowledgement.
     "acknowledges_its_log_length": {"no_op"},
-    # With these traits, a follower gets stuck at its first conflicting entry, and never wins an election. Of the two
-    # entries at that index, the newer is a no-op, and the client of the older gets no reply. So the cluster stops, but
-    # no acknowledged write is lost.
+    # With these traits, a follower gets stuck at its first conflicting entry, and never wins an election. The leader's
+    # entry at that index is a no-op, and the client that wrote the follower's entry gets no reply. So the cluster
+    # stops, but no acknowledged write is lost.
     "never_truncates": {"one_entry", "no_op", "drops_clients"},
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
-# These are tested only in combination 0. The mistakes among them already add a no-op, so other combinations would only
-# repeat other tests.
+# These are tested only in combination 0, the example without traits. The three mistakes here already add a no-op, so
+# testing them in other combinations would repeat other tests.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
 # The scenarios that are meant to find each mistake.
@@ -225,8 +225,8 @@ def play(node: str, scenario: str, workload: str, store: Path) -> str:
 
 
 def run(node: str, store: Path, *flags: str) -> tuple[int, str]:
-    """Returns the exit status and the output of `harness run`. Interrupts it at the first failure, so that it spends no
-    time on making a regression test."""
+    """Returns the exit status and the output of `harness run`. Interrupts the run at its first failure, so that no
+    time is spent on making a regression test."""
     said = ""
     with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), "--init-seconds=60", *flags], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:

@@ -155,8 +155,8 @@ class Case(unittest.TestCase):
         said = self.verdict(1, node, *flags)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # A run ends at its first violation. That may be a read of any key, if its reply reports an applied index below
-        # the index of the client's last write.
+        # A run ends at its first violation. A read of any key can be that violation, if its reply reports an applied
+        # index below the index of the client's last write.
         if "says that it had not applied the client's last write" in " ".join(said.split()):
             self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
         else:
@@ -440,7 +440,7 @@ class Scenarios(Case):
         self.harness(2, "run", "--bin=./nothing", "--junit", self.file("notes", "no report"))
         self.assertEqual((self.folder / "notes").read_text(), "no report")
 
-    def test_a_report_that_cannot_be_written_is_noticed_before_a_node_starts(self) -> None:
+    def test_no_node_is_started_if_the_junit_report_cannot_be_written(self) -> None:
         node = self.file("node.sh", f"touch '{self.folder}/started'")
         self.harness(0, "new", "mine")
         (self.folder / "folder").mkdir()

@@ -153,7 +153,8 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
           Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
-    // After trouble, those that run may still show the wrong answer behind it.
+    // After a failure, start no more scenarios. Cancel the running ones only after a wrong answer:
+    // if the failure was something else, such as a crash, they may still reveal its cause.
     if (until == Until::kViolation && played.outcome.failed()) starts_more = false;
     if (until == Until::kViolation && !played.outcome.result.violations.empty()) enough = true;
     ended.push_back(std::move(played));

@@ -37,12 +37,13 @@ class ScenarioRunner {
                  StatusLine* status);
 
   enum class Until { kAllHaveEnded, kViolation };
-  // Returns those that have ended, in that order. A signal or the deadline cancels the others.
-  // A scenario that was not carried out may be played again, and only its last try is returned.
+  // Returns the finished scenarios, in the order in which they finished. A signal or the deadline
+  // cancels the rest. A scenario in which a step had to be skipped may be played again; only its
+  // last try is returned.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
-  // Sets a deadline `limit` from now for all further scenarios. They are also no longer announced
-  // in the status line, or retried.
+  // Sets a deadline, `limit` from now, for all further scenarios. Those scenarios are not announced
+  // in the status line, and are not retried.
   void LimitTo(Duration limit) { deadline_ = Time() + status_.Elapsed() + limit; }
   bool OutOfTime() const;
   size_t jobs() const;

@@ -114,8 +114,9 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
          write.node == leader && (!write.ok || write.ended > faults[0]->to);
 }
 
-// Returns whether writes seem to succeed only while all nodes are reachable. A waiting write counts
-// only in a scenario that was not carried out, because a random fault may be too short to tell.
+// Returns whether writes seem to succeed only while all nodes are reachable. A write that waited
+// for a follower counts as a sign of this only in a scenario in which a step had to be skipped. A
+// random fault may be too short to tell.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {
@@ -129,8 +130,8 @@ bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   return waited;
 }
 
-// Returns advice on which missing ability of the nodes kept scenarios from being carried out.
-// Returns an empty string if the cause is unknown.
+// If scenario steps had to be skipped because the nodes lack some ability, returns advice about
+// that ability. Returns an empty string if the cause is unknown.
 std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
   if (outcomes.back().result.names.size() < 3) return "";
   if (NeedsAllNodes(outcomes)) {

@@ -19,9 +19,9 @@ struct Result {
   bool skipped = false;  // of one that has not failed; `text` says why
 };
 
-// Returns a file with a test case for each result. Its class is the folder, its name the file's. A
-// mismatch is a failure; what could not be read or run is an error. No two cases have the same
-// name.
+// Returns a JUnit report with one test case per result. A case's class is the transcript's folder,
+// and its name is the transcript's file name, made unique if necessary. A mismatch is reported as a
+// failure. A transcript that could not be read or run is reported as an error.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
 // Call before the tests begin. Writes a placeholder report with a single error, so that an earlier

@@ -16,8 +16,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Plays a transcript line by line. Carries out the directives for nodes and the network itself, and
-// passes the other lines to GoldenSteps and CheckedSteps.
+// Plays a transcript line by line. This class carries out the directives that control the nodes and
+// the network. It passes the other lines to GoldenSteps and CheckedSteps.
 class Player {
  public:
   Player(const Script& script, const PlayOptions& options)

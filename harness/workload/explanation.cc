@@ -191,9 +191,9 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
   return needed;
 }
 
-// Returns an update in `conflicting` that `call` failed to see, although it was acknowledged before
-// `call` began: `call` found either no value, or one written before that update began. Returns null
-// if there is no such update.
+// Returns an update in `conflicting` that was acknowledged before `call` began, but that `call` did
+// not see. That is, `call` found either no value, or a value written before the update began.
+// Returns null if there is no such update.
 const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicting,
                          const Call& call) {
   const auto precedes = [&](const Call& update) {

@@ -168,7 +168,7 @@ class WithoutACluster(unittest.TestCase):
         [container] = objects[REPLICAS]["spec"]["template"]["spec"]["containers"]
         self.assertIn("--from=eu1.example,10.0.0.3:7511", container["args"])
 
-    def test_traffic_distribution_is_set_only_on_services_that_require_readiness_and_spreads_replicas_over_zones(self):
+    def test_traffic_distribution_spreads_replicas_over_zones_and_is_set_only_on_services_that_route_to_ready_pods(self):
         objects = render("trafficDistribution=PreferSameZone")
         self.assertCountEqual([name for name, one in objects.items() if one["spec"].get("trafficDistribution") == "PreferSameZone"],
                               ["Service/tidemark", "Service/tidemark-replicas"])

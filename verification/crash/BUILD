@@ -185,7 +185,7 @@ cc_binary(
     (
         "load_in_place_test",
         "long",
-        ["LoadInPlace.test_survives_a_damaged_file"],
+        ["LoadInPlace.test_a_node_recovers_all_keys_if_the_snapshot_is_damaged_during_the_load"],
     ),
     ("load_in_place_full_test", "full", []),
 ]]

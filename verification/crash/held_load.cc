@@ -1,8 +1,8 @@
-// An LD_PRELOAD library that pauses a node while it loads a snapshot in place, that is, after it
-// has dropped its old keys. The pause lasts while a test holds an exclusive flock on the file named
-// by $HOLD_LOCK. The library recognizes such a load as a read of the received snapshot after an
-// fsync of that file. No other read follows an fsync, because an incomplete snapshot gets only
-// fdatasync.
+// An LD_PRELOAD library that pauses a node while it loads a snapshot in place, that is, after the
+// node has dropped its old keys. The pause lasts while a test holds an exclusive flock on the file
+// named by $HOLD_LOCK. The library detects the load by watching for a read of the received snapshot
+// after an fsync of that file. No other read follows an fsync, because an incomplete snapshot is
+// synced only with fdatasync.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/syscall.h>

@@ -108,7 +108,7 @@ class LoadInPlace(unittest.TestCase):
         self.start(self.loader)
         self.assert_loader_has_everything()
 
-    def test_survives_a_damaged_file(self):
+    def test_a_node_recovers_all_keys_if_the_snapshot_is_damaged_during_the_load(self):
         with (self.stack.dir / self.loader.name / "snapshot.receiving").open("r+b") as file:
             file.seek(-20_000, os.SEEK_END)
             file.write(bytes(100))

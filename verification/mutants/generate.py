@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""Makes of the tables of mutants what is compiled; docs/internals/mutants.md says what a row is.
+"""Generates C++ sources from the tables of mutants. docs/internals/mutants.md describes a table's rows.
 
-  generate.py check TABLE...                                   do all rows apply? (at the top of the tree, without a build)
-  generate.py switch --into=DIR --sources=PATH,... TABLE...    copies of these files with all their mutants in them, one of which is
-                                                               active, or none
-  generate.py list --into=FILE --sources=PATH,... TABLE...     the rows for mutant.h, in C++; and of --checks (the simulator's checks) and
-                                                               --invariants (node/raft/invariants.cc), what may catch them
+  generate.py check TABLE...                                   checks that all rows apply (run at the top of the tree; needs no build)
+  generate.py switch --into=DIR --sources=PATH,... TABLE...    writes copies of these files that contain all their mutants; at most
+                                                               one mutant is active at a time
+  generate.py list --into=FILE --sources=PATH,... TABLE...     writes the rows as C++ for mutant.h, and lists what may catch a mutant:
+                                                               the simulator's checks (--checks) and the invariants in
+                                                               node/raft/invariants.cc (--invariants)
 
-A row that does not apply, or is no row, is an error that names table, row, file and function.
+If a row is malformed or does not apply, the error names the table, row, file and function.
 """
 import argparse
 import collections
@@ -219,7 +220,7 @@ def initialiser(row):
 
 
 def checks(page):
-    """Returns the names of checks that a failing run prints, according to verification/simulation/checks/README.md."""
+    """Returns the check names that a failing run can print, as listed in verification/simulation/checks/README.md."""
     section = page.split("\n## What is checked\n")[1].split("\n## ")[0]
     names = []
     for line in section.splitlines():

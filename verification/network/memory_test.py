@@ -114,7 +114,7 @@ class Memory(unittest.TestCase):
         self.assertEqual(status["snapshot_index"], snapshot)
 
     def overwrite_during_a_snapshot(self):
-        """Overwrites nearly all keys during a backup, whose snapshot makes the leader keep the old values too."""
+        """Overwrites nearly all keys during a backup. The leader must keep the old values for the backup's snapshot."""
         command = [CLIENT, "--connect", self.leader.client, "backup", self.stack.dir / "busy"]
         again = list(writes(1_000, self.keys - 1_000))
         with subprocess.Popen(command) as backup, concurrent.futures.ThreadPoolExecutor(8) as pool:

@@ -74,7 +74,7 @@ class Resilience(unittest.TestCase):
             wait_for(lambda node=node: "no longer known" in node.ask(**sent[0]).get("text", ""), "dropped values")
         self.assertEqual(decided(nodes[1], type="read", key="count")["value"], 50)
 
-    def test_old_write_outcomes_are_dropped_when_data_needs_the_memory(self):
+    def test_stored_outcomes_of_old_writes_are_dropped_when_data_needs_the_memory(self):
         nodes = self.cluster(3, "--memory-guard", "16MiB")
         opened = decided(nodes[0], type="open")
 

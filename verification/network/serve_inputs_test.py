@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Uses real nodes to test the inputs that `serve` passes to the core, because no simulator runs that code.
+"""Tests the inputs that `serve` passes to the core. Uses real nodes, because no simulator runs `serve` itself.
 
 These inputs are the flags, the peers' hello messages, and the memory guard's limits.
 """
@@ -52,9 +52,9 @@ class PreferredLeader(Case):
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
-        # A broken connection must not undo the transfer, so the core needs the peer's boot id to recognize a restart.
-        # Check that `serve` passes the boot id and three of its options to the core. The recording holds the core's
-        # options and inputs, with the names of the optional fields that are present.
+        # Check in n1's recording that `serve` passes the peer's boot id and three options to the core. A recording
+        # names each optional field that is present. The core needs the boot id to tell a restart from a broken
+        # connection, which must not undo the transfer.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()

@@ -12,26 +12,26 @@
 namespace tidemark::simulation {
 
 enum class EventKind : uint8_t {
-  kMessage,     // a message arrives at `node`; `what`: its place in the post
-  kWake,        // the deadline that `node` has set
-  kPersisted,   // the current sync of `node` is done; `what`: the boot it belongs to
-  kWorked,      // the disk of `node` has done work for a snapshot; `what`: the boot
+  kMessage,     // a message arrives at `node`; `what`: its index among the messages in flight
+  kWake,        // the deadline that `node` has set is reached
+  kPersisted,   // the current sync of `node` is done; `what`: the node's boot id
+  kWorked,      // the disk of `node` has done work for a snapshot; `what`: the boot id
   kTakeInbox,   // `node` ends a pause or a batch
   kRequest,     // the next client operation begins
   kArrival,     // the request of operation `what` arrives at `node`
   kReply,       // the reply of operation `what` arrives at its client
   kInjection,   // the next fault begins
   kUndo,        // fault `what` ends
-  kDirect,      // the next step of the directed fault `what`
+  kDirect,      // the scripted fault `what` takes its next step (directed.cc)
   kLook,        // `node` checks whether its disk has room again
-  kHint,        // the disk of `node` writes how far its log is committed; `what`: the boot
+  kHint,        // the disk of `node` stores the commit index; `what`: the boot id
   kLaunch,      // `node` starts for the first time
   kRestart,     // `node` starts again, unless it runs or the faults have ended
-  kProgram,     // something happens between a program and `node`; `what`: its note
-  kConnection,  // something happens to the connections of `node`; `what`: its note
-  kSlowDown,    // links or disks become slow for good
-  kPhase,       // faults end, healing is judged, …
-  kUpgrade,     // the next node gets the new program, or the leader learns that all have it
+  kProgram,     // an event between a client program and `node`; `what`: the index of its details
+  kConnection,  // an event on the connections of `node`; `what`: the index of its details
+  kSlowDown,    // links or disks become permanently slow
+  kPhase,       // the run enters its next phase: faults end, recovery is checked, …
+  kUpgrade,     // the next node is upgraded, or the leader learns that all are upgraded
   kGreedy,      // greedy readers begin, or send their next scan; `what`: how many
   kReplica,     // something happens to a read replica or to one of its connections
   kGuard,       // each leader's memory guard sets a new limit; `what`: a sequence number

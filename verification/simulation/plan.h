@@ -156,8 +156,8 @@ struct Plan {
   std::optional<StorePlan> store;
   std::optional<GreedyPlan> greedy;
   std::vector<ReplicaPlan> replicas;
-  int replica_percent = 0;     // of the clients' requests go to one
-  bool feeds_as_json = false;  // their messages are also converted to JSON and back
+  int replica_percent = 0;     // the share of the clients' requests that go to a replica
+  bool feeds_as_json = false;  // replicas' messages are also converted to JSON and back
   bool as_serve = false;       // nodes get the options of `serve` (serve_plan.h)
   // Nodes drop their keys before they load a snapshot, and writes may wait while a snapshot is
   // taken.

@@ -136,7 +136,7 @@ TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
   EXPECT_TRUE(Reached(sums, "a preferred voter took the leadership over"));
 }
 
-TEST(Simulation, TheLimitForKeptReadsDropsValuesAndSurvivesRestarts) {
+TEST(Simulation, TheLimitOnValuesKeptForRetriesIsEnforcedAndSurvivesRestarts) {
   const Result sums = RunSome({.sim_seconds = 10, .serve_options = true}, 8, [](const Plan& plan) {
     return plan.limits_kept_reads && plan.once_percent >= 70 && plan.doubling_permille > 50 &&
            plan.Has(InjectionKind::kCrash) && plan.injection_interval.us < 1'000'000;

@@ -15,8 +15,9 @@ namespace {
 using json::Json;
 using workload::Call;
 
-// Returns a write with the types that the script uses, since a node may know only integers or only
-// strings. An integer key is the script's largest.
+// Returns a sample write whose key and value have the types that the script uses, because a node
+// may support only integers or only strings. If the keys are integers, the sample has the largest
+// key in the script.
 workload::Request ModelWrite(const Script& script) {
   workload::Request model;
   for (const ScriptLine& line : script.lines) {
@@ -86,7 +87,7 @@ Time Checker::Send(const std::string& client, const std::string& node, const Jso
   needs_no_line_.emplace(client, body.Find("msg_id")->AsInt64().value_or(0));
   play_.conversation().Send(now, line, true);
   trace_.Add(now, world_.Running(node) ? now : Time::Never(), line);
-  world_.Send(node, line).IgnoreError();  // to a client, a dead node is a silent one
+  world_.Send(node, line).IgnoreError();  // a client just gets no reply from a dead node
   return now;
 }
 
@@ -97,7 +98,8 @@ bool Checker::Hear(const cluster::Line& line) {
   if (id == nullptr || !id->is_number() || world_.Owns(line.to)) return false;
   trace_.Add(line.at, line.at, line.text);
   on_reply({line.to, line.node, *body, line.at});
-  // A restarted node may answer its clients again, also those of an earlier cluster.
+  // A restarted node may send old replies again, even to clients of an earlier cluster. So a
+  // checked transcript need not list replies to clients that it does not use.
   return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
          (script_.check && !script_clients_.contains(line.to));
 }
@@ -164,8 +166,9 @@ absl::Status Checker::CheckServed() {
 
 // --- Reading back ---
 
-// Nodes could hide a lost write by never serving again. But a simple design without elections need
-// not survive a dead node or a lost message.
+// Returns whether the nodes are required to serve requests again after the faults. Without this
+// requirement, they could hide a lost write by never serving again. But a simple design without
+// elections need not survive a dead node or a lost message.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&

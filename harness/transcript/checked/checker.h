@@ -1,5 +1,5 @@
-// The clients that the harness plays in a transcript: those whose replies the history checker
-// judges, and those that find the leader.
+// The clients that the harness runs during a transcript. Some send requests whose replies the
+// history checker judges, and others search for the leader.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 
@@ -18,21 +18,21 @@
 
 namespace tidemark::transcript {
 
-// Errors: DeadlineExceeded if a step cannot be carried out, which is no fault of the nodes.
-// Unavailable if they cannot be tested.
+// The methods return DeadlineExceeded if a step cannot be carried out, which does not mean that the
+// nodes have a bug. They return Unavailable if the nodes cannot be tested at all.
 class Checker final : private workload::Transport {
  public:
-  // `playback` must have a world, and outlive this object.
+  // `playback` must have created its cluster (has_world), and must outlive this object.
   explicit Checker(Playback* playback);
   ~Checker() override;
 
   absl::Status Ask(const CheckedRequest& step, const std::string& node);
   void Burst(int64_t count, const std::string& node);
-  // Waits for the replies to the script's requests, for each as long as it allows.
+  // Waits until each of the script's requests has been answered or has timed out.
   void AwaitReplies();
   bool LastWasServed(const std::string& client) const;
   absl::Status ReadBack(const std::vector<std::string>& group);
-  // An error unless the checker had something to judge.
+  // Returns an error if no request was served, because the checker then had nothing to judge.
   absl::Status CheckServed();
 
   workload::Trial& trial() { return trial_; }

@@ -162,8 +162,8 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
 // --- Changes of the leader ---
 
 // Waits until the messages already sent on these links are held. The network holds a message only
-// when it is due to arrive, so this waits for the links' delay. The second Pass collects any
-// messages that the first one missed.
+// when it is due to arrive, so this waits for the links' delay, and then 1 ms more in case a
+// message was missed.
 void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
@@ -210,9 +210,9 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   return absl::DeadlineExceededError(Concat(node, " did not step down"));
 }
 
-// Delivers only the two nodes' first requests to each other, and then the replies. Without
-// pre-vote, each refuses the other its vote. With pre-vote, each grants the other's pre-vote, so
-// both start a real election, and those vote requests stay held.
+// Delivers only the first request that each of the two nodes sends to the other, and then the
+// replies. Without pre-vote, each node refuses to vote for the other. With pre-vote, each grants
+// the other's pre-vote, so both start a real election, and those vote requests stay held.
 absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
   const Link there = {one, other}, back = {other, one};
   play_.Inject(cluster::Hold{});
@@ -232,8 +232,8 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
   // get the other's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Returns true if both nodes or neither have sent a message beyond the requests so far and the
-  // replies to them. If only one has, it has won or started another election alone.
+  // Returns false if exactly one node has sent a message other than the requests so far and their
+  // replies. That node has won, or has started another election alone.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };
@@ -315,8 +315,9 @@ void Elections::NoteBurst(const std::string& node, std::vector<std::string> mark
 
 void Elections::Cut(const Link& link) { play_.Inject(cluster::Drop{link.first, link.second}); }
 
-// A leader that searches backwards for the end of a follower's log sends the later writes first,
-// and the follower refuses them. So a write counts only after all those before it.
+// A write counts as delivered only after all earlier writes have been delivered. This is because a
+// leader that searches backwards for the end of a follower's log sends the later writes first, and
+// the follower refuses them.
 void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool in_new_term) {
   cuts_after_ = [this, link, marks = std::move(marks),
                  in_new_term](const Tracer::Delivery& message) mutable {
@@ -331,7 +332,7 @@ void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool 
 
 void Elections::DropAfterWrites(const Link& link, int64_t count) {
   Watch watch(this);
-  bool shown = true;  // a message has shown a write of the burst lately
+  bool shown = true;  // whether a recent message contained a write of the burst
   watch.on_send = [&](const Link& sent, std::string_view line) {
     shown = shown || (sent == link && IsOpen(link) && marks_.ShowsBurst(line, link.first));
   };

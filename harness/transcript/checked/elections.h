@@ -52,8 +52,9 @@ class Elections {
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
-  // Waits until the link has delivered the first `count` writes of its sender's last burst, and
-  // cuts it at that moment. If its messages stop showing that burst, cuts it after the next one.
+  // Cuts the link as soon as it has delivered the first `count` writes of its sender's last burst.
+  // If the link's messages no longer contain writes of that burst, cuts the link after its next
+  // message.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
   // Like DropAfterWrites, but counts only the writes that the sender delivers after it has won a
   // new election. If `count` is 0, cuts the link before it delivers a write that the receiver
@@ -65,7 +66,7 @@ class Elections {
   class Watch;
 
   void Arrived(const Tracer::Delivery& message);
-  // Returns the node other than `node` whose heartbeats reach `node`; empty if there is none.
+  // Returns another node that is sending heartbeats to `node`, or an empty string if there is none.
   std::string Rival(const Heartbeats& heartbeats, const std::string& node) const;
   // Waits until `done` returns true, which requires `node` to win an election. Fails early if
   // another node wins. The error for a timeout reads "<node> <what> within <limit>".
@@ -88,13 +89,13 @@ class Elections {
   workload::Probes& probes_;
   const std::vector<std::string> names_;
   const Duration limit_;           // the longest wait for an election
-  std::set<std::string> leaders_;  // so far
+  std::set<std::string> leaders_;  // the nodes that have been seen to lead
   Duration interval_;              // the heartbeat interval; 0 until measured
   WriteMarks marks_;
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  // The links between the initial followers that were idle. A message on one suggests an election.
+  // The idle links between the initial followers. A later message on one suggests an election.
   std::vector<cluster::Link> unused_links_;
   // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
   // is to be cut now. Reset to null after the cut.

@@ -15,8 +15,8 @@ Duration Heartbeats::Silence(const std::string& node, Time now) const {
 
 // Uses the second longest gap between messages as the interval. Short gaps come from related
 // messages, such as those of one write, and the longest gap may be a stall of a busy machine. The
-// result is trusted only if the longest gap is at most twice as long, or is at most a quarter of
-// the observed time.
+// result is trusted only if the longest gap is at most twice the second longest, or at most a
+// quarter of the observed time.
 std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) const {
   constexpr Duration kMinWatch = Duration::Millis(100);
   if (now - begin_ < kMinWatch) return std::nullopt;

@@ -63,8 +63,8 @@ absl::Status Split::Check(const workload::Trace& trace,
     has_loser = has_loser || !candidacy.MayHaveWon(reaction);
   }
   if (has_loser) return absl::OkStatus();
-  // Either a candidate started another election too early, or both won. No wrong answer has
-  // revealed two winners, so in both cases the scenario is worth another try.
+  // Either a candidate started another election too early, or both won. Only a wrong answer could
+  // prove that both won, and there has been none. So report the step as not carried out.
   return absl::DeadlineExceededError(
       Concat(one, " or ", other, " campaigned again before the vote was decided"));
 }

@@ -13,8 +13,9 @@ void WriteMarks::Arrived(const cluster::Link& link, std::string_view line) {
   for (const std::string& mark : marks) {
     std::set<cluster::Link>& links = links_[mark];
     links.insert(link);
-    // Only a leader sends the same write to several nodes. A follower that forwards a client's
-    // write sends it to just one, which does not prove that values are recognizable in log entries.
+    // Marks count as visible only once a node has sent the same write to several nodes, as only a
+    // leader does. A follower forwards a client's write to just one node, and that message does not
+    // prove that values are recognizable in log entries.
     visible_ = visible_ || std::ranges::count(links, link.first, &cluster::Link::first) > 1;
   }
 }

@@ -30,11 +30,12 @@ class WriteMarks {
   // Returns whether the message `line` contains a write from the last burst sent to `node`.
   bool ShowsBurst(std::string_view line, const std::string& node) const;
   // Returns the marks that the link must deliver, in order, for its receiver to store the first
-  // `count` writes of the sender's last burst. If the receiver missed earlier writes, the first of
-  // those comes first, because a follower refuses entries that would leave a gap in its log.
+  // `count` writes of the sender's last burst. If the receiver missed writes before the burst, the
+  // list starts with the oldest missed write, because a follower refuses entries that would leave a
+  // gap in its log.
   std::vector<std::string> Needed(const cluster::Link& link, int64_t count) const;
-  // Returns whether the link has delivered a message that contains no write since the sender's last
-  // burst. Such a message is taken for a vote request, and so for the start of a new term: the
+  // Returns whether, since the sender's last burst, the link has delivered a message without
+  // writes. Such a message is assumed to be a vote request that starts a new term, because the
   // messages left over from the old term all contain writes.
   bool HadMessageWithoutWrites(const cluster::Link& link) const {
     return without_writes_.contains(link);
@@ -44,7 +45,7 @@ class WriteMarks {
   bool HasSeen(const std::string& node, const std::string& mark) const;
 
   std::map<std::string, std::set<cluster::Link>> links_;    // the links that delivered each mark
-  std::map<std::string, std::vector<std::string>> bursts_;  // each node's last one
+  std::map<std::string, std::vector<std::string>> bursts_;  // each node's last burst
   // For each link, the first acknowledged write that the receiver lacked at the sender's last
   // burst.
   std::map<cluster::Link, std::string> first_missed_;

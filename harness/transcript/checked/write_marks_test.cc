@@ -18,7 +18,7 @@ WriteMarks MarksAfterBurst() {
   return marks;
 }
 
-TEST(WriteMarks, FollowerNeedsTheWriteThatItMissedBeforeTheBurst) {
+TEST(WriteMarks, NeededMarksStartWithAnEarlierWriteThatTheFollowerMissed) {
   WriteMarks marks = MarksAfterBurst();
   EXPECT_EQ(marks.Needed({"n1", "n2"}, 2), (Marks{"734000003", "734000004"}));
   EXPECT_EQ(marks.Needed({"n1", "n3"}, 1), (Marks{"734000002", "734000003"}));

@@ -84,8 +84,9 @@ bool CheckedSteps::Skips(const ScriptLine& line) const {
   return skips_ && (read_back == nullptr || !read_back->nodes.empty());
 }
 
-// At the first fault, reports if an election has begun since the roles were assigned. The later
-// steps are played anyway: the fault may hit a node in the wrong role, but can still reveal a bug.
+// Before the first fault, checks that no election has begun since the roles were assigned. If one
+// has, this is reported, but the later steps are still played: the fault may hit a node in the
+// wrong role, and yet reveal a bug.
 void CheckedSteps::BeforeFault() {
   if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
   CarriedOut(checker_->elections().CheckFirstRoles());
@@ -101,7 +102,8 @@ void CheckedSteps::Judge() {
   if (checker_->trial().violated()) play_.Stop();
 }
 
-// A violation replaces any other mismatch, so that no update can accept the reply.
+// Records the checker's verdict. A violation replaces any other mismatch, so that updating the
+// transcript cannot accept the wrong reply as expected.
 void CheckedSteps::Finish() {
   if (!play_.script().check || !play_.has_world()) return;
   const Time now = play_.world().Now();
@@ -120,8 +122,9 @@ void CheckedSteps::Finish() {
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
 
-// A checked transcript passes without the steps that the design of the nodes does not allow, unless
-// it would leave expected lines uncompared.
+// Returns false if `status` says that the step was not carried out. A checked transcript still
+// passes then, because the design of the nodes may not allow the step. It fails if it has further
+// expected lines, in strict mode, or if the error is not DeadlineExceeded.
 bool CheckedSteps::CarriedOut(const absl::Status& status) {
   Judge();
   if (status.ok() || play_.stopped()) return true;

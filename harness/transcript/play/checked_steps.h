@@ -50,7 +50,7 @@ class CheckedSteps {
   bool CarriedOut(const absl::Status& status);
 
   Playback& play_;
-  std::optional<Checker> checker_;  // once a step needs it
+  std::optional<Checker> checker_;  // created when a step first needs it
   bool skips_ = false;
   bool had_fault_ = false;
 };

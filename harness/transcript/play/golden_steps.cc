@@ -45,7 +45,7 @@ void GoldenSteps::Do(const Input& input) {
   const std::string node = play_.ValueOf(input.node);
   if (play_.stopped()) return;
   if (!play_.world().Running(node)) return play_.Cannot(Concat(node, " is not running"), node);
-  // A `raw` sends something else than its own line.
+  // False for a `raw` directive, which sends bytes that differ from the text of its line.
   const bool is_message = input.bytes == play_.current().text;
   const Time retry_until = play_.world().Now() + std::exchange(retry_for_, Duration{0});
   sent_ = {play_.line(), node, bytes, is_message, input.request, retry_until};
@@ -73,7 +73,7 @@ void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes)
   }
   const Time limit = play_.world().Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
   while (!play_.stopped() && is_open() && play_.world().Now() < limit) play_.TakeStep(limit);
-  if (options_.tolerant) TakeUnexpected();  // an update writes each reply below its request
+  if (options_.tolerant) TakeUnexpected();  // so that an update puts replies below their requests
 }
 
 void GoldenSteps::Send() {
@@ -84,7 +84,8 @@ void GoldenSteps::Send() {
   play_.Check(play_.world().Send(sent_.node, sent_.bytes));
 }
 
-// Sends the last request again if this is not the answer that `line` expects, and there is time.
+// Sends the last request again if `arrival` answers it but does not match the expected `line`, and
+// the time set by `retry_ms` has not run out. Returns true in that case.
 bool GoldenSteps::Retries(size_t line, const Arrival& arrival) {
   constexpr Duration kRetryInterval = Duration::Millis(50);
   if (!sent_.request || play_.world().Now() >= sent_.retry_until) return false;
@@ -105,7 +106,7 @@ void GoldenSteps::Do(const Expected& expected) {
   if (!expected.continues) CompareGroup(std::exchange(group_, {}));
 }
 
-// Compares expected lines with as many messages, in any order.
+// Compares a group of expected lines with the same number of messages, in any order.
 void GoldenSteps::CompareGroup(const std::vector<size_t>& group) {
   std::vector<Arrival> taken;
   while (taken.size() < group.size()) {
@@ -136,7 +137,7 @@ std::vector<size_t> GoldenSteps::PairUp(const std::vector<size_t>& group,
   return play_.comparer().PairUp(group, texts);
 }
 
-// Returns the oldest thing that came and was not compared yet. Waits for one if there is none.
+// Returns the oldest output that has not been compared yet. Waits for output if there is none.
 std::optional<Arrival> GoldenSteps::Next() {
   cluster::World& world = play_.world();
   play_.Listen();
@@ -149,7 +150,8 @@ std::optional<Arrival> GoldenSteps::Next() {
 }
 
 void GoldenSteps::Missing(size_t line) {
-  // In real time, the other lines are still of interest, but not worth as long a wait.
+  // When updating a transcript in real time, go on after a missing line, but wait only a tenth as
+  // long for each later line.
   if (options_.tolerant && options_.real_clock) {
     wait_ = options_.wait / 10;
     return;

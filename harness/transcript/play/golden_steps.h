@@ -22,8 +22,8 @@ class GoldenSteps {
   void Do(const Expected& expected);
   void Do(const RetryMs& retry) { retry_for_ = Duration::Millis(retry.ms); }
   void Do(const InTurn& in_turn) { in_turn_ = in_turn.on; }
-  // Tells this class whether a line that was played elsewhere was a request. Between consecutive
-  // requests, there is no check for unexpected output.
+  // Call after a line that another class has played, to say whether that line was a request.
+  // Between consecutive requests, there is no check for unexpected output.
   void set_after_request(bool after) { after_request_ = after; }
 
   // Consumes the output that no transcript line expects. Such output is a mismatch, unless the
@@ -33,7 +33,7 @@ class GoldenSteps {
   void End();
 
  private:
-  // An input, as it was sent last.
+  // The most recently sent input, kept so that it can be sent again.
   struct Sent {
     size_t line = 0;
     std::string node;
@@ -58,7 +58,7 @@ class GoldenSteps {
   const Script& script_;
   const PlayOptions& options_;
   Conversation& conversation_;
-  Duration retry_for_;  // of a `retry_ms` above the next input
+  Duration retry_for_;  // how long to retry the next input; set by `retry_ms`
   Sent sent_;
   bool after_request_ = false;
   bool in_turn_;

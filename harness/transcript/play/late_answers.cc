@@ -5,7 +5,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Returns true if a request may still be answered that the script does not call unanswered.
+// Returns whether any request may still be answered. Ignores the requests that the script declares
+// `unanswered`.
 bool AnswersMayCome(Playback* playback) {
   OpenRequests open = playback->conversation().requests();
   for (const ScriptLine& line : playback->script().lines) {

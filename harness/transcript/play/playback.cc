@@ -24,7 +24,7 @@ Playback::~Playback() = default;
 // --- The cluster ---
 
 void Playback::Begin(const Start& start) {
-  // They may be of an earlier round of an update.
+  // Remove the nodes' stderr files, which an earlier round of a transcript update may have left.
   std::error_code error;
   for (const std::string& node : script_.run) {
     std::filesystem::remove(StderrFile(options_, node), error);
@@ -62,7 +62,9 @@ void Playback::Listen() {
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
   }
-  // No line can be for this, and after a crash there is nothing to wait for.
+  // If the transcript has no expected lines and the checker judges all its requests, no later line
+  // can match this output. Report it at once, because it may be a crash, and waiting for replies
+  // would then be pointless.
   if (script_.check && !script_.expects && !has_unchecked_request_ &&
       !conversation_.waiting().empty()) {
     Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());
@@ -104,8 +106,8 @@ std::string Playback::Filled(const std::string& bytes) {
   return "";
 }
 
-// After a mismatch, lines are compared with messages that do not belong to them. So looks for the
-// answers from which the captures would have taken their values.
+// Finds values for captures by trying each expected line against every message in its block. This
+// is needed after a mismatch, when lines may have been compared with the wrong messages.
 void Playback::LearnCaptures() {
   for (const Block& block : played_.blocks) {
     for (const Actual& actual : block.actual) {

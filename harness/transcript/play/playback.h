@@ -50,7 +50,7 @@ class Playback {
 
   // Lets time pass until something happens, at most until `limit`.
   void TakeStep(Time limit);
-  // Takes what the nodes have said since the last call.
+  // Collects the nodes' output since the last call.
   void Listen();
   // Called with each message from a node. Returns true if the transcript need not list the message
   // as an expected line. May be null.
@@ -58,10 +58,11 @@ class Playback {
 
   // Activates the current line's `never` directive: from now on, a matching message is a mismatch.
   void Forbid() { never_.push_back(line_); }
-  // Notes a mismatch if a message came that the transcript says never comes.
+  // Records a mismatch if the message matches an active `never` directive.
   void CheckNever(const Arrival& arrival);
-  // Records that a request was sent that the history checker does not judge. From now on, a message
-  // that the checker does not know may be the reply, so it is not reported as unexpected at once.
+  // Call after sending a request that the history checker does not judge. From then on, a message
+  // that the checker does not recognize is not reported as unexpected at once, because it may be
+  // the reply to that request.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
 
   // --- Captures ---
@@ -73,8 +74,8 @@ class Playback {
 
   // --- Blocks ---
 
-  // To be called at a line that does something: begins a new block, because what comes from now on
-  // belongs after this line. What came before and has not been compared yet is compared in the new
+  // Begins a new block. Call at each input or directive, because later output belongs below that
+  // line in the transcript. Earlier output that has not been compared yet is compared in the new
   // block.
   void Anchor();
   Block& block() { return played_.blocks.back(); }
@@ -85,8 +86,8 @@ class Playback {
   void Stop() { stopped_ = true; }
   // Returns status.ok(). An error means that the nodes cannot be run, and stops the replay.
   bool Check(const absl::Status& status);
-  // Stops with this mismatch, unless there was one before. `number` is the position of the first
-  // exchange that does not belong to those before it.
+  // Stops the replay, and records the mismatch unless one is already recorded. The report shows the
+  // exchanges before position `number` as the mismatch's context.
   void Note(Mismatch mismatch, size_t number);
   void Note(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   // Stops because the current line cannot be carried out.
@@ -98,13 +99,13 @@ class Playback {
   const Script& script_;
   const PlayOptions& options_;
   std::unique_ptr<cluster::World> world_;
-  std::unique_ptr<Tracer> tracer_;  // has messages only if the script has a check
+  std::unique_ptr<Tracer> tracer_;  // records messages only if the script has a `check`
   Comparer comparer_;
   Conversation conversation_;
   Played played_;
   size_t line_ = 0;
   bool stopped_ = false;
-  std::vector<size_t> never_;  // the `never`s so far
+  std::vector<size_t> never_;  // the line indexes of the active `never` directives
   bool has_unchecked_request_ = false;
 };
 

@@ -22,8 +22,8 @@ insecure: false
 # pods get their share of the requests. 0s turns this off.
 maxConnectionAge: 30s
 
-# Lets the Services of the voters and of the replicas prefer pods near the client, and spreads the replicas over the
-# zones: PreferClose (Kubernetes 1.31), PreferSameZone or PreferSameNode (1.35).
+# If set, the voters' and replicas' Services prefer pods near the client, and the replicas are spread over the zones.
+# The values are PreferClose (Kubernetes 1.31), and PreferSameZone or PreferSameNode (1.35).
 trafficDistribution: ""
 
 image:
@@ -47,8 +47,8 @@ voters:
   storage: 8Gi
   storageClass: ""
   antiAffinity: required  # "preferred" lets voters share a machine, which suits only a trial
-  cpu: 500m  # the request
-  memory: 1Gi  # the request and the limit: 1.5 times the data, plus 160 MiB (docs/limits.md)
+  cpu: 500m  # the CPU request
+  memory: 1Gi  # both request and limit; allow 1.5 times the data, plus 160 MiB (docs/limits.md)
   resources: {}  # overrides cpu and memory, or adds to them, as in {limits: {cpu: 2}}
   extraArgs: []  # for `tidemark-node serve`, such as ["--log-format=json", "--prefer-leader=tidemark-0,tidemark-1"]
   podLabels: {}

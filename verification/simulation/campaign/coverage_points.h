@@ -33,8 +33,8 @@ struct CoveragePoint {
 
 // Returns all coverage points in the order of their numbers. At most kMaxCoveragePoints.
 absl::Span<const CoveragePoint> CoveragePoints();
-// Return the parts of CoveragePoints() that are defined in store_coverage_points.cc and
-// serve_coverage_points.cc. They come last in the list.
+// These two functions return the last parts of the list in CoveragePoints(). They are defined in
+// store_coverage_points.cc and serve_coverage_points.cc.
 absl::Span<const CoveragePoint> StoreCoveragePoints();
 absl::Span<const CoveragePoint> ServeCoveragePoints();
 

@@ -25,7 +25,7 @@ bool HasLimitForKeptReads(const Observation& s) {
   return s.machine.server->machine().max_kept_read_bytes() != 0;
 }
 
-// Returns whether the reply says that the values which a transaction read were dropped. For an
+// Returns whether the reply says that the node has dropped a transaction's read results. For an
 // executed transaction, this is the only indefinite error that names neither a reason nor a leader.
 bool TellsOfDroppedReads(const Observation& s) {
   const auto* error = std::get_if<protocol::Error>(&s.reply->body);

@@ -1,6 +1,6 @@
-// Simulates the memory guard of `serve`, which limits how many bytes of transactions' read results
-// are kept for retries. The simulated limits are so low that nodes drop results for which clients
-// are still waiting.
+// Simulates the memory guard of `serve`. Nodes keep the values that a transaction has read, in case
+// the client retries, and the guard limits their total size. The simulated limits are so low that
+// nodes drop values for which clients are still waiting.
 #include <variant>
 
 #include "common/base/concat.h"

@@ -172,8 +172,8 @@ void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   NotifyOfConnections(machine);
 }
 
-// Simulates the memory guard of a node with no spare memory: writes must wait as soon as a snapshot
-// in progress keeps the old value of any key.
+// Simulates the memory guard of a node with no spare memory. Writes must wait whenever the node is
+// keeping a key's old value for a snapshot in progress.
 void Simulation::UpdateBackpressure(Machine* machine) {
   const kv::StateMachine& state = machine->server->machine();
   const bool on = state.copying() && state.data().memory().aside > 0;

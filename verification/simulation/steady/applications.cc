@@ -81,7 +81,7 @@ void Applications::Send(size_t application) {
   const bool is_bounded = one.option == Application::Option::kBounded;
   const bool is_linearizable = one.option == Application::Option::kLinearizable;
   // A token needs half a round trip to reach the far region, just like its log entry. So a read
-  // with a token must see only the writes that are at least that old.
+  // with a token is required to see a write only if the write is at least that old.
   const Duration seen_ago = is_bounded        ? kBoundOfApplications
                             : is_linearizable ? Duration()
                                               : scenario_.round_trip / 2;

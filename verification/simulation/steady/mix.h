@@ -12,13 +12,13 @@
 
 namespace tidemark::simulation::steady {
 
-// An upper bound on the overhead of a write or an answer on the link, in addition to its values.
+// The most bytes that a write or an answer takes on the link in addition to its values.
 inline constexpr int64_t kBytesAroundMessage = 300;
 
 struct Application {
   enum class Query { kGet, kBatch, kScan };
-  // The read option that the application uses. With all except kBounded and kLinearizable, a read
-  // carries the session token of a recent write.
+  // The read option that the application uses. A read carries the session token of a recent write,
+  // unless the option is kBounded or kLinearizable.
   enum class Option {
     kToken,
     kBounded,
@@ -52,7 +52,7 @@ struct Mix {
     kSlowDisk,  // a follower lags because of its disk, although the link has spare bandwidth
   };
 
-  // Together they need at most a fifth of the link's bandwidth, not counting an application that
+  // Together, the applications need at most a fifth of the link's bandwidth, not counting one that
   // has `overloads` set.
   std::vector<Application> applications;
   int64_t writes_percent = 0;  // the share of the link's bandwidth that the writes use

@@ -69,9 +69,9 @@ class MixedRunner {
 
   Duration catch_up_time() const { return backlog_.to - began_at_; }
 
-  // Checks that the reads did not slow the catch-up too much. `alone` is how long it takes without
-  // reads. Skipped if the overloading application explicitly asks for the upstream's answers,
-  // because TCP may give those half of the link.
+  // Checks that the reads did not slow the catch-up too much. `alone` is the catch-up's duration
+  // without reads. The check is skipped if the overloading application explicitly asks for answers
+  // from the upstream, because TCP may give those answers half of the link's bandwidth.
   Finding CheckCatchUp(Duration alone) const {
     const Application* const overload = Overload();
     if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
@@ -174,8 +174,8 @@ class MixedRunner {
     // Allow extra time if an answer is larger than a frame: it gets only half of the link's
     // bandwidth, and other answers wait behind it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
-    // Also allow time for each sidecar. While it tries its fallback upstream, its feed crosses the
-    // link and gets as much bandwidth from TCP as an answer does.
+    // Also allow time for each sidecar. While a sidecar tries its fallback upstream, its feed of
+    // changes crosses the link too, and TCP gives that feed as much bandwidth as an answer.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
     const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
     if (Overload() == nullptr && mix_.writes_percent <= 33)
@@ -271,8 +271,8 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
   Finding finding = check::Violation{"start", "not all processes have become ready"};
   if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
   if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
-    // Repeat the run without reads, to measure the catch-up alone. Also remove the fallback
-    // upstreams, so that any delay which they cause counts against the first run.
+    // Repeat the run without reads, to get a baseline for the catch-up time. Also remove the
+    // fallback upstreams, so that the baseline does not include any delay that they cause.
     Scenario plain = scenario;
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));

@@ -89,7 +89,7 @@ struct Scenario {
   int64_t slow_bytes_per_second = 0;  // of kLinkIsSlow
 
   bool prefers_leader = false;  // whether the first voter is the preferred leader
-  // If set, the mix's applications replace the readers above, and its backlog replaces the
+  // If set, Mix::applications replaces the readers above, and Mix::backlog replaces the
   // disturbance.
   std::optional<Mix> mix;
 

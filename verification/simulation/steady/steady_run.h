@@ -13,7 +13,8 @@
 
 namespace tidemark::simulation::steady {
 
-// How many more seconds a hub and its sidecars may take to recover than a single replica.
+// The extra recovery time, in seconds, that is allowed for a hub (a replica that feeds other
+// replicas) and its sidecars, compared with a single replica.
 inline constexpr int64_t kHubMayAdd = 15;
 
 struct Outcome {

@@ -36,7 +36,8 @@ class Users {
   void Write(std::string key, int64_t bytes);
   int64_t writes() const { return writes_; }
   int64_t acknowledged() const { return std::ssize(acknowledged_); }
-  // The token of the last write that was acknowledged at least `ago`, or else of the first.
+  // Returns the token of the latest write that was acknowledged at least `ago` before now. If no
+  // write is that old, returns the token of the first write.
   const protocol::Session& TokenOf(Duration ago) const;
   // REQUIRES: the writes of Fill are acknowledged.
   void Begin();

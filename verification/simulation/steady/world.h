@@ -1,5 +1,5 @@
-// The parts common to all runs under steady load: the regions, their clients, and the link's
-// traffic and log messages of each second.
+// The parts common to all runs under steady load: the regions, their clients, and a record of each
+// second's link traffic and log messages.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_WORLD_H_
 
@@ -25,7 +25,7 @@ class World {
   struct Carried {
     int64_t outward = 0;
     int64_t homeward = 0;
-    Traffic last_outward;  // in the second before
+    Traffic last_outward;  // the outward traffic of the last second
   };
 
   // `scenario` must outlive this object.
@@ -66,7 +66,7 @@ class World {
   Regions regions_;
   Users users_;
   Applications applications_;
-  std::vector<Carried> carried_{1};     // up to each whole second
+  std::vector<Carried> carried_{1};     // the totals at each whole second
   std::map<int64_t, std::string> log_;  // by second
 };
 

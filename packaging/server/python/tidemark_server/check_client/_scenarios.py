@@ -317,7 +317,7 @@ def forged_cookie(trial: Trial) -> None:
     for number, cookie in enumerate([_signed(token, "another secret"), token, f"{token}.", "none", "", "%ff.é"]):
         trial.value("verify", f"user{number}", cookie=cookie)
         trial.value("get", f"user{number}", key=trial.key)
-        # Check only the first request, because a client may get a valid token from an initial linearizable read.
+        # Check only the first request. Later ones may carry a valid token that the client got from a linearizable read.
         if sent := next((one.token for one in trial.requests if one.target.startswith("/v1/")), ""):
             raise Failure(f"with the cookie {cookie!r}, `get` carried the token {sent}")
         trial.requests.clear()

@@ -49,7 +49,7 @@ class Trial(contextlib.ExitStack):
         return self.enter_context(Proxy(upstream, self._answer))
 
     def start(self, *urls: str, needs: str = "", timeout: float = TIMEOUT) -> None:
-        """Starts the driver. By default, its only endpoint is a proxy in front of the lazy replica."""
+        """Starts the driver. By default, its only endpoint is a proxy in front of a replica that runs with --lazy."""
         self.driver = self.enter_context(contextlib.closing(Driver(self._command, self._trace)))
         endpoints = urls or [self.proxy(self.cluster.endpoints[0]).url]
         started = self.driver.send("start", endpoints=endpoints, timeout_ms=int(timeout * 1000), secret=SECRET)
@@ -82,7 +82,7 @@ class Trial(contextlib.ExitStack):
         return [request for request in self.requests if request.names(key)]
 
     def last_token(self, key: str) -> str:
-        """Returns the session token of the latest reply from a node to a request for this key."""
+        """Returns the session token that a node sent most recently in a reply about this key."""
         tokens = [request.reply.token for request in self.naming(key) if request.reply and request.reply.token]
         expect(tokens, f"no request for the key {key} has reached a node")
         return tokens[-1]
