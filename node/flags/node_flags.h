@@ -40,7 +40,7 @@ struct NodeFlags {
   size_t max_waiting_reads = server::Options().max_waiting_reads;
   size_t max_waiting_changes = server::Options().max_waiting_changes;
   size_t change_history_bytes = server::Options().change_history_bytes;
-  // Tells whether --change-history-bytes was given. Set by DescribeLimits.
+  // Used to check whether --change-history-bytes was given. Set by DescribeLimits.
   const CLI::Option* change_history = nullptr;
   uint64_t max_line_bytes = Limits().line;
   // Defaults: see LimitsOf.

@@ -32,9 +32,9 @@ std::string NameOf(const CLI::Option& option) {
   return option.get_lnames().empty() ? "" : option.get_lnames().front();
 }
 
-// Whether a file that names the option's default has the same effect as one that leaves it out.
-// Any value of --follower-wait-ms replaces the usual wait with a fixed timer, and any value of
-// --change-history-bytes keeps the history from growing.
+// Whether writing the option's default into a config file has the same effect as omitting the
+// option. There are two exceptions. Any value of --follower-wait-ms replaces the usual wait with a
+// fixed timer, and any value of --change-history-bytes keeps the history from growing.
 bool DefaultCanBeSaved(const CLI::Option& option) {
   return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
          NameOf(option) != "change-history-bytes";

@@ -16,9 +16,9 @@ size_t LengthOfBracketedAddress(std::string_view text);
 // comma-separated `list` so that IPv6 addresses keep their brackets. [a,b] is still read as a list.
 std::string ProtectBrackets(std::string_view list);
 
-// Splits a text such as "1s 500ms 2 s" into durations, here "1s 500ms" and "2 s". A number belongs
-// to the previous duration if it has a smaller unit. As an exception, a text with exactly two
-// numbers is always two durations.
+// Splits a text such as "1s 500ms 2 s" into durations, here "1s 500ms" and "2 s". A number
+// continues the previous duration if the number's unit is smaller than the unit before it. As an
+// exception, a text with exactly two numbers is always two durations.
 std::vector<std::string> SplitDurations(std::string_view text);
 
 }  // namespace tidemark::flags

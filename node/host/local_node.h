@@ -56,15 +56,15 @@ class LocalNode final : private Ports {
 
   // Must be called once, before anything else. Carries out what the server does at its start.
   void Begin(Time now);
-  // Like NodeHost::Step. If the node finds that its storage was rolled back and may rejoin, or that
-  // the cluster which it is to join has removed it while it was down, it begins with an empty
-  // directory. If it wins a bootstrap with a restored backup, it begins again with the first
-  // snapshot of that cluster. If the node drops its keys to load a received snapshot and the load
-  // fails, it restarts from its own disk. server() then refers to another object.
+  // Like NodeHost::Step, but may restart the node, after which server() refers to a new object:
+  // - With an empty directory, if the node's storage was rolled back and it may rejoin, or if the
+  //   cluster that it is joining removed it while it was down.
+  // - With the new cluster's first snapshot, if the node wins a bootstrap with a restored backup.
+  // - From its own disk, if the node dropped its keys and then failed to load a received snapshot.
   void Step(Time now, absl::Span<server::Input> inputs);
-  // Whether the next step may begin again like that, which ends the threads of the disk. The step
-  // that finds a rollback or removal, or that drops the keys to load a snapshot, never restarts the
-  // node itself, because the node first waits for the disk.
+  // Whether the next Step may restart the node, which stops the disk threads. A restart never
+  // happens in the step that detects a rollback or removal, or that drops the keys, because the
+  // node first waits for the disk.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
            !server().has_keys();

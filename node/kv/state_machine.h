@@ -123,7 +123,7 @@ class StateMachine : public Keyspace {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Moves all keys into the returned object, whose only use is to free them when it is destroyed.
+  // Moves all keys into the returned object, which exists only to free them in its destructor.
   // Afterwards this state can still be asked about its history, members and writers, but must not
   // apply entries or be copied.
   std::shared_ptr<StateMachine> TakeKeys();

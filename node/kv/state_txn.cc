@@ -65,8 +65,8 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  // `existed` serves to merge several changes of one key. A transaction that only deletes changes
-  // each key at most once, so it can skip that work.
+  // `existed` is used to merge several changes to the same key. It stays empty for a transaction
+  // that only deletes, because such a transaction changes each key at most once.
   const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {

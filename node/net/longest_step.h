@@ -11,8 +11,8 @@
 
 namespace tidemark::net {
 
-// Reading a thread's CPU time takes a system call, so the reading at the start of a step is reused
-// for up to kPrecision. The result may therefore be too high by up to kPrecision.
+// Getting a thread's CPU time takes a system call, so one measurement serves as the start time of
+// all steps that begin within kPrecision. The result may therefore be too high by up to kPrecision.
 class LongestStep {
  public:
   static constexpr Duration kPrecision = Duration::Millis(1);

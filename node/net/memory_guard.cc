@@ -16,8 +16,8 @@ constexpr uint64_t kDataBytesPerHistoryByte = 8;
 // shrinks by at most kMaxHistoryStepsDown such steps at a time, because freeing changes is slow.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
-// While a snapshot is being taken, overwritten values stay in memory. One byte is reserved for them
-// per kBytesPerAside bytes of data.
+// While a snapshot is being taken, overwritten values stay in memory. The memory reserved for them
+// is the size of the data divided by kBytesPerAside.
 constexpr uint64_t kBytesPerAside = 16;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
@@ -29,9 +29,9 @@ uint64_t WithGapsAndAside(uint64_t bytes) {
   return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
 }
 
-// The capacity is extrapolated from the data's memory overhead, which a few keys would distort. So
-// small data is padded to an eighth of `best` with imaginary bytes that have no overhead. Returns
-// the size of that padding.
+// The capacity is extrapolated from the data's memory overhead, which is misleading if there are
+// only a few keys. So a small data set is padded to an eighth of `best` with imaginary bytes that
+// have no overhead. Returns the size of that padding.
 uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
   return best / 8 - std::min(best / 8, data_bytes);
 }
@@ -78,8 +78,8 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  // Surplus write outcomes, and kept reads above their floor, can be dropped to make room for data,
-  // so they do not reduce the capacity.
+  // Two things do not reduce the capacity, because they can be dropped to make room for data:
+  // surplus write outcomes, and the read results kept for retries beyond `kept_read_floor`.
   const uint64_t lowest_reads =
       std::min(usage.kept_read_bytes, usage.kept_read_floor.value_or(UINT64_MAX));
   lasting_outcome_bytes_ =
@@ -125,9 +125,8 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   return 2 * best_ - std::min(2 * best_, taken);
 }
 
-// Deleting a key during a snapshot adds to the old values, but adds at least as much to the spare
-// memory. So deletions never cause backpressure. Only writes do, and only on a nearly full
-// node.
+// Only writes cause backpressure, and only on a nearly full node. Deletions never do: deleting a
+// key during a snapshot keeps its old value in memory, but raises SpareMemory by at least as much.
 bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
   return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
@@ -146,17 +145,18 @@ std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const
   return std::nullopt;
 }
 
-// A retried write needs its stored outcome more than the values that it read. So outcomes may use
-// all of `room_`, and kept reads get only what is left.
+// For a retry, the outcome of a write matters more than the values that the transaction read. So
+// stored outcomes may use all of `room_`, and the stored read results get only what is left.
 uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
   if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
   return usage.surplus_outcome_bytes - room_ / 2;
 }
 
-// Beyond `least`, the change history may use half of the room that write outcomes and kept reads
-// leave. Small changes take several times the memory that is counted for them. They still fit,
-// because the room allows for two copies of the state, and only one copy has a history.
+// The change history may grow beyond `least` by half of the room that is left after the write
+// outcomes and read results kept for retries. Small changes take several times the memory that is
+// counted for them. They still fit, because the room allows for two copies of the state, and only
+// one copy has a history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

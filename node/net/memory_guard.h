@@ -1,6 +1,6 @@
-// Decides when a cluster has to limit its data, or what it keeps for retries, because its nodes
-// would run out of memory together. The limits go through the log: a node that refused writes by
-// itself could refuse a retry whose first copy commits.
+// Decides when a cluster must limit its data, or the results that it keeps for retries, so that its
+// nodes do not all run out of memory. The limits are replicated through the log. If a node refused
+// writes on its own, it could refuse the retry of a write whose first attempt commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -42,7 +42,7 @@ class MemoryGuard {
     uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
     // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
     std::optional<uint64_t> kept_read_floor = {};
-    // The part of outcome_bytes, without kept reads, that the guard may drop.
+    // The part of outcome_bytes that the guard may drop, not counting kept_read_bytes.
     uint64_t surplus_outcome_bytes = 0;
     // Whether all members can load a snapshot without a second copy of the data. Nullopt if
     // unknown.
@@ -71,8 +71,8 @@ class MemoryGuard {
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
-  // Whether writes have to wait for the snapshot that is being taken, because the old values that
-  // the snapshot keeps have used up the memory. Call NeedsLimit first.
+  // Whether writes must wait until the snapshot in progress is finished, because the old values
+  // kept for that snapshot have used up the memory. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }

@@ -114,7 +114,7 @@ TEST_F(GuardedMemory, DropsStoredWriteOutcomesInBatchesWhileTheDataIsAtItsLimit)
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 101u);
 }
 
-TEST_F(GuardedMemory, WriteOutcomesGetMemoryBeforeReadValuesKeptForRetries) {
+TEST_F(GuardedMemory, OutcomesOfWritesHavePriorityForMemoryOverKeptReads) {
   reads_ = 2'900;
   surplus_ = 2'000;
   EXPECT_EQ(LimitForReads(2'007), 700u) << "the floor, and a quarter of the 2,000 that are left";
@@ -225,7 +225,7 @@ TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadSnapshotsInPlace) {
   EXPECT_EQ(guard_.capacity(), 6'400u);
 }
 
-TEST_F(GuardedMemory, AssumesASilentMemberNeedsTwoCopiesUnlessTwoNoLongerFit) {
+TEST_F(GuardedMemory, AssumesAnUnconnectedMemberNeedsTwoCopiesOfTheDataIfBothFit) {
   all_load_in_place_.reset();
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_TRUE(NeedsLimit(6'300));

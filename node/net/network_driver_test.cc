@@ -1,4 +1,4 @@
-// Runs a node in this process, with options that no flag sets.
+// Runs a node in this process, to test options that cannot be set with flags.
 #include "node/net/network_driver.h"
 
 #include <fcntl.h>
@@ -70,7 +70,7 @@ class DriverTest : public ::testing::Test {
   std::thread thread_;
 };
 
-// The mailbox is full whenever it is not empty.
+// Runs a node whose mailbox counts as full as soon as it holds anything.
 class FullMailboxTest : public DriverTest {
  protected:
   FullMailboxTest() : DriverTest(WithTinyMailbox(OptionsOfN1())) {}

@@ -84,8 +84,9 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
          LastHeartbeat();
 }
 
-// The log must continue a snapshot that is being taken for a peer, and one that a peer loads. Both
-// take as long as the state is large, and show no progress meanwhile.
+// Returns how far the log may be dropped from memory. The leader keeps the entries that follow a
+// snapshot while it takes that snapshot for a peer, or while a peer loads it. Both take time in
+// proportion to the size of the state, and the peer reports no progress meanwhile.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;

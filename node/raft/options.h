@@ -16,68 +16,69 @@ namespace tidemark::raft {
 
 struct Options {
   Duration heartbeat = Duration::Millis(50);
-  // Each election timeout is drawn from [min, max] (§5.2). A follower refuses to vote for min
-  // after it has heard from its leader.
+  // Each election timeout is drawn from [min, max] (§5.2). After hearing from its leader, a
+  // follower refuses to vote for election_timeout_min.
   Duration election_timeout_min = Duration::Millis(250);
   Duration election_timeout_max = Duration::Millis(500);
   size_t max_entries_per_message = 512;
   size_t max_bytes_per_message = size_t{256} << 10;
   size_t max_inflight_messages = 32;
-  // How much a leader may have appended and not committed, apart from its term's first entry: as
-  // many bytes as may be on their way to a peer, and as many entries as clients may have open
-  // requests at a node.
+  // Limits on a leader's uncommitted entries, not counting the first entry of its term. The
+  // defaults match the bytes that may be in flight to a peer, and the number of client requests
+  // that may be open at a node.
   uint64_t max_uncommitted_bytes = uint64_t{8} << 20;
   uint64_t max_uncommitted_entries = 32'768;
   // After a snapshot the log is truncated, but its last keep_log_bytes stay. Entries that a
   // responding peer still lacks stay too, as long as the log is smaller than max_log_bytes.
   uint64_t keep_log_bytes = uint64_t{4} << 20;
   uint64_t max_log_bytes = uint64_t{32} << 20;
-  // The size of the pieces in which a snapshot is sent, and how many may be on their way.
+  // The size of the pieces in which a snapshot is sent, and how many pieces may be in flight.
   uint64_t snapshot_piece_bytes = uint64_t{256} << 10;
   uint64_t snapshot_window = 4;
-  // The limits of a cluster that this node bootstraps. An existing cluster has its own.
+  // The limits for a cluster that this node bootstraps. An existing cluster keeps its own limits.
   Limits limits;
-  // As long as its log is empty, the node sends nothing to a node that it has not heard from,
-  // except for a founder's requests. For environments that take offence at messages to nodes that
-  // are not running yet (docs/internals/consensus.md, bootstrap).
+  // While its log is empty, the node sends nothing to nodes that it has not heard from, except the
+  // requests that bootstrap a cluster. This is for environments that treat a message to a node that
+  // is not running yet as an error (docs/internals/consensus.md, bootstrap).
   bool silent_until_contacted = false;
   // Whether this node may take part in the bootstrap of a cluster. Otherwise, without a log, it can
   // only join an existing one.
   bool may_bootstrap = true;
-  // Where the other nodes and the clients reach this one. Empty if nodes have no addresses.
+  // The addresses at which peers and clients reach this node. Empty if nodes have no addresses.
   std::string peer_address;
   std::string client_address;
-  // The learners of a cluster that this node bootstraps, sorted. All nodes need the same ones.
+  // The learners of a cluster that this node bootstraps, sorted. All nodes need the same list.
   std::vector<NodeId> learners;
-  // A node that joins may vote once it has kept up with the leader for so many heartbeats.
+  // A joining node may become a voter once it has kept up with the leader for this many heartbeats.
   uint32_t heartbeats_to_catch_up = 10;
-  // Whether a member that comes back without its data takes the place of its former incarnation,
-  // and how long the same name must wait until that can happen again.
+  // Whether a member that returns without its data replaces its former incarnation, and the minimum
+  // time between two such replacements for the same node name.
   bool readmit = true;
   Duration readmit_interval = Duration::Millis(10'000);
-  // The highest level that this node knows. Only tests choose another one than their program has.
+  // The highest feature level that this node supports. Only tests override the default.
   Level newest_level = kNewestLevel;
   Behavior behavior = Behavior::kNewest;
-  // Whether the entries that have left memory (Retention) are on a disk, which answers a LogRead.
+  // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.
   bool log_on_disk = false;
-  // Whether questions carry a FollowerState, and rounds for reads overlap. Both change the timing,
-  // which shows in users' transcripts.
+  // Whether a follower's requests to the leader carry a FollowerState, and whether the leader's
+  // confirmation rounds for reads may overlap. Both change the timing seen in users' transcripts.
   bool fast_reads = false;
   // The voters that should lead, the best one first. Empty if any voter will do.
   std::vector<NodeId> preferred_leaders;
 };
 
-// For an owner whose snapshots are so far apart that the log between two does not stay in memory
-// (docs/internals/consensus.md, a log that has left memory). With zeros, only what a snapshot
-// replaces goes.
+// Controls which log entries stay in memory when snapshots are too far apart to keep them all
+// (docs/internals/consensus.md, a log that has left memory). If all fields are zero, only entries
+// that a snapshot covers are dropped.
 struct Retention {
-  // Entries up to here may leave memory although no snapshot has them, except the log's last
-  // `resident_bytes`. The disk still needs them.
+  // Entries up to this index may be dropped from memory even if no snapshot covers them, except for
+  // the last `resident_bytes` of the log. They must stay on disk.
   Index applied;
   uint64_t resident_bytes = 0;
-  // So many bytes stay for a peer that lacks them, even if it does not answer.
+  // Up to this many bytes of entries are kept for a peer that lacks them, even if it is
+  // unresponsive.
   uint64_t absent_bytes = 0;
-  // Entries up to here stay only for peers that answer.
+  // Entries up to this index are kept only for responsive peers.
   Index outdated;
 };
 

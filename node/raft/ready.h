@@ -17,12 +17,12 @@ namespace tidemark::raft {
 
 struct ConfirmedRead {
   uint64_t id = 0;
-  Index read_index;  // committed. The read can be served once this index is applied.
+  Index read_index;  // a committed index; the read can be served once it is applied
 };
 
-// What is to be done after a step.
+// What the caller must do after a step.
 struct Ready {
-  // Defined in one source: where they are inline, the compiler needs half a second for them.
+  // Defined out of line, because inline definitions add half a second to each compilation.
   Ready();
   Ready(const Ready&);
   Ready(Ready&&) noexcept;
@@ -36,19 +36,20 @@ struct Ready {
   std::vector<Message> send_now;
   std::vector<Message> send_durable;
   std::vector<ConfirmedRead> confirmed_reads;
-  std::vector<uint64_t> lost_reads;  // the leadership ended before they were confirmed
-  // Must be written, in order, to the file of the snapshot that this node is being sent. Each is
-  // answered by PieceWritten, and the last one by SnapshotInstalled or SnapshotRefused as well.
+  std::vector<uint64_t> lost_reads;  // reads still unconfirmed when the leadership ended
+  // Pieces of the snapshot that this node is receiving, to be written to its file in order. The
+  // caller answers each piece with PieceWritten, and the last piece also with SnapshotInstalled or
+  // SnapshotRefused.
   std::vector<SnapshotPiece> snapshot_pieces;
   // Each is answered by SnapshotBytes.
   std::vector<SnapshotRead> snapshot_reads;
   // Each is answered by EntriesRead.
   std::vector<LogRead> log_reads;
-  // Set when it changes: the snapshots that are being sent. Their files must be kept, even if there
-  // are newer ones.
+  // The snapshots that are being sent, set only when the list changes. Their files must be kept,
+  // even if there are newer snapshots.
   std::optional<std::vector<Snapshot>> kept_snapshots;
-  // Set once: a leader of this cluster has another entry at this index, where this node has a
-  // committed one.
+  // An index at which a leader of this cluster has a different entry from the one that this node
+  // has committed. Set only once.
   std::optional<Index> contradicted;
   std::vector<Event> events;  // for the operator
 

@@ -14,20 +14,19 @@ namespace tidemark::raft {
 // What the disk contained when the node started.
 struct Restored {
   HardState hard_state;
-  std::optional<Snapshot> snapshot;  // the state machine has this state, or that at a later base
+  std::optional<Snapshot> snapshot;  // the state machine is at this snapshot or at a later `base`
   LogPosition base;                  // committed
-  std::vector<EntryRef> log;         // after the base, and at least up to snapshot->last_included
+  std::vector<EntryRef> log;         // after `base`, and at least up to snapshot->last_included
   Index committed;                   // at least this much is committed; not beyond the log
-  Index removed_at;                  // as removed_at(); zero: this node was not removed
-  TermHashes hashes;                 // of the state machine
+  Index removed_at;                  // see Raft::removed_at(); zero if this node was not removed
+  TermHashes hashes;                 // the state machine's term hashes
   std::optional<Configuration> configuration;  // at the base, if that is beyond the snapshot
 };
 
 struct Identity {
   Member self;
-  std::vector<NodeId>
-      node_ids;    // sorted, with self.id: the nodes that this start was told of (init)
-  BootId boot_id;  // drawn for this start; no other start of any node has the same
+  std::vector<NodeId> node_ids;  // the nodes named at startup (init), sorted, including self.id
+  BootId boot_id;                // random, and unique among all starts of all nodes
 };
 
 }  // namespace tidemark::raft

@@ -21,8 +21,9 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
-// Returns a key prefix for a trial subscription that should match no keys. It extends the replica's
-// `own` prefix, so the replica's access rights cover it. Both prefixes are canonical JSON strings.
+// Returns the key prefix for a trial subscription, chosen to match no keys. It extends the
+// replica's `own` prefix, so the replica's access rights cover it. Both prefixes are canonical JSON
+// strings.
 std::string PrefixOfTrial(const std::string& own) {
   return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
 }
@@ -104,7 +105,7 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   Probation& probation = better->probation;
   const Time now = port_.now();
   // `is_ahead` is used once and then cleared, because the next page of the feed may move the local
-  // copy past the hub.
+  // copy past the position of `better`.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -124,8 +125,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   }
 }
 
-// If the fallback had a separate network link, the local copy would soon overtake a lagging hub. A
-// hub that stays ahead suggests that both feeds share one link, so the fallback does not help.
+// `hub` is an upstream replica. If the fallback upstream had a separate network link, the local
+// copy would soon overtake a lagging hub. If the hub stays ahead, both feeds probably share one
+// link, so the fallback does not help.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
@@ -149,9 +151,10 @@ void Failback::BeginTrial(Candidate* better) {
 
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
-  // A copy that falls further and further behind will have to be loaded again anyway. Reloading
-  // from a hub that is ahead also takes traffic off the slow link, and the hub answers the reads
-  // meanwhile.
+  // If `better` has compacted the changes that we need, reload from it in two cases. First, if the
+  // local copy keeps falling behind, because it will need a reload anyway. Second, if `better` is a
+  // replica that is ahead: that takes traffic off the slow link, and `better` serves the reads
+  // during the load.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.
@@ -201,8 +204,8 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const protocol::LogIndex index =
       ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
-  // Compare the positions only just after a page has arrived. During the wait for a large page,
-  // even a much slower hub would get ahead of the local copy.
+  // Compare the positions only right after a page has arrived. While the local copy waits for a
+  // large page, even a much slower upstream would get ahead of it.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {

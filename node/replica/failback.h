@@ -27,10 +27,10 @@ class Failback {
   // The first upstream before the feeder that reaches a leader, if the feeder's link is too slow.
   Candidate* FindPreferred();
   void ReturnTo(Candidate* preferred);
-  // `is_preferred` means that `better` is listed before the upstream that now feeds this replica.
+  // `is_preferred` means that `better` comes before the current feed's upstream in the list.
   void Observe(Candidate* better, bool is_preferred);
-  // Whether `hub` is advancing and is at least as far as the local copy, while the copy lags
-  // because its link to the fallback upstream is too slow.
+  // Whether the upstream replica `hub` is advancing and is not behind the local copy, while the
+  // copy lags because the link to the fallback upstream is too slow.
   bool Outruns(const Candidate& hub) const;
   void BeginTrial(Candidate* better);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);

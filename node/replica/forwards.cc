@@ -151,9 +151,9 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // A poll gets its position first. Otherwise "now" would be later at the next upstream. A poll
-  // that LinkShare has admitted must not wait at the upstream either, because it occupies part of a
-  // window.
+  // Two kinds of poll must not wait at the upstream. A poll without a start position must get one
+  // at once, or a retry at another upstream would start later and miss changes. A poll that
+  // LinkShare has admitted would occupy part of a window while it waits.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -184,8 +184,8 @@ void Forwards::Send(Forward* forward) {
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
-// Nothing is released while there is no route, because a replica often returns to the same
-// upstream, and the answers then still arrive on the old connection.
+// While there is no upstream to route to, LinkShare keeps waiting for the answers in flight. A
+// replica often returns to the same upstream, and the answers then arrive on the old connection.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
   const auto is_of_route = [route](ConnectionId id) { return route->LaneOf(id).has_value(); };
@@ -197,10 +197,9 @@ void Forwards::LoseAllReads() {
   share_.LoseAll();
 }
 
-// Similar reads queued behind the unexpectedly large answer may be large too, and would delay every
-// small read on that connection. So the connections for small and large reads swap roles, and the
-// small reads are sent again. The swap is skipped if the other connection has at least as many
-// large reads.
+// Swaps the roles of the connections for small and large reads, and sends the small reads again.
+// Otherwise they would wait behind reads that resemble `surprise` and may be just as large. Does
+// nothing if the connection for large reads already has at least as many large reads.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;

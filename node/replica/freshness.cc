@@ -122,14 +122,14 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   const Duration took = store_.now() - asked_at;
   const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
   upstream_->idle_round_trip.Measure(store_.now(), sample);
-  // Ignore the index of an upstream whose data is old. The index of a hub that is cut off from the
-  // leader stands still, which would look like a write rate of zero.
+  // Ignore the upstream's index if its data is old. When an upstream replica is cut off from the
+  // leader, its index stops advancing, which would look like a write rate of zero.
   const bool is_recent = answer.age && *answer.age <= kLongestInterval;
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first answer on a feed may have queued behind pages. So start from the idle round trip,
-  // which the status request has also measured, if there is a status.
+  // The first answer on a feed may have queued behind pages. So if the upstream has answered a
+  // status request, start from the idle round trip, which includes that request's measurement.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);

@@ -38,9 +38,9 @@ struct OpenRequest {
   int64_t number = 0;         // in the table where it waits
   uint64_t later_write = 0;   // its number among the LaterWrites, if it is one
   bool was_forwarded = false;
-  bool copy_may_catch_up = false;               // with the read, while that is forwarded
+  bool copy_may_catch_up = false;               // the local copy may yet serve the forwarded read
   uint32_t repeats = 0;                         // how often it has come back without an answer
-  std::optional<server::LinkShare::Cost> cost;  // if LinkShare has admitted the request
+  std::optional<server::LinkShare::Cost> cost;  // set once LinkShare has admitted the request
   std::optional<protocol::Explanation> explanation;
   std::unique_ptr<Poll> poll;  // if it asks for changes
 

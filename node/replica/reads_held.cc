@@ -37,8 +37,9 @@ bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   Cause cause = CauseOf(read.demand, reason);
   const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
   if (IsProbe(read.query) || open->LacksPosition() || may_wait_upstream) return true;
-  // If this replica gets no feed yet and forwards to another replica (a hub that is still loading),
-  // the read cannot delay a feed here. The hub limits the reads on its own link.
+  // Exempt the read from the bandwidth share if this replica receives no feed yet and its upstream
+  // is another replica (for example, one that is still loading). There is no feed here for the read
+  // to delay, and the upstream replica limits reads on its own link.
   const Upstream* const route = upstreams_.route();
   if (!subscription_.receives() && route != nullptr && route->status() &&
       route->status()->role == protocol::Role::kReplica) {

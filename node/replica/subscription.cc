@@ -192,9 +192,9 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// Drops the old copy only once both copies no longer fit in memory, because the old copy can serve
-// reads during an outage. The estimate assumes the worst fragmentation for the old copy, and none
-// for the freshly loaded copy.
+// Drops the old copy if the two copies no longer fit in memory together. Until then it is kept,
+// because it can serve reads during an outage. The estimate assumes the worst fragmentation for the
+// old copy, and none for the freshly loaded copy.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -316,9 +316,9 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
 }
 
-// Whether a fallback upstream has delivered no page although more than a page of data was written
-// since the replica subscribed. Its feed is then slower than the writes, as happens when all
-// replicas of a hub fall back over the same link.
+// Whether a fallback upstream has delivered no page, although more than a page of data was written
+// since the replica subscribed. The feed is then slower than the writes. This happens when many
+// replicas lose their shared upstream and all fall back over the same link.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
   return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;

@@ -66,7 +66,7 @@ class Subscription {
   bool receives() const { return credits_.received() > 0; }
   // Whether the replica is subscribed to changes for the copy that it serves, and is not loading.
   bool follows() const { return feed_ != 0 && !loads(); }
-  // Whether a page has advanced the copy within the last quarter of the subscription's lifetime.
+  // Whether a page has advanced the copy within the last quarter of the time since subscribing.
   // Only then does the copy's position reflect the speed of the feed.
   bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().

@@ -25,7 +25,7 @@ enum class Lane {
   kControl,  // the replica's own requests, probes, and small writes
   kFeed,
   kReads,
-  kLargeReads,   // also reads whose size is not known
+  kLargeReads,   // includes reads of unknown size
   kLargeWrites,  // also those whose replies may be large
 };
 inline constexpr std::array kLanes = {Lane::kControl, Lane::kFeed, Lane::kReads, Lane::kLargeReads,
@@ -54,8 +54,8 @@ class Upstream {
   void Close(Lane lane);
   void SwapLanesOfReads() { std::swap(At(Lane::kReads), At(Lane::kLargeReads)); }
 
-  // The upstream has refused a further connection. For a while, Usable returns another lane in
-  // place of a lane that is not open.
+  // Records that the upstream has refused an additional connection. For the next minute, Usable()
+  // substitutes another lane for any lane that is not open.
   void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
   Lane Usable(Lane lane) const;
 

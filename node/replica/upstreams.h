@@ -29,7 +29,7 @@ struct Probation {
   Time ends;
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
-  uint32_t bad_answers = 0;            // in a row
+  uint32_t bad_answers = 0;            // the number of consecutive bad answers
   protocol::LogIndex first_index = 0;  // the log index in the candidate's first answer
   // Whether the index in the latest answer is above `first_index`, and not behind the local copy.
   bool is_ahead = false;
@@ -64,7 +64,7 @@ class Upstreams {
     kNext,
     kNextAfterPause,  // many replicas may leave at once
     kSameAfterPause,
-    kRetry,  // if it has worked until now, it gets a second chance
+    kRetry,  // try the same upstream once more, if it has worked until now
   };
 
   // All must outlive this object.

@@ -237,8 +237,8 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
-  // This node cannot serve the read if it has lost the leadership and dropped its keys to load a
-  // snapshot, or has not yet applied the entry that raises the cluster's level. The requester will
+  // Refuse the read in two cases: this node is a former leader that has dropped its keys to load a
+  // snapshot, or it has not yet applied the feature level that the read needs. The requester will
   // ask again.
   if (!node_.has_keys() || (ask.needs_level_2() && !node_.has_versions()))
     return Answer(requester, NotLeader{node_.leader()});

@@ -126,8 +126,8 @@ struct HistorySize {
   uint64_t bytes = 0;
 };
 
-// Makes new commands wait while `on` is set. It is set when the snapshot being taken keeps too many
-// overwritten values in memory.
+// While `on` is true, new commands wait. Backpressure is turned on when a snapshot in progress
+// keeps too many overwritten values in memory.
 struct Backpressure {
   bool on = false;
 };

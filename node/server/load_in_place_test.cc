@@ -97,7 +97,7 @@ TEST_F(LoadInPlace, AReadWaitingForFreshnessIsServedOnlyAfterTheLoad) {
   EXPECT_EQ(ValueOf(Await(asked)), "1");
 }
 
-TEST_F(LoadInPlace, HoldsALinearizableReadUntilTheKeysAreBack) {
+TEST_F(LoadInPlace, ALinearizableReadWaitsUntilTheSnapshotIsLoaded) {
   BeginLoad();
   Question question;
   cluster_.lose = [&](const PeerMessage& message) {
@@ -137,7 +137,7 @@ TEST_F(LoadInPlace, ForwardsWrites) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
-TEST_F(LoadInPlace, VotesButNeitherCampaignsNorTakesEntries) {
+TEST_F(LoadInPlace, TheLoadingNodeVotesButNeitherCampaignsNorAcceptsEntries) {
   BeginLoad();
   const Index last = Loader().raft().log().last_index();
   cluster_.on_send = [](const PeerMessage& message) {

@@ -37,7 +37,8 @@ void Server::Handle(SnapshotReceived& received) {
                                   : Event(SnapshotDamaged{last, std::move(received.problem)}));
     return consensus_.Change()->SnapshotRefused(received.snapshot);
   }
-  // The log may already contain all of it, and be committed further than it is applied.
+  // The snapshot may be useful even if it is not ahead of the log: the log may already contain all
+  // of the snapshot's entries, committed but not yet applied.
   const raft::TermHashes hashes = HashesOf(received.machine.get());
   const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
   const bool applies = last > applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));

@@ -28,8 +28,8 @@ constexpr std::string_view kNames[] = {
     "identity", kIdentityDraftName, "lock",         "reserve",
     "spare",    kTakingName,        kReceivingName, kRestoredName};
 
-// Limits of the search for a node's data near a mistyped --data-dir: the number of levels up and
-// down, and the number of directories.
+// Limits on the search for a node's data near a mistyped --data-dir: how many levels to go up and
+// down, and how many directories to visit.
 constexpr size_t kLevelsOff = 3;
 constexpr size_t kMostSearched = 10'000;
 

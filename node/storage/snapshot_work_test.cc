@@ -111,9 +111,9 @@ TEST_F(SnapshotPieces, ThatAreWrittenAndFindNoRoomToBeInstalledAreRefusedBehindT
   EXPECT_TRUE(Refuses(last[1]));
 }
 
-class SnapshotThatDoesNotFit : public SnapshotPieces {
+class SnapshotThatDoesNotFitInMemory : public SnapshotPieces {
  protected:
-  SnapshotThatDoesNotFit() {
+  SnapshotThatDoesNotFitInMemory() {
     store_.room_for_pieces = 4;
     store_.fits = false;
     Receive(0);
@@ -129,19 +129,19 @@ class SnapshotThatDoesNotFit : public SnapshotPieces {
   bool Loads() { return std::get<server::SnapshotReceived>(Decide(true).at(0)).machine != nullptr; }
 };
 
-TEST_F(SnapshotThatDoesNotFit, IsLoadedOnceTheNodeDecidesToLoadIt) { EXPECT_TRUE(Loads()); }
+TEST_F(SnapshotThatDoesNotFitInMemory, IsLoadedOnceTheNodeDecidesToLoadIt) { EXPECT_TRUE(Loads()); }
 
-TEST_F(SnapshotThatDoesNotFit, IsDeletedIfTheNodeDoesNotNeedIt) {
+TEST_F(SnapshotThatDoesNotFitInMemory, IsDeletedIfTheNodeDoesNotNeedIt) {
   EXPECT_TRUE(Decide(false).empty());
   EXPECT_EQ(store_.abandoned, 1);
 }
 
-TEST_F(SnapshotThatDoesNotFit, FailsToLoadOnAFullDisk) {
+TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadOnAFullDisk) {
   store_.room_to_install = false;
   EXPECT_FALSE(Loads());
 }
 
-TEST_F(SnapshotThatDoesNotFit, IsNotConfusedWithTheNextTransfer) {
+TEST_F(SnapshotThatDoesNotFitInMemory, IsNotConfusedWithTheNextTransfer) {
   Receive(0);
   Decide(false);
   EXPECT_EQ(store_.abandoned, 0);

@@ -109,7 +109,7 @@ class DataDirAtTheWrongLevel(Case):
         self.restore("a")
         self.assert_serves("a")
 
-    def test_bootstrap_ignores_nearby_data_in_a_hidden_or_shared_directory_or_of_a_running_node(self):
+    def test_bootstrap_ignores_nearby_data_that_is_hidden_or_in_a_shared_directory_or_in_use(self):
         self.restore("a/.snapshot")
         self.restore("tmp")
         (self.dir / "tmp").chmod(0o1777)

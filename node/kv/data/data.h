@@ -91,8 +91,8 @@ class Data {
   // Adds keys during a load. Many in the order of a copy are added on several cores. Returns false
   // if a key is there twice; this object must not be used after that.
   bool Load(std::span<const KeyPart> keys, RunBoth run_both);
-  // Adds the loaded keys that have a TTL to the expiry queues, which Load does not do. Between Load
-  // and this call, keys may be added, but not changed or deleted.
+  // Adds the loaded keys that have a TTL to the expiry queues; Load() does not queue them. Between
+  // Load() and this call, keys may be added, but not changed or deleted.
   void QueueLoaded(RunBoth run_both);
   void EndLoad(RunBoth run_both = RunInTurn);
 

@@ -15,8 +15,8 @@
 namespace tidemark::kv {
 namespace {
 
-// The families cover both cases of sorting: keys that differ within a few bytes after their common
-// prefix, and keys that need a full comparison.
+// Returns a key in one of four formats. Together they cover both cases of sorting: keys that differ
+// within a few bytes after their common prefix, and keys that need a full comparison.
 std::string KeyOfFamily(uint64_t family, uint64_t number) {
   switch (family) {
     case 0:
@@ -31,8 +31,8 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
   }
 }
 
-// Copies `original` the way a node loads its snapshot at startup: most keys go through Queue, and a
-// few through Add, like the keys that span two blocks of a snapshot file.
+// Copies `original` the way a node loads its snapshot at startup. Most keys go through Queue(). A
+// few go through Add(), as keys do that span two blocks of a snapshot file.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
   original->BeginCopy();

@@ -64,8 +64,9 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// MoveSome moves at least one part, which can exceed kBytesPerMove in a large table. Each move is
-// therefore credited with the work that the last move really did, so writes do not move too much.
+// Returns how many MoveSome calls a write of `item_bytes` must make. In a large table, one call can
+// do more work than kBytesPerMove, because it moves at least one part. Each call is then assumed to
+// do as much work as the last one, so that writes do not make too many calls.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

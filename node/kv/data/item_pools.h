@@ -30,8 +30,8 @@ class ItemPools {
   // Whether a move has begun, or is worth its cost.
   bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
   // Moves parts to the new pool for about a millisecond, and always at least one part. The callback
-  // `move` must move each item of `table` for whose part IsMoving is true, and return the total
-  // WorkOf of the moved items. REQUIRES: WantsToMove().
+  // `move` must move the items of `table` that are in a moving part (see IsMoving), and return
+  // their total WorkOf. REQUIRES: WantsToMove().
   void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
   bool IsMoving(size_t part) const { return part >= next_part_ && part < moving_end_; }
   static size_t WorkOf(size_t item_bytes);

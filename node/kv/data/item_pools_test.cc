@@ -9,7 +9,7 @@
 namespace tidemark::kv {
 namespace {
 
-// Pools of which the first is so fragmented that writes must help to defragment it. Simulates
+// A set of pools. The first pool is so fragmented that writes must help to defragment it. Simulates
 // tables of `items_of_table` items each.
 class GappyPools {
  public:

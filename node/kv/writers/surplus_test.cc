@@ -14,7 +14,7 @@ class SurplusOutcomes : public testing::Test {
  protected:
   static constexpr uint64_t kBits = 0xc1;
 
-  // Returns a new client that has added 1 under each of `count` seqs.
+  // Opens a client that makes `count` writes, each of which adds 1. Returns the client's id.
   protocol::LogIndex ClientWith(uint64_t count, uint64_t first_seq = 1, uint64_t stride = 1) {
     store_.Do(protocol::OpenClient{kBits});
     const protocol::LogIndex client = store_->last_applied();
@@ -51,7 +51,7 @@ TEST_F(SurplusOutcomes, ClientsWithTheMostStoredOutcomesLoseTheirOldestFirst) {
   EXPECT_EQ(store_->Get("count"), "6100");
 }
 
-TEST_F(SurplusOutcomes, EachClientKeepsItsNewestOutcomesWithAnySequenceNumbers) {
+TEST_F(SurplusOutcomes, EachClientKeepsItsNewestOutcomesRegardlessOfSequenceNumbers) {
   constexpr uint64_t kCount = 1'500;
   for (const uint64_t stride : {1, 7}) {
     for (const uint64_t first : {uint64_t{0}, uint64_t{1}, kMaxCount - kCount * stride}) {

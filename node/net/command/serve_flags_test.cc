@@ -61,7 +61,7 @@ TEST(ServeFlags, AnExplicitFollowerWaitSelectsAFixedTimerEvenAtTheDefaultValue) 
   EXPECT_FALSE(OptionsOfServe("--follower-wait-ms 100").server.wait_from_reply);
 }
 
-TEST(ServeFlags, KeepFreshFollowsHttpMaxStalenessUpToFourSeconds) {
+TEST(ServeFlags, HttpMaxStalenessSetsTheKeepFreshIntervalUpToFourSeconds) {
   const auto kept = [](const std::string& bound) {
     return OptionsOfServe("--http-max-staleness-ms " + bound).server.keep_fresh;
   };

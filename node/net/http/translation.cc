@@ -81,8 +81,8 @@ bool FitsIntoALine(Exchange* exchange) {
   return false;
 }
 
-// Parses up to 15 leading digits of `*text` into `*number`, which therefore cannot overflow.
-// Removes the digits from `*text`, and returns how many there were.
+// Parses the leading digits of `*text` into `*number`, but at most 15, so that it cannot overflow.
+// Removes the parsed digits from `*text`, and returns how many there were.
 template <uint64_t kBase>
 size_t TakeDigits(std::string_view* text, uint64_t* number) {
   constexpr size_t kMaxDigits = 15;

@@ -12,7 +12,7 @@ std::string UnescapedOrError(std::string_view escaped, Plus plus) {
   return Unescape(escaped, plus, &text).empty() ? text : "error";
 }
 
-TEST(UrlEscapes, OnlyAPlusThatIsNotEscapedIsASpace) {
+TEST(UrlEscapes, APlusSignDecodesToASpaceOnlyIfItIsNotEscaped) {
   EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsSpace), " a+ +/b  ");
   EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsItself), "+a+++/b++");
   EXPECT_EQ(UnescapedOrError("%2525", Plus::kIsSpace), "%25");

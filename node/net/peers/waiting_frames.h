@@ -20,9 +20,9 @@
 
 namespace tidemark::net {
 
-// Bytes in the connection's write buffer or in the kernel's socket buffer can no longer be
-// overtaken by more urgent messages. These limits keep the two buffers small: each accepts more
-// data only while it is below its limit.
+// Once bytes are in the connection's write buffer or in the kernel's socket buffer, more urgent
+// messages cannot overtake them. These limits keep the two buffers small: each accepts more data
+// only while it is below its limit.
 inline constexpr size_t kAheadInProcess = size_t{64} << 10;
 inline constexpr size_t kAheadInSystem = size_t{128} << 10;
 
@@ -73,8 +73,9 @@ class WaitingFrames {
     if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
-    // An idle queue must not save up turns, so it resumes no earlier than the current virtual time.
-    // If all queues are empty, its earlier traffic delayed nobody and is not held against it.
+    // A queue gets no credit for being idle, so it resumes no earlier than the current virtual
+    // time. If all queues are empty, it resumes exactly then, because its past traffic delayed
+    // nobody.
     queue.turn = empty() ? now_ : std::max(queue.turn, now_);
     queue.bytes += bytes;
     queue.frames.push_back({id, bytes, std::move(frame)});
@@ -99,7 +100,7 @@ class WaitingFrames {
 
  private:
   // The upper bounds of the size classes; the last class has no bound. The smallest class is for
-  // replies without a value, which writes and linearizable reads wait for.
+  // replies that carry no value. Writes and linearizable reads wait for such replies.
   static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
   // Raft messages get two thirds of the bandwidth when they compete with one other busy queue.
   static constexpr uint64_t kWeightOfConsensus = 2;

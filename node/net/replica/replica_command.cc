@@ -44,7 +44,7 @@ struct ReplicaFlags {
   const CLI::Option* follower_wait = nullptr;  // whether it was given
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
-  const CLI::Option* change_history = nullptr;  // tells whether the flag was given
+  const CLI::Option* change_history = nullptr;  // to check whether the flag was given
   std::string memory_guard = "auto";
   logging::Options log;
 };

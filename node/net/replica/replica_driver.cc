@@ -102,10 +102,10 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
-// Tells the replica how much memory its old and new copy of the data may use during a load. The
-// capacity already allows for a change history of the default size, so only a larger configured
-// size is subtracted. Growth beyond that size is ignored, because ResizeHistory reverses it in
-// time.
+// Tells the replica how much memory the old and the new copy of its data may use during a load. The
+// capacity already allows for a change history of the default size. If a larger size is configured,
+// the difference is subtracted. Automatic growth of the history is ignored, because ResizeHistory
+// shrinks the history before the memory is needed.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;

@@ -9,8 +9,7 @@
 namespace tidemark::net {
 namespace {
 
-// Smaller than a full page of keys, so that a replica that loads its copy handles one page per
-// step.
+// This is less than a full page of keys, so a loading replica handles one page per step.
 constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
 // Returns zero if the input does not belong to a connection.

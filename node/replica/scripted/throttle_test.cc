@@ -94,7 +94,7 @@ TEST_F(ThrottledReads, GetLimitedBandwidthDuringABacklogAndAreThenServedLocally)
   EXPECT_EQ(Result(100), long_);
 }
 
-TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
+TEST_F(ThrottledReads, AreForwardedOneSecondAfterTheBacklogHasEnded) {
   FillLink();
   SendMany(40, Get("long", {Ms(1'000)}), {});
   Advance(200);

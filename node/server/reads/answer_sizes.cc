@@ -26,8 +26,8 @@ constexpr size_t kHashedBytes = 256;
 // To guess the size of a batch read or a scan, at most this many local keys are sampled.
 constexpr size_t kSampledKeys = 64;
 
-// Returns by how much AnswerBytes overstates the page's size on the link: it counts each item's
-// size in memory, which is larger than the item's JSON.
+// Returns the difference between AnswerBytes and the page's size on the link. AnswerBytes counts
+// each item's size in memory, which is larger than the item's JSON.
 int64_t OvercountOf(const protocol::Page& page) {
   return static_cast<int64_t>(page.items.size() *
                               (sizeof(protocol::PageItem) - protocol::BytesAroundItem(false)));
@@ -83,7 +83,7 @@ int64_t BytesOf(const kv::Item& item) {
                               protocol::BytesAroundItem(false));
 }
 
-// Estimates the answer's size in bytes from the local data. Returns nullopt if that gives no hint.
+// Estimates the answer's size in bytes from the local data, or returns nullopt if it cannot.
 std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
   const kv::Data& data = store.keyspace().data();
   using Bytes = std::optional<int64_t>;

@@ -35,7 +35,7 @@ class AnswerSizes {
     bool awaits_similar = false;  // is_blind, and a similar query is waiting for its answer
   };
 
-  // Bases the guess on the first of these that exists: the last answer to the same query, the local
+  // Bases the guess on the first available source: the last answer to the same query, the local
   // data in `store`, or the answers to similar queries.
   Guess GuessFor(const Query& query, const StoreView& store) const;
   void NoteAsked(Time now, const Guess& guess);
@@ -46,7 +46,7 @@ class AnswerSizes {
     uint64_t hash = 0;
     int64_t bytes = 0;  // zero while a family of queries waits for its first answer
     Time until;
-    Time large_until;  // until then, the family counts as having large answers
+    Time large_until;  // the family counts as having large answers until this time
   };
 
   const Known* Find(Time now, uint64_t hash) const;

@@ -7,7 +7,8 @@
 namespace tidemark::server {
 namespace {
 
-// The idle round trip rises by a millisecond a second, because the route may have changed.
+// The estimate of the idle round trip rises by 1 ms per second, so that it adapts to a slower
+// route.
 constexpr int64_t kTimePerRise = 1'000;
 constexpr Duration kJitter = Duration::Millis(50);
 // How long a sign of a backlog stays valid. It must outlast one large frame, which can take seconds
@@ -65,10 +66,10 @@ void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, 
   overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
 }
 
-// Samples the write rate from the bytes between the previous mark and the first pending one. The
-// sample is skipped if those bytes took much longer to arrive than to write, because such a burst
-// (an import, say) is a backlog and not the steady write rate. Taking the median removes the
-// samples at both ends of the burst.
+// Takes a sample of the write rate, from the bytes between the last mark reached and the next mark.
+// The sample is skipped if those bytes took much longer to arrive than to write, because such a
+// burst (an import, say) is not the steady write rate. Using the median of the samples filters out
+// those taken at the start and the end of a burst.
 void Backlog::PassFirstMark(Time now) {
   const Time at = marks_.front().at;
   marks_.pop_front();
@@ -89,7 +90,7 @@ int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
   if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
   const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
-  // Reserve at most kEvidenceHoldsFor's worth of writes. Writes delayed for longer count as
+  // Reserve bytes for the writes of at most the last kEvidenceHoldsFor. Older writes count as
   // backlog.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);

@@ -31,8 +31,8 @@ class Backlog {
   void NoteQueue(Time now, bool has_queued);
   // Records that the upstream was at log index `index` when it answered a probe sent at `asked_at`.
   void NoteUpstream(Time now, Time asked_at, protocol::LogIndex index);
-  // Records that the entries up to `index` have arrived. `link_limits` means that only the link
-  // limits the upstream's sending, and not something on this node such as a slow disk.
+  // Records that the entries up to `index` have arrived. `link_limits` means that the link is the
+  // bottleneck, rather than something on this node such as a slow disk.
   void EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, bool link_limits);
   // Returns how many of the `bytes` just received are spare, that is, more than the link needs to
   // carry to keep up with the ongoing writes.
@@ -51,8 +51,8 @@ class Backlog {
   void PassFirstMark(Time now);
 
   Time queued_until_;
-  // Until then, the link has a backlog because entries arrive over a second after the upstream
-  // reported their index.
+  // The link counts as having a backlog until this time. Set when entries are still missing more
+  // than a second after the upstream reported their index.
   Time overdue_until_;
 
   // A mark records the upstream's log index at one time. The bytes of the entries between two marks

@@ -206,7 +206,8 @@ std::shared_ptr<void> ChangeHistory::Retire(std::shared_ptr<void> state) {
   return retired;
 }
 
-// Between two calls of Trim, as much may be copied as the history holds.
+// The limit is twice the history's size, because the values copied between two calls of Trim may be
+// as large as the whole history.
 size_t ChangeHistory::MaxCopiedBytes() const { return 2 * std::max(max_bytes_, kLargestChunk); }
 
 void ChangeHistory::Resize(size_t max_bytes) {

@@ -42,9 +42,9 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  // Empties the history; call BeginAfter next. Freeing a large history is slow, so the returned
-  // pointer to `state` also owns the changes, and frees both together. REQUIRES: the changes belong
-  // to `state`.
+  // Empties the history; call BeginAfter next. Returns a pointer to `state` that also owns the
+  // removed changes. Freeing them is slow, and this way they are freed together with the state.
+  // REQUIRES: the changes belong to `state`.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
     State* const retired = state.get();

@@ -139,7 +139,7 @@ TEST_F(WaitFromReply, ABoundedStalenessReadWaitsHalfTheTimeoutIfTheLeaderIsReach
 TEST_F(WaitFromReply, AForwardedPollWithoutAPositionAsksForOneChange) {
   StarveN2();
   for (int i = 0; i < 20; ++i) WriteAtN1();
-  // Makes the leader's data count as fresh, so that the leader starts the page at n2's index.
+  // This read makes the leader confirm that its data is fresh, so it starts the page at n2's index.
   cluster_.Ask("n1", GetWith(Within(1'000)));
   const protocol::ReplyBody reply =
       cluster_.Ask("n2", protocol::ChangesRequest{.bounds = Within(1'000)});

@@ -60,7 +60,7 @@ enum class ForwardCause {
   kOnlyUpstream,   // the read must go upstream even if the local data is up to date
 };
 
-// Returns why a read is forwarded although this node or replica stores the keys that it asks for.
+// Returns the cause of forwarding a read whose keys this node or replica also stores locally.
 inline ForwardCause CauseOfForward(const Demand& demand) {
   if (!demand.prefer_follower) return ForwardCause::kOnlyUpstream;
   const bool chose = demand.max_wait || demand.bounds->if_behind == protocol::IfBehind::kRedirect;

@@ -8,8 +8,8 @@
 namespace tidemark::server {
 namespace {
 
-// A question is repeated an election timeout later for each so many bytes that are on their way.
-// Otherwise the leader would build a large page again while it is still sending it.
+// The retry of a forwarded read is delayed by one election timeout per this many bytes in flight.
+// Otherwise the leader would build a large page again while it is still sending the first copy.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
 // Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
@@ -21,8 +21,8 @@ class SharedLinkLimit final : public ForwardLimit {
     const Options& options = node_.options();
     const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
     // Do not ask again while the first answer may still be queued on the link, because a second
-    // answer would only lengthen the queue. Detecting an idle link needs the regular probes of
-    // keep_fresh.
+    // answer would only lengthen the queue. This applies only with keep_fresh, whose regular probes
+    // detect when the link is idle.
     if (options.keep_fresh && share_.MayBeQueued(read.number))
       return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
     uint64_t max_changes = UINT64_MAX;
@@ -72,7 +72,8 @@ class SharedLinkLimit final : public ForwardLimit {
                           /*link_limits=*/node_.raft().durable_index() >= from);
   }
   void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
-  // After a stall, the same leader is heard again behind a queue, which is no idle link to measure.
+  // Resets the idle round trips only if the leader is a different node. If the same leader returns
+  // after a stall, its replies are still queued, so new measurements would be too high.
   void LeaderChanged() override {
     share_.LoseAll();
     if (node_.leader().empty() || node_.leader() == measured_leader_) return;

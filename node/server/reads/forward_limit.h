@@ -20,8 +20,8 @@ class ForwardLimit {
     Query query;
     RequestClass kind = RequestClass::kRead;
     ForwardCause cause = ForwardCause::kLag;
-    // Whether this is a poll without a start position. It needs one promptly, and the answer is
-    // short.
+    // Whether this is a poll without a start position. Such a poll must get a position promptly,
+    // and the answer is short.
     bool lacks_position = false;
     Time arrived;
     Time first_forwarded;  // Never, if the read has not been forwarded

@@ -10,18 +10,18 @@ namespace {
 
 // The upper bounds of the size classes, in bytes. The last class has no upper bound.
 constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, kLargestSmallAnswer, 256 << 10};
-// During a backlog, a read of unknown size goes into this separate size class, and counts as large,
-// while a similar read waits for its answer. Otherwise a whole burst of large values would be
-// requested before the first answer reveals their size.
+// A separate size class for reads of unknown size. During a backlog, such a read goes here and
+// counts as large if a similar read is still waiting for its answer. Otherwise a whole burst of
+// large values would be requested before the first answer reveals their size.
 constexpr int kUnknownSize = -1;
 constexpr int64_t kWindowPerUnknown = 256 << 10;
-// The window bytes charged for a count. Its answer is short, but costs the upstream as much time as
-// a page of keys.
+// How much of the window a count-only scan occupies. Its answer is short, but costs the upstream as
+// much time as a page of keys.
 constexpr int64_t kWindowPerCount = 16 << 10;
-// The fewest window bytes that are charged for a poll for changes.
+// A poll for changes occupies at least this much of the window.
 constexpr int64_t kWindowPerPoll = 4 << 10;
-// The size class of polls for changes that are older than the local data. Catching up will not let
-// this node serve them, so their flow's debt stops delaying them as soon as the backlog ends.
+// The size class for polls that start before this node's applied index. Catching up will not help
+// this node to serve them, so they stop waiting for their flow's debt as soon as the backlog ends.
 constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
@@ -44,7 +44,7 @@ constexpr int64_t kSpareBytesPerEarned = 3;
 // Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
-// To allow bursts, a flow may owe this many bytes in addition to one second of the reads' share.
+// To allow bursts, a flow's debt may reach this many bytes plus one second of the reads' bandwidth.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // Debts stay in force for this long after a backlog, because the local data will soon be able to
@@ -53,15 +53,15 @@ constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-// Polls are not classed by size. One watcher's pages vary in size, and the watcher would otherwise
-// get the allowances of several flows.
+// All polls get the same size class. A watcher's pages vary in size, so the watcher would otherwise
+// get the bandwidth of several flows.
 int SizeClassOf(RequestClass kind, int64_t bytes) {
   if (kind == RequestClass::kChanges) return 0;
   return static_cast<int>(std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin());
 }
 
-// Returns how long a read may wait before newer reads go ahead of it. Otherwise, under lasting
-// overload, every answer would arrive after the client has given up or the local data has caught
+// Returns how long a read may wait before newer reads go ahead of it. In strict arrival order, a
+// long overload would delay every answer until the client has given up or the local data has caught
 // up.
 Duration PatienceOf(LinkShare::Cause cause) {
   return Duration::Millis(cause == LinkShare::Cause::kOnlyUpstream ? 5'000 : 2'000);
@@ -186,15 +186,15 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
     bypassed_ = std::min(bypassed_ + bytes, kLargestBypassedDebt + MaxDebt());
     return;
   }
-  // Charge an unexpectedly large answer to the flow of its real size, so that its debt does not
-  // delay small reads.
+  // If the answer is larger than expected, add the debt to the flow for the answer's actual size
+  // class. Otherwise the debt would delay the small reads in the original flow.
   charged.size_class = std::max(charged.size_class, SizeClassOf(charged.kind, bytes));
   flows_[charged].debt += bytes;
 }
 
 // A full window doubles with each round trip until its answers begin to queue. On an idle link, an
-// answer is compared with the flow's fastest one, so that a slow upstream is not mistaken for a
-// queue.
+// answer's latency is compared with the flow's lowest latency, so that a slow upstream is not
+// mistaken for a queue.
 void LinkShare::AdjustWindow(const Flight& flight) {
   Flow& flow = flows_.at(flight.cost.flow);
   const Duration took = now() - flight.sent_at;
@@ -247,8 +247,8 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
   backlog_.EntriesArrived(now(), bytes, index, link_limits);
 }
 
-// Pays off debts with the reads' share of the `bytes` just received. Reads that are exempt from
-// waiting for debts use up the share first, but leave at least a quarter of it to the other reads.
+// Pays off debts with the reads' share of the `bytes` just received. The share first covers the
+// reads that never wait for debts (`bypassed_`), but at least a quarter goes to the other reads.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
   const int64_t earned = std::max(backlog_.TakeSpare(now(), bytes) / kSpareBytesPerEarned,

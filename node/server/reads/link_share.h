@@ -42,7 +42,7 @@ class LinkShare {
   ~LinkShare();
 
   Cost CostOf(const Query& query, Cause cause) const;
-  // For a poll that has no start position yet. The poll needs one promptly, so it skips Admit.
+  // Like CostOf, for a poll without a start position. Such a poll is urgent, so it skips Admit.
   Cost CostOfPosition(const Query& query, Cause cause) const;
   // Returns whether `read` may be forwarded now. Otherwise it waits until TakeNext returns it.
   bool Admit(uint64_t read, const Cost& cost, Time arrived);
@@ -55,7 +55,7 @@ class LinkShare {
   // the meantime.
   void Sent(uint64_t request, const Cost& cost);
   void Answered(uint64_t request, const AnswerSize& size);
-  // Lost stops waiting for the answer to one request, and LoseAll for the answers to all requests.
+  // Lost() stops waiting for the answer to one request. LoseAll() does so for all requests.
   void Lost(uint64_t request);
   void LoseAll();
   // The request has timed out. Its answer is still expected if the link has a backlog.
@@ -111,7 +111,7 @@ class LinkShare {
 
   const StoreView& store_;
   AnswerSizes sizes_;
-  int64_t bytes_per_change_;  // the average in the last page of changes
+  int64_t bytes_per_change_;  // the average size of a change in the last page
   Backlog backlog_;
   Duration idle_round_trip_;
   Time idle_at_;      // the send time of the last probe that found the link idle

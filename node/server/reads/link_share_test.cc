@@ -51,10 +51,9 @@ class SharedLink : public ::testing::Test {
     return sent;
   }
 
-  // Simulates the link, which carries the answers first and then as many written entries as fit.
+  // Simulates the link, which carries the answers first and then as many log entries as fit.
   // Ordinary readers ask for up to half of the bandwidth. Readers that are exempt from the limit
-  // use `chosen_percent` of it. Returns the percentage of the bandwidth that the ordinary readers
-  // got.
+  // use `chosen_percent` of the bandwidth. Returns the percentage that the ordinary readers got.
   int64_t Run(int64_t seconds, int64_t writes_percent, int64_t chosen_percent = 0) {
     constexpr int64_t kRoom = kLink * kStepMs / 1'000;
     int64_t answered = 0;
@@ -154,7 +153,7 @@ TEST_F(SharedLink, ALargeAnswerDelaysTheNextLargeReadButNoSmallRead) {
   }
 }
 
-TEST_F(SharedLink, ExemptReadsUseAtMostThreeQuartersOfOtherReadsBandwidth) {
+TEST_F(SharedLink, ReadsExemptFromTheLimitLeaveOtherReadsAQuarterOfTheirShare) {
   ImportAfterWritesOf(10);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/10)), 20, 1.5);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/50)), 7.5, 1.5);
@@ -166,7 +165,7 @@ TEST_F(SharedLink, AFullWindowDoesNotDelayReadsForwardedForAnotherCause) {
   EXPECT_TRUE(Ask("a", Cause::kLag));
 }
 
-TEST_F(SharedLink, ReadsGoOldestFirstUntilTheyHaveWaitedTooLong) {
+TEST_F(SharedLink, TheOldestReadIsForwardedFirstUnlessItHasWaitedTooLong) {
   for (const Cause cause : {Cause::kLag, Cause::kOnlyUpstream}) {
     FillWindow("a", cause);
     const uint64_t first = last_read_ + 1;
@@ -221,7 +220,7 @@ TEST_F(SharedLink, DuringABacklogSimilarReadsOfUnknownSizeWaitForTheFirstAnswer)
   EXPECT_EQ(CostOf("doc/2").bytes, kLink);
 }
 
-TEST_F(SharedLink, AnAnswerMayBeLargeUnlessItsQueryOrAllSimilarQueriesHadSmallAnswers) {
+TEST_F(SharedLink, ExpectsASmallAnswerOnlyIfTheSameQueryOrAllSimilarQueriesGotSmallAnswers) {
   const auto may_be_large = [this](const char* key) { return CostOf(key).guess.may_be_large; };
   EXPECT_TRUE(may_be_large("user/1"));
   Fetch("user/1", 200);

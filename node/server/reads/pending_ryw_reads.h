@@ -58,8 +58,8 @@ class PendingRywReads {
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
-  // Resumes the reads that waited for permission to be forwarded, or for writes. Returns whether
-  // there were any.
+  // Resumes the reads that were waiting for their turn to be forwarded, or for writes to be
+  // answered. Returns whether there were any.
   bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);

@@ -253,7 +253,7 @@ class ReadPathOnANetwork : public ReadPath {
 };
 
 TEST_F(ReadPathOnANetwork, ForwardedScansTakeTurnsAndOneThatIsNearlyOverIsRefused) {
-  // A keys-only scan, because n2 cannot estimate the size of its pages from the local data.
+  // The scan is keys-only, so that n2 cannot estimate the size of its pages from the local data.
   const protocol::ScanRequest scan{.scan = protocol::Scan{.keys_only = true},
                                    .prefer_follower = false};
   Lose<ForwardRead>();

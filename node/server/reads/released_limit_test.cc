@@ -1,4 +1,5 @@
-// Tests the limits on forwarded reads that are used to rerun recordings of releases up to 0.7.
+// Tests how releases up to 0.7 limited forwarded reads. That code is kept for rerunning recordings
+// made by those releases.
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -26,7 +27,7 @@ TEST(ForwardedReadsWindow, AdmitsInOrderAndGrowsWithSmallAnswers) {
   for (uint64_t read = 2; read < 20; ++read) EXPECT_EQ(window.Admit(read, 1), read <= 16);
 }
 
-TEST(ShareOfALink, TakesNoConfirmationForAQueueAndGrowsWithASnapshot) {
+TEST(ShareOfALink, DoesNotMistakeAQuorumRoundForCongestionAndGrowsAsASnapshotArrives) {
   TokenBucket share;
   for (const bool confirmed : {false, true}) {
     share.Replied(Time(), Duration::Millis(confirmed ? 240 : 120), confirmed);
@@ -57,7 +58,7 @@ class ShrinkingWindow : public ::testing::Test {
   ReadWindow window_;
 };
 
-TEST_F(ShrinkingWindow, TakesTheNewestReadsAfterLateAnswersAndGrowsWithUsefulOnes) {
+TEST_F(ShrinkingWindow, AdmitsTheNewestReadsAfterLateAnswersAndGrowsWithTimelyAnswers) {
   EXPECT_TRUE(Admitted().empty());
   for (uint64_t read = 1; read <= 10; ++read) window_.AnsweredLate(read, 8, At(100));
   EXPECT_EQ(Admitted(), (std::vector<uint64_t>{30, 29, 28, 27}));
@@ -66,7 +67,7 @@ TEST_F(ShrinkingWindow, TakesTheNewestReadsAfterLateAnswersAndGrowsWithUsefulOne
   EXPECT_EQ(Admitted(), (std::vector<uint64_t>{26, 25}));
 }
 
-TEST_F(ShrinkingWindow, GivesUpLostAnswersAndRecovers) {
+TEST_F(ShrinkingWindow, StopsWaitingForLostAnswersAndGrowsAgain) {
   window_.Expire(At(499));
   EXPECT_TRUE(Admitted().empty());
   window_.Expire(At(500));

@@ -1,5 +1,5 @@
-// Retries writes while nodes fail and while the stored outcomes of writes are dropped, in the way
-// that the memory guard drops them.
+// Tests retries of writes while nodes fail and stored write outcomes are dropped. The test drops
+// the outcomes in the same way as the memory guard.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -29,7 +29,7 @@ class DroppedOutcomes : public ::testing::TestWithParam<uint64_t> {
     return {protocol::Txn{{{protocol::TxnOp::Kind::kAdd, Concat(seq), "1"}}}, client_.Id(seq)};
   }
   void Send(uint64_t seq) { seqs_[cluster_.Send(AnyNode(), AddOne(seq))] = seq; }
-  // Drops outcomes based on the state of `node`, which may be out of date, as at a former leader.
+  // Drops outcomes based on the state of `node`. That state may be stale, like a former leader's.
   void DropAt(const NodeId& node) {
     const kv::WriterSet& clients = cluster_.node(node).machine().writers().clients();
     for (const protocol::WriteId& id : kv::IdsThatDropSurplus(clients, 1 + Below(300))) {

@@ -95,8 +95,8 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
   return absl::OkStatus();
 }
 
-// A node that asks for the load has already dropped its state and is waiting for the result. So
-// even a full disk is reported to it as a failed load.
+// When the node decides to load, it has already dropped its state and is waiting for the result. So
+// even a full disk is reported to the node as a failed load.
 absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
                                  std::vector<server::Input>* news) {
   const bool is_stored = stored_ == decision.snapshot;

@@ -1,5 +1,5 @@
-// Gives the answers to forwarded reads a small share of a link that is full. They take the same
-// connection as the entries, so without a limit they would keep the follower behind.
+// Limits the answers to forwarded reads to a small share of a congested link. The answers use the
+// same connection as the log entries, so without a limit the follower could not catch up.
 #ifndef TIDEMARK_NODE_SERVER_READS_RELEASED_TOKEN_BUCKET_H_
 #define TIDEMARK_NODE_SERVER_READS_RELEASED_TOKEN_BUCKET_H_
 
@@ -16,17 +16,19 @@ namespace tidemark::server {
 // A token bucket, in bytes, that applies while the leader's replies wait in a queue.
 class TokenBucket {
  public:
-  // After a stall, the same leader is heard again behind a queue, which is no idle link to measure.
+  // Resets the bucket only if the leader is a different node. If the same leader returns after a
+  // stall, its replies are still queued, so a new idle round trip would be too high.
   void LeaderChanged(const NodeId& leader) {
     if (leader.empty() || leader == leader_) return;
     *this = {};
     leader_ = leader;
   }
-  // A reply of the leader has taken `took`; nullopt if it had been given up for lost.
-  // `confirmed`: the leader has asked a majority first, which takes a round trip of its own.
+  // Records a reply from the leader. `took` is the round trip, or nullopt if the reply was already
+  // considered lost. `confirmed` means that the leader first confirmed its leadership with a
+  // majority, which adds to the round trip.
   void Replied(Time now, std::optional<Duration> took, bool confirmed) {
     if (took) {
-      // The idle round trip rises slowly, because the route may have changed.
+      // Let the estimate of the idle round trip rise slowly, so that it adapts to a slower route.
       const int64_t rise = (now - std::exchange(measured_at_, now)).us / kTimePerRise;
       idle_ = std::min(*took, Duration{idle_.value_or(*took).us + rise});
       if (idle_confirmed_) idle_confirmed_->us += rise;
@@ -39,11 +41,12 @@ class TokenBucket {
     refilled_at_ = now;
   }
   void EntriesArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes) / kEntryBytesPerToken); }
-  // A snapshot ends however slowly it comes, so answers may have half of the link meanwhile.
+  // Answers may use half of the link during a snapshot transfer, which finishes even if slowed
+  // down.
   void SnapshotArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes)); }
   bool is_full() const { return is_full_; }
 
-  // Whether an answer of about so many bytes may be asked for.
+  // Whether a read may be forwarded if its answer will have about `bytes` bytes.
   bool Admits(Time now, int64_t bytes) {
     if (!is_full_) return true;
     const int64_t elapsed_ms = (now - refilled_at_).ToMillis();
