@@ -285,7 +285,7 @@ python_test(
     tags = ["long"],
 )
 
-# The classes without I/O of all three languages.
+# Tests the clients' routing and retry logic, which does no I/O, in Python, JavaScript and C++.
 [
     python_test(
         name = name,

@@ -38,13 +38,14 @@ CASES = {
         PLAIN, "read 0? 1:refused =open 0=served =served @0"),
     "a refusal is reported once the earlier try has failed": (PLAIN, "write 0? 1:refused 0=busy =refused"),
     "each endpoint is asked only once for compacted changes": (PLAIN, "read 0:lacks 1:lacks 2:lacks =lacks @0"),
-    "the client does not leave an endpoint that has compacted the changes": (PLAIN, "read 0:lacks 1:served =served @0"),
+    "the client does not switch just because its endpoint has compacted the changes": (
+        PLAIN, "read 0:lacks 1:served =served @0"),
     "another endpoint is asked after a refusal of access": (PLAIN, "write 0:denied 1:served =served @1"),
     "a refusal of access is final if the endpoint accepted the token before": (
         PLAIN, "write 0:served write 0:denied =refused @0"),
-    "another endpoint is asked after a key is refused, even after a success": (
+    "another endpoint is asked if access to a key is refused, even by an endpoint that served before": (
         PLAIN, "read 0:served read 0:outside 1:served =served"),
-    "a second refusal of a key is final": (
+    "a refusal of access to a key is final once a second endpoint confirms it": (
         PLAIN, "read 0:served read 0:cut 1:served read 1:outside 0:outside =refused"),
     "a successful read does not make the refusal of a write final": (
         PLAIN, "read 0:served write 0:denied 1:served =served"),
@@ -59,11 +60,11 @@ CASES = {
         "write 0:served write 0:unsent 1:denied 0:unsent 0:served write 0:unsent 1:denied +5 0:unsent =refused"),
     "a write with an unknown outcome is still retried after a refusal of access": (
         ("ordered", 1, 1), "write 0:cut 1:denied 0:unsent 0:unsent 0:served =served"),
-    "after a refusal of access, a read waits for a hung endpoint until the try is overdue": (
+    "after a refusal of access, a read waits only briefly for another endpoint that hangs": (
         ("ordered", 1, 1), "read 0:denied 1? +1 =open +2 =refused"),
     "a hung endpoint does not hold up a read that two others have refused": (
         PLAIN, "read 0:denied 1? 2:denied +1 =refused"),
-    "a write is unknown if an endpoint hangs after a refusal of access": (
+    "a write has an unknown outcome if one endpoint refuses access and the next one hangs": (
         ("ordered", 1, 1), "write 0:denied 1? +6 =open +4 =unknown"),
     "a refusal of access does not fail the call while an earlier try is open": (
         ("ordered", 1, 1), "read 0? 1:denied +3 =open 0=served =served"),
@@ -168,7 +169,7 @@ class Attempts(unittest.TestCase):
                 self.assertIn(first, (5000, 5100))
                 self.assertEqual(others, [None, None])
 
-    def test_a_late_read_counts_as_overload_but_a_late_write_does_not(self):
+    def test_a_late_answer_counts_as_overload_for_a_read_but_not_for_a_write(self):
         for language, world in self.worlds():
             for kind, ms in ("write", 1500), ("read", 10_000):
                 with self.subTest((kind, language)):

@@ -41,14 +41,14 @@ class CheckClient(unittest.TestCase):
     def test_the_javascript_package_passes(self):
         self.assert_passes("node", HERE / "check_driver.js")
 
-    def test_each_mistake_fails_its_scenario(self):
+    def test_each_deliberate_client_mistake_is_caught_by_its_scenario(self):
         for mistake, (scenario, words) in MISTAKES.items():
             with self.subTest(mistake):
                 status, said = check_client("--only", scenario, sys.executable, HERE / "faulty_driver.py", mistake)
                 self.assertRegex(said, rf"^FAILED  {scenario}: .*{words}.* See docs/any-language\.md#[\w-]+\n")
                 self.assertEqual((status, said.splitlines()[-1]), (1, "0 passed, 1 failed, 0 skipped"))
 
-    def test_the_faulty_client_passes_the_same_scenarios_without_a_mistake(self):
+    def test_the_faulty_client_passes_the_same_scenarios_when_no_mistake_is_enabled(self):
         scenarios = ",".join(scenario for scenario, _ in MISTAKES.values())
         self.assert_passes("--only", scenarios, sys.executable, HERE / "faulty_driver.py", "none")
 

@@ -3,12 +3,13 @@
     crowd.py FIRST_SEED COUNT [LOAD_PERCENT]
 
 Each seed creates 2 to 10 nodes (50 if the seed is a multiple of 50) in one or two regions. Each node has one queue for
-reads and probes. There are 20 to 25 clients per node, which read one to three times a second whether or not they get
-answers. A node still spends time on reads that have timed out at the client.
+reads and probes. There are 20 to 25 clients per node. Each client reads one to three times a second, whether or not it
+gets answers. A node still spends time on reads that have timed out at the client.
 
 Then comes a disturbance: some nodes answer late, stop, hang or are unready for up to 20 s, or new nodes are added.
-Starting 90 s later, reads are measured for a minute. Each seed prints a line of JSON, in which `strayed` counts the
-clients with the route "ordered" that are not using their first endpoint at the end.
+Reads are measured for a minute, starting 90 s after the fault ends or the nodes are added. Each seed prints a line of
+JSON. Two extra clients use the route "ordered"; `strayed` counts how many of the two are not using their first endpoint
+at the end.
 """
 
 import heapq

@@ -336,7 +336,7 @@ def equal_ranks(world):
 
 @scenario("The list is long")
 def long_list(world):
-    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP has a max connection age
+    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP connections have a maximum age
     for other in 1, 80, SILENT, ("unready", 1), *closing:
         world.begin("nearest", 1, *[other] * 49)
         world.opened, probed = 0, []
@@ -442,7 +442,7 @@ def restore(world):
 
 
 class Rules(unittest.TestCase):
-    def test_each_router_keeps_each_rule(self):
+    def test_the_router_of_each_language_follows_each_routing_rule(self):
         for language, words in programs("router_user").items():
             ask = started(self.enterContext(contextlib.ExitStack()), words)
             for name, rule in RULES.items():

@@ -15,7 +15,7 @@ The following verbs drive Attempts. All calls use the same router, and a try cou
 
     call read|write TIMEOUT_MS   next -> AT, if one is to be asked now             new_token
     ended AT served|unsent|cut|busy|unknown|lacks|denied|outside|refused      (the oldest open try at that endpoint)
-    verdict -> open|served|unknown|refused|lacks|unavailable          (it ends a call that is over)
+    verdict -> open|served|unknown|refused|lacks|unavailable          (also abandons the open tries if the call failed)
 """
 
 import os
@@ -30,7 +30,7 @@ ROUND_MS = 2010  # a little more than the time between probes
 
 
 def programs(name):
-    """Returns each language's command for the program `name`. $LANGUAGES selects some, as in "python,javascript"."""
+    """Returns each language's command for the program `name`. Set $LANGUAGES, e.g. to "python,c++", for a subset."""
     known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
              "c++": [f"client/testing/{name}"]}
     return {language: known[language] for language in os.environ.get("LANGUAGES", ",".join(known)).split(",")}
@@ -87,7 +87,7 @@ class World(unittest.TestCase):
         self.connected -= {at} if words[0] == "silent" or "closed" in words else set()
 
     def probes(self, rounds=1):
-        """Returns the endpoints of the last round."""
+        """Runs this many rounds of probes. Returns the endpoints that were probed in the last round."""
         for _ in range(rounds):
             self.now += ROUND_MS
             for at in (due := self("due")):

@@ -1,7 +1,7 @@
-"""Runs scenarios of the table in docs/internals/clients.md with whole clients and real nodes.
+"""Runs some of the routing scenarios in docs/internals/clients.md with real clients and real nodes.
 
-A client behaves like `tidemark --json`. A run checks only what happens in the end, because a busy machine can delay any
-probe. router_test.py has the exact rules.
+Each client is a program with the same interface as `tidemark --json`. A scenario checks only the eventual result,
+because a busy machine can delay any probe. router_test.py tests the exact rules.
 """
 
 import concurrent.futures

@@ -26,7 +26,7 @@
  * @property {boolean} [isUrgent] the request is rare and must not wait behind a queue, like a lock's renewal
  */
 
-const LONG_PATIENCE = 2.5; // a multiple of patienceMs; the product is half of the call's timeout
+const LONG_PATIENCE = 2.5; // this factor extends patienceMs to half of the call's timeout
 // After one endpoint refuses access, the call asks another (a witness) to confirm the refusal. It waits this long for a
 // witness that has served this kind of call before, because that witness may just be restarting.
 const AWAIT_WITNESS_MS = 5000;
@@ -56,7 +56,7 @@ class Attempts {
   #asked = [];
   /** @type {number | undefined} */
   #again;
-  /** The first try at each endpoint that has answered with an error. @type {Map<number, Attempt> | undefined} */
+  /** For each endpoint, the first try that got an error reply. @type {Map<number, Attempt> | undefined} */
   #suspects;
   /** The endpoints that have refused access. @type {Set<number> | undefined} */
   #denying;
@@ -91,7 +91,10 @@ class Attempts {
     return this.#isOver || now >= this.#plan.deadline;
   }
 
-  /** Whether any endpoint has not yet reported the requested changes as compacted. @param {number} now */
+  /**
+   * Whether some endpoint may still have the requested changes, because it has not reported them as compacted.
+   * @param {number} now
+   */
   mayFindChanges(now) {
     return this.#router.order(now).some((at) => !this.#lacking?.has(at));
   }
@@ -131,8 +134,8 @@ class Attempts {
   begin(at, now) {
     const { kind, patienceMs, waitsMs, hasFallback, isUrgent } = this.#plan;
     if (hasFallback) {
-      // The fallback costs more, so wait longer at an endpoint that has served this kind of call. Any other endpoint
-      // may be slow because it has to forward the request.
+      // Wait longer before falling back if this endpoint has served this kind of call before, because the fallback is
+      // more expensive. Do not extend the wait elsewhere: the endpoint may be slow because it forwards the request.
       const stretch = this.#router.hasAccepted(at, kind) ? LONG_PATIENCE : 1;
       this.#fallBackAt = Math.min(this.#fallBackAt, now + stretch * patienceMs);
     }
@@ -189,7 +192,8 @@ class Attempts {
    */
   abandon(wasSent, now) {
     this.#mayHaveEffect ||= wasSent;
-    // Blame the newest try first, so that the client keeps its current endpoint if no endpoint has answered.
+    // Report the overdue tries to the router newest first. The current endpoint then comes last, so the client does
+    // not switch to another endpoint that is also overdue.
     const overdue = this.open.splice(0).reverse().filter((one) => one.overdueAt <= now);
     if (this.#plan.hasFallback) return []; // the fallback will show whether an endpoint is to blame
     for (const one of overdue) this.#blame(one, "slow", now);

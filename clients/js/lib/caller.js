@@ -20,36 +20,40 @@ const { Trust } = require("./trust.js");
  * @typedef {object} Request
  * @property {string} method
  * @property {string} target
- * @property {string} [pathTarget] the same with the key in the path, for an endpoint that lacks the route /v1/key
+ * @property {string} [pathTarget] `target` with the key in the path, for an endpoint that lacks the route /v1/key
  * @property {string} [body]
  * @property {boolean} [writes]
  * @property {Headers} [condition]
- * @property {boolean} [hasPosition] which can get a verdict as the session can
- * @property {number} [waitsMs] at the node
+ * @property {boolean} [hasPosition] the request resumes a change stream, so a HistoryLost error may concern the
+ *   stream's position instead of the session
+ * @property {number} [waitsMs] how long the node may hold the request, as in a long poll
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
- * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
- * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
+ * @property {number} [urgentMs] an upper limit on the timeout; such a request also never waits for a free connection
+ * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
+ *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
- * @property {number} [deadline] if the call has begun with another request
- * @property {boolean} [inBackground] it does not keep the process alive
- * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
+ * @property {number} [deadline] set if this request continues a call that began with another request
+ * @property {boolean} [inBackground] the request does not keep the process alive
+ * @property {boolean} [hasSoftBound] omit the staleness bound at a lazy replica, which lags on purpose to expose the
+ *   application's mistakes
  * @property {boolean} [opens] the request asks for a client id, which writes need
  * @property {boolean} [reopens] the request asks for a new client id, because a node refused the previous one
- * @property {Writer} [writer] in place of the present one
+ * @property {Writer} [writer] use this writer instead of the client's current one
  *
- * `judged` are the session's tokens, which `token` proves.
+ * `judged` holds the session's tokens from before the call. The reply's `token` covers all of them.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
  *
  * @typedef {import("./attempts.js").Outcome} Outcome
  * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
  *
- * @typedef {object} Writer the ids under which writes happen once
+ * @typedef {object} Writer a client id and its sequence numbers, with which the cluster deduplicates writes
  * @property {number} client
  * @property {string} key
  * @property {number} last
- * @property {Set<number>} open in ascending order
- * @property {number} forgotten up to this write, the cluster has no outcomes, and refuses copies that arrive late
- * @property {number} lastDeletion the last write whose outcome contains deleted values
+ * @property {Set<number>} open the sequence numbers of the writes in flight, in ascending order
+ * @property {number} forgotten the cluster has discarded the results of all writes up to this one, and refuses late
+ *   duplicates of them
+ * @property {number} lastDeletion the last write whose result contains deleted values
  * @property {boolean} [isCleaning]
  */
 
@@ -102,8 +106,8 @@ function wrongPortIn(answer) {
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
- * Whether the endpoint refused the access token or the host name. Always false for a batch, which falls back to single
- * reads that detect the refusal themselves.
+ * Whether the endpoint refused the access token or the host name. Always false for a batch: it falls back to single
+ * reads, and those detect the refusal.
  * @param {Request} request @param {number} status
  */
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
@@ -377,8 +381,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // The name may now point to another cluster, so look it up again. Keep the connections, because any user's old
-    // cookie can also cause this error.
+    // The host name may now point to another cluster, so look it up again. Keep the connections, because an old cookie
+    // from any user can also cause this error.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;

@@ -1,10 +1,11 @@
 "use strict";
-// Chooses the cluster that a client with the route "nearest" uses, if its endpoints belong to different clusters.
+// Chooses one cluster if a client's endpoints belong to different clusters. Applies only to the route "nearest".
 
 const { sortedBy } = require("./evidence.js");
 
 const GONE_AFTER_PROBES = 2;
-// About 30 s of activity. This counts probe rounds instead of time, because an idle client sends no probes.
+// Choose again if the chosen cluster has no leader for more than this many probe rounds (about 30 s of activity).
+// Rounds are counted instead of time, because an idle client sends no probes.
 const LEADERLESS_ROUNDS = 15;
 const FOUNDER_VOTES = 1_000_000;
 
@@ -22,7 +23,7 @@ const FOUNDER_VOTES = 1_000_000;
 class ClusterChoice {
   /** @type {string | undefined} */
   cluster;
-  /** While false, `cluster` can still change with the majority of the endpoints, and writes wait. */
+  /** Until this is true, `cluster` follows the majority of the answers so far, and writes wait. */
   isAgreed = false;
   /** @type {Map<number, Voice>} */
   #voices = new Map();
@@ -40,7 +41,7 @@ class ClusterChoice {
   }
 
   /**
-   * Marks the only endpoint that the client has used so far, so that endpoints added later cannot outvote it.
+   * Gives extra votes to the client's only endpoint so far, so that endpoints added later cannot outvote it.
    * @param {number} at
    */
   found(at) {

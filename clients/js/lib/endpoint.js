@@ -20,7 +20,7 @@ class Endpoint {
   #isRetired = false;
   /** @type {Connection[]} */
   #idle = [];
-  /** If unset, the name's first address is used. @type {import("./resolver.js").Address | undefined} */
+  /** If unset, the host's first address is used. @type {import("./resolver.js").Address | undefined} */
   address;
   /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
@@ -71,7 +71,7 @@ class Endpoint {
     for (const connection of this.#idle.splice(0)) connection.close();
   }
 
-  /** Stops keeping connections, because the name no longer resolves to this address. Requests in flight continue. */
+  /** Stops keeping connections, because DNS no longer returns this address. Requests in flight continue. */
   retire() {
     this.#isRetired = true;
     this.close();

@@ -11,7 +11,7 @@ class Findings {
   problem;
   /** Whether the most recently finished try may have been applied. */
   mayHaveEffect = true;
-  /** An error that is the final result of the request, whichever try got it. @type {TidemarkError | undefined} */
+  /** An error that ends the whole request, whichever try received it. @type {TidemarkError | undefined} */
   outcome;
   /** An error that applies to one try only. @type {TidemarkError | undefined} */
   refusal;

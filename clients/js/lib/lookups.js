@@ -9,12 +9,13 @@ const SLOW_MS = 50;
 /** @typedef {{result: Promise<dns.LookupAddress[]>, start: () => void}} Lookup */
 
 let running = 0;
-/** Each function starts a lookup that waits for its turn. @type {Set<() => void>} */
+/** The start functions of the queued lookups. @type {Set<() => void>} */
 const waiting = new Set();
 
 /**
- * Starts a queued lookup early if a direct DNS query for its name succeeds, so that it does not wait behind a lookup
- * that hangs. The query needs no slot, but cannot replace the lookup, because it ignores /etc/hosts and search domains.
+ * Starts a queued lookup early if a direct DNS query for its name succeeds, so that it does not wait behind a hung
+ * lookup. The direct query is not subject to Node.js's limit on lookups. It cannot replace the lookup, because it
+ * ignores /etc/hosts and search domains.
  * @param {string} host @param {() => void} start
  */
 async function startIfAnswered(host, start) {

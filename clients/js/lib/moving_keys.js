@@ -20,7 +20,7 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @typedef {import("../index.js").Entry | undefined} Marker
  */
 
-const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker that is needed only to make copies in progress fail
+const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker whose only purpose is to abort a concurrent session copy
 const BATCH_SIZE = 1000;
 
 /** @param {Data} one @param {Data} other */
@@ -42,7 +42,7 @@ function renewed(data) {
 const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), expires: 0, isInOldStore: true });
 
 /**
- * Returns replacements for the functions of `keys`.
+ * Returns versions of the functions in `keys` that use both Tidemark and the old store.
  * @param {any} db @param {ReturnType<typeof import("./session_keys.js").sessionKeys>} keys
  * @param {{from: any, step: 1 | 2}} move
  */
@@ -56,7 +56,7 @@ function movingKeys(db, keys, move) {
   }
   if (step !== 1 && step !== 2) throw new TypeError("move.step must be the number 1 or 2");
   const markers = `${keys.prefix}moved/`;
-  const clearedKey = `${markers}cleared`; // `clear` writes this key, which makes concurrent copies fail
+  const clearedKey = `${markers}cleared`; // `clear` writes this key to abort any concurrent copying of sessions
   let hasWarned = false;
 
   /** @param {string} sid */
@@ -75,7 +75,7 @@ function movingKeys(db, keys, move) {
 
   /** @param {string} sid @returns {Promise<Data | undefined>} */
   async function loadOld(sid) {
-    // express-session takes ENOENT for a missing session.
+    // express-session treats ENOENT as a missing session.
     const data = await old("get", sid).catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error)));
     return data ? copyOf(data) : undefined;
   }
@@ -91,7 +91,7 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Loads a session that was just found missing in Tidemark from the old store. At step 2, also copies it to Tidemark.
+   * Loads a session from the old store after a miss in Tidemark. At migration step 2, also copies it to Tidemark.
    * @param {string} sid
    */
   async function fetchOld(sid) {
@@ -114,8 +114,8 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Changes the marker's version, so that copies in progress fail. Returns false if the session was already copied or
-   * has ended.
+   * Changes the marker's version, so that any concurrent attempt to copy the session fails. Returns false if the
+   * session was already copied or has ended.
    * @param {string} sid @param {Marker} marker @param {Session} session
    */
   async function stopCopies(sid, marker, session) {

@@ -1,9 +1,9 @@
 "use strict";
 // Chooses which endpoints to probe, so that the cost of probing stays bounded however many endpoints there are.
 //
-// An endpoint is "watched" while the client keeps a probe connection to it, and is then probed in every round. Now and
-// then the client probes ("visits") an unwatched endpoint, and then stops watching the least useful one. The "home" is
-// the endpoint that calls currently go to.
+// An endpoint is "watched" while the client keeps a probe connection to it. Watched endpoints are probed in every
+// round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are then watched,
+// it stops watching the least useful one. The "home" is the endpoint that currently receives the client's calls.
 
 const { Backoff, MARGIN_MS, sortedBy } = require("./evidence.js");
 

@@ -11,7 +11,7 @@ const [LOOK_UP_EVERY_MS, AFTER_FAILURE_MS] = [50_000, 1000];
 const MAX_HOLD_MS = 250;
 
 class Resolver {
-  /** The name's addresses in one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
+  /** The host's addresses, all of one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
   addresses = [];
   /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
   dueAt = Infinity;
@@ -27,8 +27,8 @@ class Resolver {
   /** @type {unknown} */
   #error;
   /**
-   * Until this time, probes get the last error instead of a new lookup, so that a name whose lookups hang does not hold
-   * up other names.
+   * Until this time, probes reuse the last lookup error instead of starting a new lookup. Otherwise a host name whose
+   * lookups hang would delay the lookups of other names.
    */
   #restsUntil = -Infinity;
 
@@ -58,8 +58,8 @@ class Resolver {
   }
 
   /**
-   * Refreshes the addresses before a call opens a new connection, and throws if the name no longer resolves to `own`. A
-   * node of another cluster may have taken over that address.
+   * Refreshes the addresses before a call opens a new connection, and throws if the host name no longer resolves to
+   * the address `own`. A node of another cluster may have taken over that address.
    * @param {Address | undefined} own @param {number} patienceMs
    */
   async confirm(own, patienceMs) {
@@ -76,7 +76,7 @@ class Resolver {
   }
 
   /**
-   * Returns the addresses to try: `own` (by default the name's first address), and then the addresses of the other IP
+   * Returns the addresses to try: `own` (by default the host's first address), and then the addresses of the other IP
    * family as fallbacks.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
    * @param {number} failures rotates the fallbacks, because the first one may accept connections and then hang

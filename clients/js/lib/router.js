@@ -44,7 +44,7 @@ class Router {
   #hedgeAt = -Infinity;
   #leftSilenceAt = -Infinity;
   #overloadedUntil = -Infinity;
-  /** The probability of leaving the current endpoint (the home) if its next probe is slow. */
+  /** The probability of leaving the current endpoint if its next probe is slow. */
   #chance = FIRST_CHANCE;
   /** Whether the client left its previous endpoint because that endpoint was slow. */
   #hasFled = false;
@@ -52,7 +52,10 @@ class Router {
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
-  /** How long the node made each sampled read wait, since the last read with a short wait. @type {number[]} */
+  /**
+   * How long each of the latest sampled reads waited at the node. A wait below LONG_WAIT_MS clears the list.
+   * @type {number[]}
+   */
   #waits = [];
   /**
    * For each kind of call, when a second endpoint last confirmed a refusal of the access token.
@@ -118,7 +121,7 @@ class Router {
   }
 
   /**
-   * Whether a missing answer may just mean a long queue at the node, which extra tries would make longer.
+   * Whether the nodes seem overloaded. A slow try may then be waiting in a long queue, and extra tries would add to it.
    * @param {number} now
    */
   isOverloaded(now) {
@@ -146,7 +149,7 @@ class Router {
     return true;
   }
 
-  /** Returns the endpoints that a call may try, in that order. @param {number} now */
+  /** Returns the endpoints that a call may try, best first. @param {number} now */
   order(now) {
     return sortedBy(this.#own(), (one) => {
       const isUsable = one.isUsable(now);
@@ -180,7 +183,8 @@ class Router {
     this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
     if (this.#probesAll) {
       this.#clusters.round();
-      // The next read may need that write, which the present home has first.
+      // Postpone the periodic random switch after a write. The next read may depend on the write, and the current
+      // endpoint is likely to have it first.
       const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
       if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#home.isReady) {
         this.#planDraw(now);
@@ -191,12 +195,12 @@ class Router {
   }
 
   /**
-   * Returns the endpoints whose connections for probes are to be closed.
+   * Records a probe's result. Returns the endpoints whose probe connections the caller should close.
    * @param {number} at @param {Answer} answer @param {number} now
    */
   probed(at, answer, now) {
     const one = this.#all.get(at);
-    // The probe may have been sent before the client returned to an earlier endpoint of its list.
+    // Ignore a probe that was sent before its address was removed, or before the client failed back.
     if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
     one.probed(answer, now);
     if (this.#isNearest) {
@@ -374,8 +378,8 @@ class Router {
   }
 
   /**
-   * Shortly after a periodic random switch, returns the equally near endpoints that answer faster than the new one.
-   * Random switches can overload a node, so its new clients leave again at once, before its queue grows long.
+   * Returns the equally near endpoints that are faster than the current one, but only shortly after a periodic random
+   * switch. Many clients may have picked the same node, and should leave it before its queue grows long.
    * @param {number} now
    */
   #betterThanDraw(now) {
@@ -386,8 +390,9 @@ class Router {
   }
 
   /**
-   * Records that the client left an endpoint that did not answer. If this happens twice in a short time, assume
-   * overload: two hung nodes are less likely than many clients moving together and overloading each node in turn.
+   * Records that the client left an endpoint that did not answer. If this happens twice in a short time, assumes
+   * overload. Two nodes rarely hang one after the other. More likely, many clients are switching together and
+   * overloading each node in turn.
    * @param {number} now
    */
   #leftSilence(now) {

@@ -1,6 +1,6 @@
 "use strict";
-// Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Only calls start
-// probes and lookups, so an idle client sends nothing.
+// Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Probes and
+// lookups are started only during API calls, so an idle client sends nothing.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
@@ -31,7 +31,8 @@ function nodeIn(body) {
 
 /** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
 function answerOf({ status, headers }, isNearest, ms) {
-  // A plain list must also return to a proxy that does not pass /readyz on.
+  // With the route "ordered", any status below 500 counts as ready. Otherwise the client would never fail back to a
+  // proxy that does not forward /readyz.
   const isReady = status === 200 || (!isNearest && status < 500);
   const health = !isReady ? "unready" : isNearest && headers["tidemark-stale"] ? "stale" : "ready";
   return {
@@ -41,7 +42,7 @@ function answerOf({ status, headers }, isNearest, ms) {
 }
 
 class Routing {
-  /** One endpoint for each address, by the router's id. @type {Map<number, Endpoint>} */
+  /** One endpoint for each address, keyed by the id that the router assigned. @type {Map<number, Endpoint>} */
   endpoints;
   /** When the next probe or DNS lookup is due. From then on, a call must run `prepare` or `look`. */
   lookAt = -Infinity;
@@ -53,7 +54,8 @@ class Routing {
   /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
   /**
-   * The node name in each endpoint's probe answer. Used to detect forwarded reads, which release 0.7 does not mark.
+   * The name of the node that answered each endpoint's probe. Release 0.7 does not mark forwarded reads, so a read
+   * counts as forwarded if a different node served it.
    * @type {Map<number, string | undefined>}
    */
   #nodes = new Map();
@@ -62,7 +64,7 @@ class Routing {
    * @type {Map<number, string>}
    */
   #warned = new Map();
-  /** Each function resumes a call if the call's wait is over. @type {Set<() => void>} */
+  /** One callback for each waiting call. It resumes the call if the wait is over. @type {Set<() => void>} */
   #waiting = new Set();
   #heldUntil = -Infinity;
 
@@ -121,7 +123,7 @@ class Routing {
   }
 
   /**
-   * Whether the next try should wait a moment, because the name of a silent endpoint may have new addresses.
+   * Whether the next try should wait a moment for a DNS lookup, because the unresponsive endpoint may have moved.
    * @param {Endpoint} silent @param {number} patienceMs
    */
   awaitsLookup({ resolver }, patienceMs) {
@@ -151,7 +153,7 @@ class Routing {
 
   /**
    * Call this after an answer that suggests another service has taken over the address. Schedules a DNS lookup. If the
-   * lookup is due now, also closes the idle connections, so that the next try waits for it.
+   * lookup is due now, also closes the idle connections, so that the next try waits for the lookup.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
@@ -196,7 +198,7 @@ class Routing {
     return this.endpoints.has(at) && !this.router.foreign(at);
   }
 
-  /** @param {number} at @param {number} began @param {Record<string, any>} headers of a token read's answer */
+  /** @param {number} at @param {number} began @param {Record<string, any>} headers of a session read's response */
   sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
     const node = this.#nodes.get(at);
     const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
@@ -228,7 +230,7 @@ class Routing {
     this.#notify();
   }
 
-  /** Closes idle connections to all but the current endpoint, or the client would end up connected to all of them. */
+  /** Closes idle connections to all endpoints but the current one, so that they do not accumulate over time. */
   #closeSpare() {
     for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
   }
@@ -243,7 +245,8 @@ class Routing {
         resolve(undefined);
       };
       const look = () => isOver() && finish();
-      // After a blocked event loop, the timer fires before the answers are read.
+      // If the event loop was blocked, the timer fires before pending answers are read. Use setImmediate so that they
+      // are read first.
       const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);

@@ -97,7 +97,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   const remove = (sid, session) => db.delete(keyOf(sid), { session });
 
   /**
-   * Checks for a hash after the prefix, because other stores or the application may have keys with the same prefix.
+   * Whether the key is the prefix followed by a hash. Other stores or the application may use the same prefix.
    * @param {string} key
    */
   const isSessionKey = (key) => HASH.test(key.slice(prefix.length));

@@ -9,7 +9,7 @@
  * @typedef {object} Start
  * @property {import("./attempts.js").Attempt} attempt
  * @property {Endpoint} endpoint
- * @property {import("./slots.js").Slots} [slots] of which it holds one
+ * @property {import("./slots.js").Slots} [slots] the endpoint's connection slots, if this try holds one
  * @property {boolean} byPath
  * @property {boolean} withStale
  * @property {boolean} wasLazy
@@ -61,8 +61,8 @@ class Tries {
    */
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
-    // A new try here would have to cancel the slow one, which helps only if that try's connection is dead. So give the
-    // slow try half of the timeout first.
+    // If this call already has a slow try at the endpoint, give that try half of the timeout. A new try would have to
+    // cancel it, which helps only if its connection is dead.
     const slow = this.#attempts.open.find((one) => one.at === at);
     if (slow && now < slow.began + timeoutMs / 2) {
       return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
@@ -102,7 +102,7 @@ class Tries {
     });
   }
 
-  /** Ends when a try has ended, the time has come, or the request is aborted. @param {number} until */
+  /** Waits until a try ends, the time `until` is reached, or the request is aborted. @param {number} until */
   wait(until) {
     return new Promise((resolve) => {
       if (this.open.some((one) => one.result)) return resolve(undefined);

@@ -35,8 +35,8 @@ class Trust {
   }
 
   /**
-   * Reads the CA file again. Returns whether the TLS options now differ from `refusing`, the options with which a
-   * node's certificate failed verification.
+   * Reloads the CA file after a certificate has failed verification under the TLS options `refusing`. Returns whether
+   * there are now different options to retry with.
    * @param {object | undefined} refusing
    */
   renew(refusing) {

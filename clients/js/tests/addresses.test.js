@@ -65,7 +65,7 @@ async function world(t, count) {
   return state;
 }
 
-test("with nearest, a client finds the ready address, and still sends the DNS name as Host", async (t) => {
+test("with the nearest route, a client finds the ready address and still sends the DNS name as Host", async (t) => {
   const { nodes: [unready, ready], client, readsUntil, name } = await world(t, 2);
   unready.answer = (request) => (request.url === "/readyz" ? BUSY : served(request));
   const db = client("nearest");
@@ -73,7 +73,7 @@ test("with nearest, a client finds the ready address, and still sends the DNS na
   assert.deepEqual([db.route.endpoint, ready.seen.at(-1).headers.host], [name, name]);
 });
 
-test("with ordered, a client stays at a working address, without probes", async (t) => {
+test("with the ordered route, a client stays at a working address and sends no probes", async (t) => {
   const all = await world(t, 3);
   const [broken, working, later] = all.nodes;
   [all.found, broken.answer] = [[broken, working], () => CUT];
@@ -82,7 +82,7 @@ test("with ordered, a client stays at a working address, without probes", async 
 });
 
 for (const route of ["ordered", "nearest"]) {
-  test(`with ${route}, a client survives a failed DNS lookup and moves to the name's new address`, async (t) => {
+  test(`with the ${route} route, a client survives a failed DNS lookup and follows a change of address`, async (t) => {
     const all = await world(t, 2);
     const [[old, added], db] = [all.nodes, all.client(route)];
     all.found = [old];
@@ -152,7 +152,7 @@ test("the DNS name is looked up again after another cluster has refused a sessio
 test("an address of the other IP family is a fallback for connecting, not a separate endpoint", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];
-  // An IPv4 address in the form of IPv6, at which nothing listens.
+  // Nothing listens at this IPv4-mapped IPv6 address.
   all.found = [{ address: "::ffff:127.87.0.2", family: 6 }, working];
   await db.get("k");
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
@@ -198,7 +198,7 @@ test("no write goes to another cluster, even if that cluster was down at first",
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
 });
 
-test("a read goes to the next endpoint if the first refuses the key as outside its prefixes", async (t) => {
+test("a read goes to the next endpoint if the first has no access to the key's prefix", async (t) => {
   const all = await world(t, 2);
   const [narrow, wide] = all.nodes;
   all.found = [narrow];

@@ -1,5 +1,5 @@
 "use strict";
-// A site moves from connect-redis and a real Redis to Tidemark, while servers of two deployments run side by side.
+// Tests migrating sessions from connect-redis and a real Redis, with servers at different migration steps side by side.
 
 const assert = require("node:assert/strict");
 const { spawn } = require("node:child_process");
@@ -90,7 +90,7 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
   return { ...given, hooks, stores, login };
 }
 
-/** Runs `scenario` once for each moment before or after a call to Redis, with an interruption at that moment. */
+/** Runs `scenario` repeatedly. Each run interrupts the request at a different point, before or after a Redis call. */
 async function atEachMoment(hooks, scenario) {
   for (let moment = 0, isReached = true; isReached; ++moment) {
     isReached = false;
@@ -140,7 +140,7 @@ test("sessions and logouts survive every stage of a rolling migration, including
 for (const [slow, url, fast] of [
   [2, "/me", 1], [2, "/me", 2], [2, "/set?a=1", 1], [1, "/set?a=1", 1], [1, "/set?a=1", 2],
 ]) {
-  test(`${url} at step ${slow} does not undo a logout at step ${fast}`, async (t) => {
+  test(`a request for ${url} at step ${slow} does not undo a concurrent logout at step ${fast}`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);
@@ -223,7 +223,7 @@ test("length and all count each session once, whether it is in Redis, in Tidemar
   }
 });
 
-test("an outage of Redis fails a request without logging its user out, and a logout still holds", async (t) => {
+test("a Redis outage fails requests, but neither logs users out nor prevents a logout", async (t) => {
   const { hooks, login } = await fleet(t);
   const [ada, bob] = [await login(0), await login(0, "bob")];
   await bob.visit(2, "/me");

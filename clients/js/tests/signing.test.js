@@ -15,7 +15,7 @@ test("a signed token is the value of the cookie that release 0.3 sets", () => {
   assert.equal(verifyToken(cookie, "s3cret").token, TOKEN);
 });
 
-test("the manual's test vectors are signed and verified", () => {
+test("signing and verifying match the test vectors in the manual", () => {
   const page = readFileSync("docs/any-language.md", "utf8");
   const vectors = [...page.matchAll(/^\| `(.+)` \| `(.+)` \| `([\w-]{43})` \|$/gm)];
   assert.equal(vectors.length, 4);

@@ -52,14 +52,14 @@ class Names(Case):
 
         wait_for(read)
 
-    def test_nearest_finds_the_ready_address_and_still_sends_the_dns_name_as_host(self):
+    def test_the_nearest_route_finds_the_ready_address_and_still_sends_the_dns_name_as_host(self):
         self.found = unready, ready = self.proxy(), self.proxy()
         unready.meddle = lambda request: problem(503, 11) if request.path == "/readyz" else request.forward()
         db = self.client(NAME, route="nearest")
         self.reads_until(db, lambda: calls(ready))
         self.assertEqual((db.route.endpoint, set(ready.headers("GET", "Host"))), (NAME, {NAME}))
 
-    def test_an_ordered_client_stays_at_a_working_address_without_probes(self):
+    def test_the_ordered_route_stays_at_a_working_address_and_sends_no_probes(self):
         self.found = broken, working = self.proxy(), self.proxy()
         broken.meddle, later = lambda _: CUT, self.proxy()
         db = self.client([NAME, later.endpoint])
@@ -84,7 +84,7 @@ class Names(Case):
         self.found, old.meddle = [new], lambda _: CUT
         db.put(self.key, 2)
 
-    def test_a_silent_address_triggers_a_lookup_before_the_next_try(self):
+    def test_an_unresponsive_address_triggers_a_dns_lookup_before_the_next_try(self):
         old, new, never = self.proxy(), self.proxy(), self.gate()
         self.found, db = [old], self.client(NAME, timeout=10)
         db.get(self.key)
@@ -184,7 +184,7 @@ class Names(Case):
         self.assertEqual(calls(foreign), 0)
         self.assertRegex(logs.output[0], "not using localhost:1 at 127.0.0.1, .* another cluster .bbbbbbbb")
 
-    def test_calls_succeed_despite_an_endpoint_that_may_read_only_some_keys(self):
+    def test_a_read_goes_to_the_next_endpoint_if_the_first_has_no_access_to_the_key(self):
         narrow, wide = self.proxy(), self.proxy()
         db = self.client([narrow.endpoint, wide.endpoint])
         db.get(self.key)

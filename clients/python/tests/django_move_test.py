@@ -149,7 +149,7 @@ class Move(Case):
             self.assertRaises(django_move.base.UpdateError, session.save)
         self.assertEqual([ada.seen_at(number) for number in range(4)], [{}] * 4)
 
-    def test_overlapping_changes_are_both_kept(self):
+    def test_two_concurrent_changes_to_a_session_are_both_kept(self):
         for slow, fast in (1, 2), (2, 1), (2, 2):
             for ada in self.overlaps((slow, "/set?a=1"), (fast, "/set?b=2")):
                 self.assertEqual([ada.seen_at(at) for at in (1, 2, 3)], [{"user": "ada", "a": "1", "b": "2"}] * 3)

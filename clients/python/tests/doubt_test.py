@@ -1,7 +1,7 @@
 """Checks that a write that may have been applied is never reported as failed.
 
-Whole calls run in virtual time, with random orders of connections, replies, refusals and timeouts. Only the HTTP
-exchanges are faked.
+The real client runs in virtual time, and sees connections, replies, refusals and timeouts in random order. Only the
+HTTP exchanges are faked.
 """
 
 import collections

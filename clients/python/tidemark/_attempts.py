@@ -9,11 +9,11 @@ from ._router import Router
 
 Kind = Literal["read", "write", "open"]  # "open" requests a client id for writes, and is always safe to repeat
 Outcome = Literal[
-    "served",  # a success, or an error from applying the log entry; either is the final result of the call
-    "again",  # the client has learned something from the try, so the same endpoint is asked once more
+    "served",  # a success, or an error decided by the Raft log; either is the final result of the call
+    "again",  # retry at the same endpoint, for example with a new connection or a new access token
     "broken",  # the try got no answer
     "untrusted",  # the endpoint's certificate was refused
-    "busy",  # an error that another endpoint, or a later try, may not return
+    "busy",  # a temporary error, so another endpoint or a later try may succeed
     "lacks",  # the endpoint no longer has the changes that were asked for
     "denied",  # the endpoint refuses access
     "outside",  # access to these keys is refused; the endpoint may be a replica whose own token covers only a prefix
@@ -43,7 +43,7 @@ class Attempts:
     _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
     _pauses = _errors = 0
     _again: int | None = None
-    _suspects: tuple[Attempt, ...] = ()  # the tries that were answered with an error
+    _suspects: tuple[Attempt, ...] = ()  # for each endpoint, the first try that got an error reply
     _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
     _denied_at = math.inf
     _unreachable: frozenset[int] = frozenset()  # the endpoints that could not be reached since access was refused
@@ -73,7 +73,7 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether exactly one try is open and none has failed. A success then causes no switch of endpoints."""
+        """Whether exactly one try is in flight and none has failed. If so, a success cannot change the route."""
         return len(self.open) == 1 and not self._suspects and not self._has_failure
 
     def is_over(self, now: float) -> bool:
@@ -125,14 +125,14 @@ class Attempts:
 
     def ended(self, one: Attempt, outcome: Outcome, may_have_effect: bool, retry_after: float,
               now: float) -> list[int]:
-        """Records how a try ended. Returns the endpoints that have failed, whose connections the caller replaces."""
+        """Records how a try ended. Returns the failed endpoints, so that the caller replaces their connections."""
         if outcome == "served":
             return self._served_by(one, now)
         self.open.remove(one)
         self._may_have_effect |= may_have_effect
         self._note(one, outcome, now)
         if self._is_refused:
-            # Otherwise an endpoint that refuses would fail a call which a slow one is about to serve.
+            # Wait for earlier tries (for a write, all tries), because a slow endpoint may be about to serve the call.
             self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
             self.next_at = self._witnesses_until()
         elif outcome == "again":
@@ -149,7 +149,8 @@ class Attempts:
         `was_sent` says whether any of these tries may have been sent.
         """
         self._may_have_effect |= was_sent
-        # Report the newest try first, so that the client keeps its current endpoint if no endpoint has answered.
+        # Report the overdue tries to the router newest first. The current endpoint then comes last, so the client does
+        # not switch to another endpoint that is also overdue.
         overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
         for one in overdue:
             self._blame(one, "slow", now)
@@ -189,8 +190,8 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # An endpoint that has served other keys may be a replica whose own token does not cover this key. So its
-            # refusal does not prove that access was revoked, and another endpoint has to confirm it.
+            # Ask a second endpoint about an "outside" refusal, even if this endpoint has accepted the client's token
+            # before. It may be a replica whose own token covers fewer keys than the client's.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)

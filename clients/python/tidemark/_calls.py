@@ -107,7 +107,7 @@ class _Findings:
 
     why = "the time was over"
     problem: dict[str, Any] | None = None
-    outcome: Error | None = None  # the request's final result, whichever try got it
+    outcome: Error | None = None  # an error that ends the whole request, whichever try received it
     refusal: Error | None = None  # an error that applies to one try only
     denial: Error | None = None  # a refusal of access
     compacted: Compacted | None = None
@@ -453,7 +453,7 @@ class Caller:
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
             elif found.problem and found.problem.get("reason") == "token_other_cluster":
-                routing.hurry(ended.endpoint)  # any user's old cookie can cause this error, so keep the connections
+                routing.hurry(ended.endpoint)  # keep the connections: the cause may be just a user's old cookie
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)
@@ -499,7 +499,7 @@ class Caller:
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
         found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
-            return found.refuse(_UnusableId(found.why, answer)), False  # only earlier tries are in doubt
+            return found.refuse(_UnusableId(found.why, answer)), False  # this try had no effect; earlier ones may have
         return self._assess_problem(result.status, answer, headers, found), may_have_effect
 
     def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:

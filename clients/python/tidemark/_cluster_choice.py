@@ -1,4 +1,4 @@
-"""Chooses the cluster that a client with the route "nearest" uses, if its endpoints belong to different clusters."""
+"""Chooses one cluster if a client's endpoints belong to different clusters. Applies only to the route "nearest"."""
 
 import collections
 import dataclasses
@@ -6,7 +6,9 @@ import dataclasses
 from ._evidence import Answer
 
 _GONE_AFTER_PROBES = 2
-_LEADERLESS_ROUNDS = 15  # about 30 s of activity. Counted in probe rounds, because an idle client sends no probes
+# Choose again if the chosen cluster has no leader for more than this many probe rounds (about 30 s of activity).
+# Rounds are counted instead of time, because an idle client sends no probes.
+_LEADERLESS_ROUNDS = 15
 _FOUNDER_VOTES = 1_000_000
 
 
@@ -37,7 +39,7 @@ class ClusterChoice:
         self._decide()
 
     def found(self, at: int) -> None:
-        """Marks the endpoint that was the client's only one so far, so that endpoints added later cannot outvote it."""
+        """Gives extra votes to the client's only endpoint so far, so that endpoints added later cannot outvote it."""
         if not self.cluster:
             self._voices[at].votes = _FOUNDER_VOTES
 

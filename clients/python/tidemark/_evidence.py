@@ -4,7 +4,7 @@ import dataclasses
 import math
 from typing import Literal, NamedTuple
 
-MARGIN = 0.015  # endpoints whose round trips differ by no more are equally near
+MARGIN = 0.015  # endpoints whose round trips differ by at most this many seconds count as equally near
 STALE_HANDICAP = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
 _MAX_BACKOFF, _FORGIVE_AFTER = 32, 60
 
@@ -44,7 +44,7 @@ class Evidence:
     older: float
     newer: float
     is_probed: bool = False
-    unloaded: float = math.inf  # the shortest time of any answer to a probe
+    unloaded: float = math.inf  # the shortest round trip of any probe so far
     lags: bool = False  # the last probe was answered, but not with "ready"
     is_stale: bool = False
     is_replica: bool = False
@@ -52,7 +52,8 @@ class Evidence:
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # Extra latency that shows in reads but not in probes. Added to the probes' round trips until `handicapped` expires.
+    # A latency penalty for delays that reads have shown but probes do not. It is added to the probes' round trips until
+    # the `handicapped` period ends.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     # The kinds of call for which this endpoint has accepted the access token.

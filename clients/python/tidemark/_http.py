@@ -220,12 +220,12 @@ class Endpoint:
         self._begin(None)
 
     def _begin(self, address: Address | None) -> None:
-        self.address = address  # if None, the name's first address is used
+        self.address = address  # if None, the host name's first address is used
         self._idle = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.lacks_key_route_until = 0.0
-        self._turn = 0  # which address to connect to first: an index into the address and its fallbacks
+        self._turn = 0  # which address to try first, as an index into the list from `resolver.candidates`
 
     def twin(self, address: Address | None) -> "Endpoint":
         """Returns a copy of this endpoint for `address`, with separate connections."""

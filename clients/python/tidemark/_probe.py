@@ -19,7 +19,8 @@ _KERNEL_TICK = 0.005
 def answer_of(response: Response, is_nearest: bool) -> Answer:
     """Converts a response from /readyz to an Answer. The caller fills in the round-trip times."""
     get = response.headers.get
-    # A plain list must also return to a proxy that does not pass /readyz on.
+    # With the route "ordered", any status below 500 counts as ready. Otherwise the client would never fail back to a
+    # proxy that does not forward /readyz.
     is_ready = response.status == 200 or (not is_nearest and response.status < 500)
     health: Health = "unready" if not is_ready else "stale" if is_nearest and get("tidemark-stale") else "ready"
     cluster = get("tidemark-cluster")
@@ -49,7 +50,9 @@ def _seconds_since_input(sock: socket.socket) -> float:
 
 class Probe:
     def __init__(self, endpoint: Endpoint, patience: float, clock: Callable[[], float]) -> None:
-        sent_at: list[float] = []  # not in `self`, because a cycle would leave the socket to the garbage collector
+        # The callback below captures this list instead of `self`. A reference cycle would keep the socket open until
+        # the garbage collector runs.
+        sent_at: list[float] = []
         self.endpoint, self._patience, self._clock, self._sent_at = endpoint, patience, clock, sent_at
         self.task: Task[Response | Broken] = Task(
             endpoint.exchange("GET", "/readyz", {}, None, math.inf, on_send=lambda: sent_at.append(clock())))
@@ -70,7 +73,7 @@ class Probe:
             self.task.expire()
 
     def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
-        """Returns the result of the finished probe. `is_exact` says that a call was waiting, so the timing is exact."""
+        """Returns the finished probe's result. Pass `is_exact` if the response was read as soon as it arrived."""
         if not isinstance(self.task.result, Response):
             return Answer("silent")
         most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)

@@ -22,7 +22,7 @@ class ProbePlan:
         self._connect_at = -math.inf
         self._visits = 0
         self._probed_at: dict[Evidence, float] = {}
-        self._renewals: dict[Evidence, Backoff] = {}  # for reconnecting to endpoints that are not ready
+        self._renewals: dict[Evidence, Backoff] = {}  # backoffs for reconnecting to endpoints that are not ready
 
     def remove(self, one: Evidence) -> None:
         self.watched.discard(one)
@@ -34,7 +34,7 @@ class ProbePlan:
         return one in self.watched and one not in self._renewals
 
     def round(self, candidates: list[Evidence], home: Evidence, now: float) -> list[Evidence]:
-        """Returns the candidates that get a probe."""
+        """Returns the candidates to probe in this round."""
         if len(candidates) <= _MAX_WATCHED:
             return candidates
         due = {one for one in candidates

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._steps import PerProcess, Steps, Wait, may_start_threads
 
-Address = tuple[int, tuple[Any, ...]]  # the IP family, and what `connect` takes
+Address = tuple[int, tuple[Any, ...]]  # the IP family and the socket address
 _Lookup = concurrent.futures.Future[Exception | None]
 _LOOK_UP_EVERY, _AFTER_FAILURE = 50, 1
 _MAX_HOLD = 0.25
@@ -42,10 +42,10 @@ class Resolver:
             self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
 
     def candidates(self, address: Address | None, failures: int) -> list[Address]:
-        """Returns the addresses to try: `address` (by default the name's first), then those of the other IP family."""
+        """Returns the addresses to try: `address` (by default the host's first), then those of the other IP family."""
         addresses, fallbacks = self.addresses, self._fallbacks
         place = addresses.index(address) if address in addresses else 0
-        # Rotate, because a fallback address may accept connections and then hang.
+        # Rotate the fallback addresses after each failure, because one of them may accept connections and then hang.
         first = (place + failures) % max(len(fallbacks), 1)
         return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
 
@@ -103,6 +103,6 @@ class Resolver:
             raise OSError("the name has no address")
         families = [family for family, _ in found]
         family = self.addresses[0][0] if self.addresses and self.addresses[0][0] in families else families[0]
-        # Sorted, so that each address gets the same fallback address after every lookup.
+        # Sorted, so that the order of the DNS answer does not change which fallback is tried first.
         self._fallbacks = sorted(one for one in found if one[0] != family)
         self.addresses = [one for one in found if one[0] == family]

@@ -43,9 +43,10 @@ class Router:
         self._is_lazy = False
         self._chance = _FIRST_CHANCE  # probability of leaving the current endpoint at the next probe that finds it slow
         self._has_fled = False  # whether the client left its previous endpoint because that endpoint was slow
-        self._staying = Backoff(2)  # at a near endpoint, because the way to the others is congested
+        # How long to stay at a nearby endpoint after switching to it because the link to a farther one was congested.
+        self._staying = Backoff(2)
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
-        # How long the node held each read in the current run of long-waiting sampled reads.
+        # How long each of the latest sampled reads waited at the node. A wait below _LONG_WAIT clears the list.
         self._waits: list[float] = []
         # For each kind of call, when a second endpoint last confirmed a refusal of access.
         self._denied_twice_at: dict[str, float] = {}
@@ -136,7 +137,8 @@ class Router:
         self.probes_at = now + _PROBE_EVERY if candidates else math.inf
         if self._probes_all:
             self._clusters.round()
-            # The next read may need that write, which the present home has first.
+            # Postpone the periodic random switch after a write. The next read may depend on the write, and the current
+            # endpoint is likely to have it first.
             is_quiet = now >= min(self.wrote_at + _QUIET_AFTER_WRITE, self._draw_at + _DRAW_EVERY)
             if now >= self._draw_at and is_quiet and self._is_free(now) and home.is_ready:
                 self._plan_draw(now)
@@ -161,7 +163,7 @@ class Router:
             self._move(one, "returned", now)
             for later in self._all.values():
                 if later.rank >= one.rank:
-                    later.older = later.newer = 0  # no probe would correct an old failure
+                    later.older = later.newer = 0  # forget old failures, since this endpoint is no longer probed
         closed = self._plan.probed(one, answer, self._all[self.home], lambda other: self._is_usable(other, now), now)
         return [other.at for other in closed]
 
@@ -176,7 +178,7 @@ class Router:
             self.reason = "nearest"
 
     def agree(self) -> None:
-        """Stops waiting for a majority for one cluster, because the first write has waited long enough for probes."""
+        """Makes the choice of cluster final, because the first write has waited long enough for probes."""
         self._clusters.is_agreed = True
 
     def failed(self, at: int, began: float, how: Literal["broken", "slow", "error"], now: float) -> None:
@@ -243,7 +245,7 @@ class Router:
             self._handicap(STALE_HANDICAP, now)
 
     def sampled(self, at: int, seconds: float, waited: float, is_forwarded: bool, now: float) -> None:
-        """Records a session read that got fresh data. It took `seconds`, including `waited` waiting at the node."""
+        """Records a session read that got fresh data after `seconds`. The node held it for `waited` of that time."""
         if at != self.home or now < self.sample_at:
             return
         home, self.sample_at = self._all[at], now + _SAMPLE_EVERY
@@ -317,10 +319,10 @@ class Router:
                 self._has_fled = True
 
     def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
-        """Returns the equally near endpoints that are faster than a current endpoint that was just picked at random.
+        """Returns the equally near endpoints that are faster than the current one.
 
-        The random picks of many clients can overload a node. Its new clients then leave at once, before its queue is
-        long.
+        Applies only shortly after a periodic random switch. Many clients may have picked the same node, and should
+        leave it before its queue grows long.
         """
         if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
             return []

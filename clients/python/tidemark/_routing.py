@@ -1,4 +1,4 @@
-"""Connects a process's router to its endpoints and probes. Calls drive the probes; there is no thread for them."""
+"""Holds a process's router, endpoints and probes. Probes run during API calls; they have no thread of their own."""
 
 import contextlib
 import logging
@@ -35,8 +35,8 @@ class Routing:
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
         self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
-        self.look_at = -math.inf  # from this time on, a call has to `prepare` and `watch`
-        self._lock = threading.RLock()  # for the router and the endpoints
+        self.look_at = -math.inf  # when probes or DNS lookups are next due; a call then runs `prepare` and `watch`
+        self._lock = threading.RLock()  # guards the router and the endpoints
         self._watcher = threading.Lock()  # held by the one call that attends to the probes
         self._for_probes: dict[int, Endpoint] = {}
         self._probes: dict[int, Probe] = {}
@@ -129,9 +129,10 @@ class Routing:
         self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def doubt(self, endpoint: Endpoint) -> None:
-        """Handles an answer that may have come from another service, which has taken over the endpoint's address.
+        """Call this after an answer that suggests another service has taken over the endpoint's address.
 
-        Schedules an early DNS lookup. If it is due now, closes the idle connections, so that the next try waits for it.
+        Schedules an early DNS lookup. If the lookup is due now, also closes the idle connections, so that the next try
+        waits for the lookup.
         """
         self.hurry(endpoint)
         if self.clock() >= endpoint.resolver.due_at:
@@ -147,7 +148,7 @@ class Routing:
 
     def check(self, at: int, endpoint: Endpoint, deadline: float,
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
-        """Asks the endpoint which cluster it belongs to, and then runs `exchange` unless that is another cluster."""
+        """Runs `exchange` after checking with /readyz that the endpoint belongs to this client's cluster."""
         result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
         if isinstance(result, Broken):
             return result._replace(sent=False)
@@ -165,7 +166,7 @@ class Routing:
         with self._lock:
             resolver = self.endpoints[router.home].resolver
         if not router.is_settled and len(self._entries) == 1:
-            with contextlib.suppress(OSError, UnicodeError):  # the try reports the error
+            with contextlib.suppress(OSError, UnicodeError):  # the request will run into the same error and report it
                 yield from resolver.find(now, deadline)
         elif resolver.is_outdated(now):
             self._held_until = now + _MAX_LOOKUP_WAIT

@@ -51,7 +51,7 @@ class Tries:
             if at is None or not (endpoint := routing.endpoints.get(at)):
                 return None
         if any(one.endpoint is endpoint for one in self.open):
-            routing.renew(at, self._writes)  # the endpoint may be healthy and only its connection stuck
+            routing.renew(at, self._writes)  # reconnect, since only the earlier try's connection may be stuck
         return at, endpoint
 
     def admit(self, at: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
@@ -60,7 +60,8 @@ class Tries:
         Returns whether the call got a connection permit in time, or None if it should choose an endpoint again.
         """
         routing, now = self._routing, self._routing.clock()
-        # A further try would replace the slow one, which helps only if its connection is silent.
+        # If this call already has a slow try at the endpoint, give that try half of the timeout. A new try would have
+        # to cancel it, which helps only if its connection is dead.
         slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
         if slow and now < slow.began + timeout / 2:
             self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
@@ -70,7 +71,7 @@ class Tries:
         failures, was_home = endpoint.failures[self._writes], routing.router.home == at
         if not (yield from endpoint.permits.acquire(deadline)):
             return False
-        # If the endpoint has failed meanwhile, its queue moves on. Otherwise each waiter would time out there.
+        # If the endpoint failed during the wait, choose another one. Otherwise each waiting call would time out there.
         has_failed = failures != endpoint.failures[self._writes] and len(routing.endpoints) > 1
         is_left = (was_home and routing.router.home != at) or routing.router.foreign(at)
         if (now := routing.clock()) < deadline and not has_failed and not is_left:
@@ -116,7 +117,7 @@ class Tries:
         if not one.endpoint.address:
             routing.follow_names()
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
-            routing.look_at = min(routing.look_at, now)  # so that the next call applies this try's DNS lookup
+            routing.look_at = min(routing.look_at, now)  # make the next call use the result of this DNS lookup
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return

@@ -25,7 +25,7 @@ from ._errors import ConditionFailed, Error
 from ._operations import Entry
 from ._session import Session
 
-_IN_FLIGHT_SECONDS = 3600  # the TTL of a marker whose only purpose is to make session copies in progress fail
+_IN_FLIGHT_SECONDS = 3600  # the TTL of a marker whose only purpose is to abort a concurrent session copy
 _log = logging.getLogger("tidemark")
 
 
@@ -47,7 +47,7 @@ def _is_final(marker: Entry | None) -> bool:
     return bool(marker and marker.value)
 
 
-class SessionStore(plain.SessionStore):  # Django's signatures depend on this class name, so it must not change
+class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the salt for signing session data
     def __init__(self, session_key: str | None = None) -> None:
         super().__init__(session_key)
         self._old, self._step = _move()
@@ -173,7 +173,7 @@ class SessionStore(plain.SessionStore):  # Django's signatures depend on this cl
             raise base.UpdateError from None
 
     def _stop_copies(self, session_key: str, marker: Entry | None, is_changed: bool) -> bool:
-        """After a save in the old store, makes any copy in progress fail if the data has changed.
+        """Call this after a save in the old store. If the data changed, aborts any concurrent copy to Tidemark.
 
         Returns False if the session was copied or has ended in the meantime.
         """
