@@ -43,7 +43,7 @@ enum class LinkState { kDisconnected, kConnecting, kConnected, kDisconnecting };
 
 struct Connected {
   size_t endpoint = 0;
-  bool has_new_token = false;  // the file of the access token has changed
+  bool has_new_token = false;  // a new access token was read from the token file
 };
 // The connection has ended, or could not be established. Comes once for each Output::to_connect.
 struct Disconnected {
@@ -61,9 +61,9 @@ struct LineReceived {
 struct Found {
   size_t endpoint = 0;
   std::string name;  // for EndpointWords
-  size_t rank = 0;   // the first endpoint of that host
+  size_t rank = 0;   // the host's list position, which is the number of its first endpoint
 };
-// The host no longer resolves to this endpoint's address, and has another address.
+// The host name no longer resolves to this endpoint's address.
 struct Lost {
   size_t endpoint = 0;
 };
@@ -104,7 +104,7 @@ struct Call {
   // It is a read that a node serves by itself if it has what the session needs.
   bool is_token_read = false;
   bool awaits_history = false;  // the plan's timeout is also its history_timeout
-  // If the call is routed, it waits for the choice of a cluster, as a write does.
+  // If true, a routed call waits until the router has chosen a cluster, as writes always do.
   bool awaits_cluster = false;
 };
 struct CallResult {
@@ -212,11 +212,14 @@ class ClientCore {
     std::optional<uint32_t> knows_level = {};
     std::set<uint64_t> held = {};  // requests that wait until that is known
     uint64_t asks_level = 0;       // the number of the `status` that is to tell it
-    ClusterId cluster = {};        // from the reply to that `status`
+    ClusterId cluster = {};        // the cluster id in the node's reply to `status`
     std::string node = {};
     Time used_at = {};
-    bool has_failed = false;  // behind a balancer, a new connection may lead to a better node
-    bool is_closing = false;  // the link was idle; later requests wait for a new connection
+    // A call has failed on this connection, so the client closes it once it is idle. Behind a load
+    // balancer, a new connection may reach a healthier node.
+    bool has_failed = false;
+    // The client is closing this idle connection. New requests wait for the next connection.
+    bool is_closing = false;
   };
   // A write whose call has ended with an unknown outcome.
   struct UnsettledWrite {

@@ -1,4 +1,5 @@
-// What a client knows about one endpoint: a single address of an entry in the client's list.
+// What a client knows about the latency and health of one endpoint. An endpoint is a single address
+// of a host in the client's list.
 #ifndef TIDEMARK_CLIENT_EVIDENCE_H_
 #define TIDEMARK_CLIENT_EVIDENCE_H_
 
@@ -12,12 +13,13 @@
 
 namespace tidemark::client {
 
-// Sums with these do not overflow.
+// Stand-ins for infinity. They are small enough to be added without overflow.
 inline constexpr Duration kEndless{INT64_MAX / 4};
 inline constexpr Time kLongAgo{INT64_MIN / 4};
-// Endpoints whose round trips differ by no more are equally near.
+// Two endpoints count as equally near if their round trips differ by at most this much.
 inline constexpr Duration kMargin = Duration::Millis(15);
-// Any endpoint with fresh data is better than a stale endpoint.
+// Added to the round trip of an endpoint that serves stale data, so that any endpoint with fresh
+// data is preferred.
 inline constexpr Duration kStaleHandicap = Duration::Millis(60'000);
 
 inline Duration Plus(Duration a, Duration b) { return std::min(Duration{a.us + b.us}, kEndless); }
@@ -29,7 +31,7 @@ enum class CallKind { kRead, kWrite, kOpen };
 struct ProbeAnswer {
   enum class Health {
     kReady,
-    kStale,  // the endpoint is ready only thanks to stale-if-error
+    kStale,  // the endpoint serves only stale data, as allowed by stale-if-error
     kUnready,
     kSilent,
   };
@@ -40,7 +42,8 @@ struct ProbeAnswer {
   bool is_replica = false;
 };
 
-// A waiting period that doubles whenever it is restarted soon.
+// An exponential backoff. If Begin is called less than a minute after the previous wait ended, the
+// wait doubles, up to 32 s. Otherwise it starts again at `least`.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -58,23 +61,23 @@ class Backoff {
 
 struct Evidence {
   size_t at = 0;
-  size_t rank = 0;  // the index of the endpoint's list entry
-  double lot = 0;   // random, drawn once, so that clients watch different endpoints
+  size_t rank = 0;  // the position of the endpoint's host in the client's list
+  double lot = 0;   // a fixed random tie-breaker, so that clients probe different endpoints
   // The round trips of the last two probes; kEndless unless the endpoint was ready.
   Duration older = kEndless;
   Duration newer = kEndless;
   bool is_probed = false;
   Duration unloaded = kEndless;  // the shortest round trip of any probe
-  bool lags = false;             // it has answered the last probe, but was not ready
+  bool lags = false;             // the endpoint answered the last probe, but was not ready
   bool is_stale = false;
   bool is_replica = false;
   Time answered_at = kLongAgo;
-  // When a probe or an attempt last got no answer, unless a probe has been answered since.
+  // When a probe or an attempt last got no answer. Reset to kLongAgo when a probe is answered.
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};
-  // A delay that reads have shown and probes miss. The delay is added to the round trips during
-  // `handicapped`.
+  // Extra latency that shows in reads but not in probes. Added to the probes' round trips until
+  // `handicapped` expires.
   Duration handicap_of_reads = {};
   Backoff handicapped{Duration::Millis(16'000)};
   std::set<CallKind> accepted = {};

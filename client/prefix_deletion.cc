@@ -10,8 +10,9 @@
 namespace tidemark::client {
 namespace {
 
-// Each page and each transaction takes a round trip to the node, and one to a majority. But a
-// node applies a transaction in one step, and among millions of keys a deletion takes up to 20 µs.
+// Large batches save time, because each page and each transaction needs a round trip to the node
+// and another to a majority. Transactions are smaller than pages, because a node does nothing else
+// while it applies a transaction. With millions of keys, each deletion takes up to 20 µs.
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 

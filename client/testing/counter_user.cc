@@ -1,5 +1,6 @@
-// Runs `increment KEY` and `get KEY` as the command line does, with the options of the environment.
-// See verification/network/one_name_test.py.
+// Reads the commands `increment KEY` and `get KEY` from stdin, and runs them with the C++ client.
+// The client's options come from environment variables. Used by
+// verification/network/one_name_test.py.
 #include <chrono>
 #include <iostream>
 #include <string>

@@ -1,5 +1,5 @@
-// Lets clients/testing/router_world.py drive a Router and a call's Attempts. That file describes
-// the format.
+// Lets clients/testing/router_world.py drive a Router and a call's Attempts through stdin and
+// stdout. The commands are described in router_world.py.
 #include <cstddef>
 #include <cstdint>
 #include <iostream>
@@ -96,7 +96,7 @@ class User {
   }
 
  private:
-  // For the verbs that have a result.
+  // Handles the commands that return a result. Returns nullopt for any other command.
   std::optional<std::string> Ask(const std::string& verb, std::istream& words) {
     if (verb == "due") return Listed(router_->Due(now_));
     if (verb == "order") return Listed(router_->Order(now_));

@@ -33,12 +33,13 @@ struct Period {
   std::time_t end = 0;
 };
 
-// Returns when the certificate of `authority` is valid.
+// Returns the validity period of the CA's certificate.
 absl::StatusOr<Period> PeriodOf(const Authority& authority);
 
 inline constexpr int kDaysOfCertificate = 365;
 
-// Returns a certificate that is valid for kDaysOfCertificate, but only while its CA is valid.
+// Returns a certificate that is valid for kDaysOfCertificate days. It stops working earlier if the
+// CA's certificate expires.
 absl::StatusOr<std::string> Issue(const Authority& authority, const Subject& subject);
 
 }  // namespace tidemark::net

@@ -19,18 +19,20 @@ struct Result {
   bool skipped = false;  // of one that has not failed; `text` says why
 };
 
-// Returns a file with a test case for each result. Its class is the folder, its name the file's. A
-// mismatch is a failure; what could not be read or run is an error. No two cases have the same
-// name.
+// Returns a JUnit report with one test case per result. A case's class is the transcript's folder,
+// and its name is the transcript's file name, made unique if necessary. A mismatch is reported as a
+// failure. A transcript that could not be read or run is reported as an error.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
-// To be called before the tests begin, so that an earlier report does not stay if the tests never
-// end. Writes a report whose only case is an error. A stream can get only one report, so nothing is
-// written to a stream here. Does nothing if `path` is empty. Errors: the file cannot be written.
+// Call before the tests begin. Writes a placeholder report with a single error, so that an earlier
+// run's report does not remain if the tests never finish. A stream, such as a pipe, cannot be
+// overwritten later, so it gets no placeholder. Does nothing if `path` is empty. Returns an error
+// if the file cannot be written.
 absl::Status BeginJunit(const std::string& path, std::string_view suite);
 
-// For a command that cannot start: replaces an earlier report by a report with this error. Any
-// other file is left alone, because it may be an input of the command.
+// Call if a command cannot start. If `path` holds an earlier JUnit report, replaces it with a
+// report of the error `why`. Any other file is left alone, because it may be an input of the
+// command.
 void ReplaceOldJunit(const std::string& path, std::string_view suite, std::string_view why);
 
 }  // namespace tidemark::transcript

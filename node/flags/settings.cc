@@ -32,9 +32,9 @@ std::string NameOf(const CLI::Option& option) {
   return option.get_lnames().empty() ? "" : option.get_lnames().front();
 }
 
-// Whether a file that names the option's default has the same effect as one that leaves it out.
-// Any value of --follower-wait-ms replaces the usual wait with a fixed timer, and any value of
-// --change-history-bytes keeps the history from growing.
+// Whether writing the option's default into a config file has the same effect as omitting the
+// option. There are two exceptions. Any value of --follower-wait-ms replaces the usual wait with a
+// fixed timer, and any value of --change-history-bytes keeps the history from growing.
 bool DefaultCanBeSaved(const CLI::Option& option) {
   return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
          NameOf(option) != "change-history-bytes";
@@ -64,7 +64,8 @@ bool IsRangeOfDurations(const CLI::Option* option) {
          UnitOfFlag(NameOf(*option)) == BaseUnit::kMilliseconds;
 }
 
-// A list takes all arguments up to the next flag.
+// Applies ProtectBrackets to the values of list options. All arguments between a list option and
+// the next flag are values of that option.
 void ProtectLists(const CLI::App& app, std::vector<std::string>* arguments) {
   bool in_list = false;
   for (std::string& argument : *arguments) {

@@ -65,7 +65,8 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  // Deletions alone change each key at most once, so there is nothing to merge.
+  // `existed` is used to merge several changes to the same key. It stays empty for a transaction
+  // that only deletes, because such a transaction changes each key at most once.
   const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {

@@ -18,8 +18,8 @@ constexpr int64_t kTimeouts = 20;
 constexpr int64_t kRoundTrips = 4;
 // To give up a snapshot that was taken for a peer costs much, so that peer may be silent longer.
 constexpr int64_t kTimeoutsPerSnapshot = 4;
-// A peer that loads a snapshot shows no progress. The log on disk is kept this long for such a
-// peer.
+// A peer reports no progress while it loads a snapshot, so the leader keeps the log on disk for
+// that peer for up to this long.
 constexpr Duration kLongestLoad = Duration::Millis(600'000);
 // Entries leave memory in portions of this part of Retention::resident_bytes, not in each step.
 constexpr uint64_t kPortions = 64;
@@ -84,8 +84,9 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
          LastHeartbeat();
 }
 
-// The log must continue a snapshot that is being taken for a peer, and one that a peer loads. Both
-// take as long as the state is large, and show no progress meanwhile.
+// Returns how far the log may be dropped from memory. The leader keeps the entries that follow a
+// snapshot while it takes that snapshot for a peer, or while a peer loads it. Both take time in
+// proportion to the size of the state, and the peer reports no progress meanwhile.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;
@@ -100,7 +101,8 @@ Index Raft::HeldForSnapshots() const {
   return held;
 }
 
-// The peer may answer the last piece only when it has loaded the snapshot.
+// A peer may delay its acknowledgement of a snapshot's last piece until it has loaded the snapshot.
+// So the peer counts as loading once only the last piece is unacknowledged.
 bool Raft::IsLoading(const Progress& peer) const {
   const SnapshotTransfer* transfer = peer.transfer();
   return transfer != nullptr &&

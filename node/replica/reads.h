@@ -65,9 +65,10 @@ class Reads {
   void AwaitLaterWrites(OpenRequest* open);
   void Await(ReadDecision::Action what, OpenRequest* open, const Read& read, Index need);
   void Forward(OpenRequest* open, const Read& read, ForwardReason reason);
-  // Returns false if the LinkShare makes the read wait. Hold then arranges the wait.
+  // Returns false if LinkShare does not allow forwarding the read yet. The caller then calls Hold.
   bool Admit(OpenRequest* open, const Read& read, ForwardReason reason);
   void Hold(OpenRequest* open, const Read& read, ForwardReason reason);
+  bool UpstreamLimitsReads() const;
   void Refuse(OpenRequest* open, protocol::Reason reason, const std::string& why,
               std::optional<Index> need = {});
   // Moves it into the table. It is decided again at `until`, if not before.
@@ -112,6 +113,7 @@ class Reads {
   server::Token watched_to_;
   Time next_recall_;
   bool expects_reload_ = false;
+  bool upstream_limited_reads_ = false;  // at the last call of ReleaseHeld
   server::ReadCounters counters_;
   uint64_t total_ = 0;
   ForwardCounts forward_reasons_{};

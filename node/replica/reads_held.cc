@@ -1,5 +1,6 @@
 // What Reads does with the reads that it would forward, but for which the link has no room.
 #include <algorithm>
+#include <utility>
 
 #include "node/replica/reads.h"
 
@@ -29,19 +30,24 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 
 }  // namespace
 
-// A poll must get its position in time, and that answer is short. A poll that waits for a change at
-// the upstream would keep its place in a window for seconds.
+// Reads are exempt from the bandwidth share if this replica receives no feed yet and forwards to
+// another replica (for example, a hub that is still loading). There is no feed here for the reads
+// to delay, and the other replica limits reads on its own link.
+bool Reads::UpstreamLimitsReads() const {
+  const Upstream* const route = upstreams_.route();
+  return !subscription_.receives() && route != nullptr && route->status() &&
+         route->status()->role == protocol::Role::kReplica;
+}
+
+// Probes and two kinds of poll bypass LinkShare. A poll without a start position needs one
+// promptly, and that answer is short. A poll that waits at the upstream for a change would occupy
+// part of a window for seconds.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
   const bool may_wait_upstream = open->poll && (open->poll->is_quiet || cause != Cause::kLag);
   if (IsProbe(read.query) || open->LacksPosition() || may_wait_upstream) return true;
-  // A sidecar that waits for its hub to load has no feed to protect, and the hub has its own share.
-  const Upstream* const route = upstreams_.route();
-  if (!subscription_.receives() && route != nullptr && route->status() &&
-      route->status()->role == protocol::Role::kReplica) {
-    cause = Cause::kOnlyUpstream;
-  }
+  if (UpstreamLimitsReads()) cause = Cause::kOnlyUpstream;
   forwards_.CheckConnection();
   const server::LinkShare::Cost cost = share_.CostOf(read.query, cause);
   if (!share_.Admit(static_cast<uint64_t>(open->number), cost, open->arrived)) return false;
@@ -82,6 +88,9 @@ void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
 }
 
 void Reads::ReleaseHeld() {
+  // The exemption also applies to reads that are already waiting.
+  const bool limited_before = std::exchange(upstream_limited_reads_, UpstreamLimitsReads());
+  if (upstream_limited_reads_ && !limited_before) DecideAll();
   forwards_.CheckConnection();
   while (const std::optional<uint64_t> next = share_.TakeNext())
     DecideAgain(waiting_.Find(static_cast<int64_t>(*next)));

@@ -29,10 +29,11 @@ struct Probation {
   Time ends;
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
-  uint32_t bad_answers = 0;            // in a row
-  protocol::LogIndex first_index = 0;  // of the candidate's position in its first answer
-  bool is_ahead = false;  // the latest answer is past first_index, and not behind the copy
-  bool outruns = false;   // the trial began because the candidate gains on the copy
+  uint32_t bad_answers = 0;            // the number of consecutive bad answers
+  protocol::LogIndex first_index = 0;  // the log index in the candidate's first answer
+  // Whether the index in the latest answer is above `first_index`, and not behind the local copy.
+  bool is_ahead = false;
+  bool outruns = false;  // the trial began because Failback::Outruns was true
 };
 
 struct Candidate : Upstream {
@@ -63,7 +64,7 @@ class Upstreams {
     kNext,
     kNextAfterPause,  // many replicas may leave at once
     kSameAfterPause,
-    kRetry,  // if it has worked until now, it gets a second chance
+    kRetry,  // try the same upstream once more, if it has worked until now
   };
 
   // All must outlive this object.
@@ -105,8 +106,8 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
-  // Whether there are upstreams besides the feeder, and all these upstreams are slow while the
-  // feeder is not.
+  // Whether the current upstream is the only one that is not marked as slow. False if there are no
+  // other upstreams.
   bool OnlyOthersAreSlow() const;
 
   // For Failback. The best one is first.

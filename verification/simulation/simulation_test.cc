@@ -109,7 +109,7 @@ TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   EXPECT_GT(sums.clients.pages, 20u);
 }
 
-TEST(Simulation, ServeOptionsApplyToAThirdOfTheSeedsOrWithAFlagToAllSeeds) {
+TEST(Simulation, AThirdOfTheSeedsUseTheOptionsOfServeUnlessASettingOverridesIt) {
   const server::Options serve = flags::DefaultServeOptions();
   const auto count = [&](Settings settings) {
     int seeds = 0;
@@ -136,7 +136,7 @@ TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
   EXPECT_TRUE(Reached(sums, "a preferred voter took the leadership over"));
 }
 
-TEST(Simulation, TheLimitForKeptReadsDropsValuesAndSurvivesRestarts) {
+TEST(Simulation, TheLimitOnValuesKeptForRetriesIsEnforcedAndSurvivesRestarts) {
   const Result sums = RunSome({.sim_seconds = 10, .serve_options = true}, 8, [](const Plan& plan) {
     return plan.limits_kept_reads && plan.once_percent >= 70 && plan.doubling_permille > 50 &&
            plan.Has(InjectionKind::kCrash) && plan.injection_interval.us < 1'000'000;

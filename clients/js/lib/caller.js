@@ -20,36 +20,40 @@ const { Trust } = require("./trust.js");
  * @typedef {object} Request
  * @property {string} method
  * @property {string} target
- * @property {string} [pathTarget] the same with the key in the path, for an endpoint that lacks the route /v1/key
+ * @property {string} [pathTarget] `target` with the key in the path, for an endpoint that lacks the route /v1/key
  * @property {string} [body]
  * @property {boolean} [writes]
  * @property {Headers} [condition]
- * @property {boolean} [hasPosition] which can get a verdict as the session can
- * @property {number} [waitsMs] at the node
+ * @property {boolean} [hasPosition] the request resumes a change stream, so a HistoryLost error may concern the
+ *   stream's position instead of the session
+ * @property {number} [waitsMs] how long the node may hold the request, as in a long poll
  * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
- * @property {number} [urgentMs] it is useless after this time, so it has shorter tries and waits for no connection
- * @property {AbortSignal} [signal] an aborted write leaves no doubt in its session, so users' writes have none
- * @property {boolean} [hasFallback] the call ends early after a failure or a slow try, as the sender has a fallback
- * @property {number} [deadline] if the call has begun with another request
- * @property {boolean} [inBackground] it does not keep the process alive
- * @property {boolean} [hasSoftBound] its staleness bound is left out at a lazy replica, where it would hide a mistake
- * @property {boolean} [opens] the request asks for an id for writes
- * @property {boolean} [reopens] asks for a new id, because an endpoint did not know the last id
- * @property {Writer} [writer] in place of the present one
+ * @property {number} [urgentMs] an upper limit on the timeout; such a request also never waits for a free connection
+ * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
+ *   write may have been applied
+ * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
+ * @property {number} [deadline] set if this request continues a call that began with another request
+ * @property {boolean} [inBackground] the request does not keep the process alive
+ * @property {boolean} [hasSoftBound] omit the staleness bound at a lazy replica, which lags on purpose to expose the
+ *   application's mistakes
+ * @property {boolean} [opens] the request asks for a client id, which writes need
+ * @property {boolean} [reopens] the request asks for a new client id, because a node refused the previous one
+ * @property {Writer} [writer] use this writer instead of the client's current one
  *
- * `judged` are the session's tokens, which `token` proves.
+ * `judged` holds the session's tokens from before the call. The reply's `token` covers all of them.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
  *
  * @typedef {import("./attempts.js").Outcome} Outcome
  * @typedef {import("./tries.js").Try & {result: import("./tries.js").Result}} Ended
  *
- * @typedef {object} Writer the ids under which writes happen once
+ * @typedef {object} Writer a client id and its sequence numbers, with which the cluster deduplicates writes
  * @property {number} client
  * @property {string} key
  * @property {number} last
- * @property {Set<number>} open in ascending order
- * @property {number} forgotten up to this write, the cluster has no outcomes, and refuses copies that arrive late
- * @property {number} lastDeletion the last write whose outcome contains deleted values
+ * @property {Set<number>} open the sequence numbers of the writes in flight, in ascending order
+ * @property {number} forgotten the cluster has discarded the results of all writes up to this one, and refuses late
+ *   duplicates of them
+ * @property {number} lastDeletion the last write whose result contains deleted values
  * @property {boolean} [isCleaning]
  */
 
@@ -102,7 +106,8 @@ function wrongPortIn(answer) {
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
- * Whether the endpoint does not accept the access token, or the host name. For a batch, the single reads will tell.
+ * Whether the endpoint refused the access token or the host name. Always false for a batch: it falls back to single
+ * reads, and those detect the refusal.
  * @param {Request} request @param {number} status
  */
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
@@ -362,13 +367,13 @@ class Caller {
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
-    // An endpoint that does not know the id may have joined another cluster since its last probe.
+    // After a client id was refused, check the endpoint's cluster, which may have changed since the last probe.
     const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
 
   /**
-   * Tells the attempts and the router how the try has ended. Returns the reply if the try has succeeded.
+   * Tells `Attempts` and the router how the try has ended. Returns the reply if the try has succeeded.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Tries} tries @param {Findings} found
    */
   #conclude(request, headers, ended, tries, found) {
@@ -376,7 +381,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // Any user's old cookie can cause this error, so the connections stay open.
+    // The host name may now point to another cluster, so look it up again. Keep the connections, because an old cookie
+    // from any user can also cause this error.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
@@ -421,7 +427,7 @@ class Caller {
     }
     if (result.status === 404 && request.pathTarget && !byPath) {
       (found.lackKeyRoute ??= new Set()).add(endpoint);
-      found.mayHaveEffect = problem?.effect === "unknown"; // a request without a route has reached no node
+      found.mayHaveEffect = problem?.effect === "unknown"; // a proxy's 404 means that the request reached no node
       return "again";
     }
     if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
@@ -460,7 +466,7 @@ class Caller {
    */
   #assessProblem(request, headers, status, problem, found) {
     if (request.writes && UNUSABLE_ID.includes(problem.reason)) {
-      found.mayHaveEffect = false; // only earlier tries are in doubt
+      found.mayHaveEffect = false; // this try was refused, but earlier tries may have been applied
       return found.refuse(new UnusableId(found.why, problem));
     }
     if (problem.reason === "access_denied" && this.#access.renew(headers)) {

@@ -1,6 +1,6 @@
 "use strict";
-// A client's router, with its endpoints and the probes that inform the router. Only calls start probes and lookups, so
-// an idle client sends nothing.
+// Holds a client's router and endpoints, and runs the probes and DNS lookups that the router needs. Probes and
+// lookups are started only during API calls, so an idle client sends nothing.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");
@@ -31,7 +31,8 @@ function nodeIn(body) {
 
 /** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
 function answerOf({ status, headers }, isNearest, ms) {
-  // A plain list must also return to a proxy that does not pass /readyz on.
+  // With the route "ordered", any status below 500 counts as ready. Otherwise the client would never fail back to a
+  // proxy that does not forward /readyz.
   const isReady = status === 200 || (!isNearest && status < 500);
   const health = !isReady ? "unready" : isNearest && headers["tidemark-stale"] ? "stale" : "ready";
   return {
@@ -41,9 +42,9 @@ function answerOf({ status, headers }, isNearest, ms) {
 }
 
 class Routing {
-  /** One for each address. @type {Map<number, Endpoint>} */
+  /** One endpoint for each address, keyed by the id that the router assigned. @type {Map<number, Endpoint>} */
   endpoints;
-  /** From this time on, a call has to `prepare` and `look`. */
+  /** When the next probe or DNS lookup is due. From then on, a call must run `prepare` or `look`. */
   lookAt = -Infinity;
   #entries;
   #isNearest;
@@ -52,16 +53,24 @@ class Routing {
   #forProbes = new Map();
   /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
-  /** The node that answered the probe of an endpoint of release 0.7. @type {Map<number, string | undefined>} */
+  /**
+   * The name of the node that answered each endpoint's probe. Release 0.7 does not mark forwarded reads, so a read
+   * counts as forwarded if a different node served it.
+   * @type {Map<number, string | undefined>}
+   */
   #nodes = new Map();
-  /** The foreign cluster that was last warned of, by endpoint. @type {Map<number, string>} */
+  /**
+   * For each endpoint that belongs to another cluster, the cluster id in the last warning.
+   * @type {Map<number, string>}
+   */
   #warned = new Map();
-  /** Each function resumes a call if the call's wait is over. @type {Set<() => void>} */
+  /** One callback for each waiting call. It resumes the call if the wait is over. @type {Set<() => void>} */
   #waiting = new Set();
   #heldUntil = -Infinity;
 
   /**
-   * @param {Endpoint[]} entries of the list, which are only templates for the endpoints @param {boolean} isNearest
+   * @param {Endpoint[]} entries the configured hosts, used only as templates for the endpoints
+   * @param {boolean} isNearest
    * @param {(route: Route) => unknown} [onRoute]
    */
   constructor(entries, isNearest, onRoute) {
@@ -114,7 +123,7 @@ class Routing {
   }
 
   /**
-   * Whether the next try should wait a moment, because the name of a silent endpoint may have new addresses.
+   * Whether the next try should wait a moment for a DNS lookup, because the unresponsive endpoint may have moved.
    * @param {Endpoint} silent @param {number} patienceMs
    */
   awaitsLookup({ resolver }, patienceMs) {
@@ -124,7 +133,8 @@ class Routing {
   }
 
   /**
-   * After a failure: a balancer may have a healthy node, and the name may have new addresses.
+   * After a failure, closes the endpoint's idle connections and schedules a DNS lookup. A new connection may reach a
+   * healthy node behind a load balancer, and the name may have new addresses.
    * @param {number} at @param {boolean} writes
    */
   renew(at, writes) {
@@ -135,14 +145,15 @@ class Routing {
     this.hurry(endpoint);
   }
 
-  /** Has the endpoint's name looked up soon. @param {Endpoint} endpoint */
+  /** Schedules an early DNS lookup of the endpoint's name. @param {Endpoint} endpoint */
   hurry({ resolver }) {
     resolver.hurry();
     this.lookAt = Math.min(this.lookAt, resolver.dueAt);
   }
 
   /**
-   * Another service may have taken over the address and answered. A new connection waits for the lookup.
+   * Call this after an answer that suggests another service has taken over the address. Schedules a DNS lookup. If the
+   * lookup is due now, also closes the idle connections, so that the next try waits for the lookup.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
@@ -151,7 +162,7 @@ class Routing {
   }
 
   /**
-   * Waits until lookups and the first probes have shown where to go.
+   * Waits until DNS lookups and the first probes have shown which endpoint to use.
    * @param {Waiter} waiter @param {boolean} writes @param {number} patienceMs @param {number} deadline
    */
   async prepare(waiter, writes, patienceMs, deadline) {
@@ -177,21 +188,27 @@ class Routing {
     }
   }
 
-  /** Returns whether a try may follow this answer to /readyz. @param {number} at @param {Response} response */
+  /**
+   * Records the endpoint's answer to /readyz. Returns whether the request may now be sent to that endpoint.
+   * @param {number} at @param {Response} response
+   */
   checked(at, response) {
     this.change((now) => this.router.checked(at, answerOf(response, true, Infinity), now));
     this.#notify();
     return this.endpoints.has(at) && !this.router.foreign(at);
   }
 
-  /** @param {number} at @param {number} began @param {Record<string, any>} headers of a token read's answer */
+  /** @param {number} at @param {number} began @param {Record<string, any>} headers of a session read's response */
   sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
     const node = this.#nodes.get(at);
     const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
     this.change((now) => this.router.sampled(at, now - began, Number(waitedMs) || 0, isForwarded, now));
   }
 
-  /** Gives each address of the entry an endpoint. @param {number} rank @param {Endpoint} entry */
+  /**
+   * Updates the endpoints to match the addresses that this configured name resolves to.
+   * @param {number} rank @param {Endpoint} entry
+   */
   #follow(rank, entry) {
     const { addresses, dueAt } = entry.resolver;
     const own = [...this.endpoints].filter(([, one]) => one.resolver === entry.resolver);
@@ -201,7 +218,7 @@ class Routing {
     const added = addresses.filter(({ address }) => !known.includes(address));
     this.change((now) => {
       for (const one of added) this.endpoints.set(this.router.add(rank), entry.twin(one));
-      // The home goes last, so that the client moves only once.
+      // Remove the current endpoint last, so that the client switches only once.
       for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
         this.router.remove(at, now);
         for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
@@ -213,7 +230,7 @@ class Routing {
     this.#notify();
   }
 
-  /** Otherwise a process would in time keep connections to every endpoint. */
+  /** Closes idle connections to all endpoints but the current one, so that they do not accumulate over time. */
   #closeSpare() {
     for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
   }
@@ -228,7 +245,8 @@ class Routing {
         resolve(undefined);
       };
       const look = () => isOver() && finish();
-      // After a blocked event loop, the timer fires before the answers are read.
+      // If the event loop was blocked, the timer fires before pending answers are read. Use setImmediate so that they
+      // are read first.
       const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
@@ -292,7 +310,8 @@ class Routing {
       this.#forProbes.get(needless)?.close();
     }
     if (!this.router.isSettled && answer.health === "ready") {
-      // Lookups take turns, so the first name would get more than its share of all processes.
+      // DNS lookups run one at a time, so wait longer while any is pending. Otherwise too many clients would choose the
+      // first name in the list.
       const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
       setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
     }

@@ -220,15 +220,15 @@ class Endpoint:
         self._begin(None)
 
     def _begin(self, address: Address | None) -> None:
-        self.address = address  # if None, the name's first address is used
+        self.address = address  # if None, the host name's first address is used
         self._idle = collections.deque[tuple[float, _Connection]](maxlen=self._max_connections)
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.lacks_key_route_until = 0.0
-        self._turn = 0  # among the address and its fallbacks
+        self._turn = 0  # which address to try first, as an index into the list from `resolver.candidates`
 
     def twin(self, address: Address | None) -> "Endpoint":
-        """Returns an endpoint of the same name, with connections of its own."""
+        """Returns a copy of this endpoint for `address`, with separate connections."""
         twin = copy.copy(self)
         twin._begin(address)
         return twin
@@ -291,7 +291,7 @@ class Endpoint:
                     pass
             return (yield from self._connect_trusting(last, deadline))
         except (TimeoutError, GeneratorExit):
-            self._turn = first + 1  # a whole IP family may be silent
+            self._turn = first + 1  # start with the next address next time, since a whole IP family may be unreachable
             raise
 
     def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:

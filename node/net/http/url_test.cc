@@ -12,14 +12,14 @@ std::string UnescapedOrError(std::string_view escaped, Plus plus) {
   return Unescape(escaped, plus, &text).empty() ? text : "error";
 }
 
-TEST(UrlEscapes, OnlyAPlusThatIsNotEscapedIsASpace) {
+TEST(UrlEscapes, APlusSignDecodesToASpaceOnlyIfItIsNotEscaped) {
   EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsSpace), " a+ +/b  ");
   EXPECT_EQ(UnescapedOrError("+a%2B+%2b%2Fb++", Plus::kIsItself), "+a+++/b++");
   EXPECT_EQ(UnescapedOrError("%2525", Plus::kIsSpace), "%25");
   EXPECT_EQ(UnescapedOrError("", Plus::kIsSpace), "");
 }
 
-TEST(UrlEscapes, AnInvalidByteIsFoundAtAnyPlace) {
+TEST(UrlEscapes, InvalidUtf8AndBadEscapesAreRejectedAtAnyOffset) {
   for (size_t before = 0; before < 20; ++before) {
     const std::string start(before, 'a');
     EXPECT_EQ(UnescapedOrError(start + "%C3%BCzzz", Plus::kIsSpace), start + "üzzz");

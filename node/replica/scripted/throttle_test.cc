@@ -41,7 +41,7 @@ TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   for (const size_t expected : {26, 52, 104, 208, 10}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
-TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
+TEST_F(ThrottledReads, EstimateTheSizeOfABatchOrAScanFromTheLocalCopy) {
   Push("huge", Quoted(std::string(600'000, 'v')));
   ++upstream_index_;
   for (const protocol::Selection& keys :
@@ -53,7 +53,7 @@ TEST_F(ThrottledReads, TakeTheSizeOfABatchOrAScanFromTheCopy) {
   }
 }
 
-TEST_F(ThrottledReads, DoNotTrustAScanToBeAsSmallAsInTheCopy) {
+TEST_F(ThrottledReads, TreatAScanAsLargeEvenIfItIsSmallInTheLocalCopy) {
   FillLink();
   Try(Get("x"), At(12));
   const ConnectionId of_small_reads = Last(kForward).connection;
@@ -77,7 +77,7 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   EXPECT_EQ(AnswerForwarded(), 25);
 }
 
-TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy) {
+TEST_F(ThrottledReads, GetLimitedBandwidthDuringABacklogAndAreThenServedLocally) {
   upstream_index_ = 100;
   FillLink();
   SendMany(100, Get("long"), At(14));
@@ -94,7 +94,7 @@ TEST_F(ThrottledReads, GetAShareOfTheFeedDuringABacklogAndAreThenServedByTheCopy
   EXPECT_EQ(Result(100), long_);
 }
 
-TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
+TEST_F(ThrottledReads, AreForwardedOneSecondAfterTheBacklogHasEnded) {
   FillLink();
   SendMany(30, Get("long", {Ms(1'000)}), {});
   Advance(200);
@@ -106,7 +106,7 @@ TEST_F(ThrottledReads, AreForwardedASecondAfterTheBacklogHasEnded) {
   EXPECT_EQ(All(kForward).size(), 30);
 }
 
-TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
+TEST_F(ThrottledReads, AreLimitedAsSoonAsFeedPagesDelayAFreshnessReply) {
   upstream_index_ = 100;
   scripts_["a"].ignores = {kQuestion};
   Advance(400);
@@ -116,7 +116,7 @@ TEST_F(ThrottledReads, GetOnlyTheirShareAsSoonAsPagesHoldUpAnAnswer) {
   EXPECT_EQ(AnswerForwarded(), 13);
 }
 
-TEST_F(ThrottledReads, AreNotShutOutByOneLongValueWhileTheReplicaLoads) {
+TEST_F(ThrottledReads, AreStillForwardedAfterOneLargeAnswerWhileTheReplicaLoads) {
   const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();
@@ -157,6 +157,21 @@ TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
   Mark();
   EXPECT_EQ(Outcome(SendWhole({.body = Get("huge"), .session = At(13), .hops = 1})),
             "timed_out after 2000");
+}
+
+TEST_F(ThrottledReads, StopWaitingWhenTheHubStopsFeedingButStillForwards) {
+  scripts_["a"].status.role = protocol::Role::kReplica;
+  Start();
+  Push("long", long_);
+  upstream_index_ = 100;
+  FillLink();
+  SendMany(30, Get("long"), At(100));
+  Advance(200);
+  ASSERT_EQ(All(kForward).size(), 13);
+  scripts_["a"].replies[kSubscribe] = Unavailable(Reason::kBehind);
+  Feed(Unavailable(Reason::kBehind));
+  Advance(500);
+  EXPECT_EQ(All(kForward).size(), 30);
 }
 
 TEST_F(ThrottledReads, GoToANewConnectionWithoutWaitingForTheOldAnswers) {

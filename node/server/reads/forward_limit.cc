@@ -8,11 +8,11 @@
 namespace tidemark::server {
 namespace {
 
-// A question is repeated an election timeout later for each so many bytes that are on their way.
-// Otherwise the leader would build a large page again while it is still sending it.
+// The retry of a forwarded read is delayed by one election timeout per this many bytes in flight.
+// Otherwise the leader would build a large page again while it is still sending the first copy.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
-// Gives LinkShare what a follower knows of its link.
+// Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
 class SharedLinkLimit final : public ForwardLimit {
  public:
   explicit SharedLinkLimit(const NodeView* node) : node_(*node), share_(node) {}
@@ -20,7 +20,9 @@ class SharedLinkLimit final : public ForwardLimit {
   Turn Forward(const Read& read) override {
     const Options& options = node_.options();
     const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
-    // A second answer would only lengthen the queue. The probes come from keep_fresh.
+    // Do not ask again while the first answer may still be queued on the link, because a second
+    // answer would only lengthen the queue. This applies only with keep_fresh, whose regular probes
+    // detect when the link is idle.
     if (options.keep_fresh && share_.MayBeQueued(read.number))
       return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
     uint64_t max_changes = UINT64_MAX;
@@ -33,7 +35,8 @@ class SharedLinkLimit final : public ForwardLimit {
       share_.Sent(read.number, cost);
       max_changes = cost.max_changes;
     }
-    // The wait also doubles with each try, because a guess does not foresee every large answer.
+    // The delay before a retry also doubles with each try, because an answer may be much larger
+    // than its estimate.
     const Duration for_bytes =
         options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
     const Duration longest{options.request_timeout.us / 3};
@@ -60,8 +63,8 @@ class SharedLinkLimit final : public ForwardLimit {
     idle.Measure(node_.now(), *took);
     share_.Probed(node_.now() - *took, *took, idle, committed.value());
   }
-  // The leader sends only a limited amount of unacknowledged data, and an acknowledgement needs a
-  // sync.
+  // The link counts as the bottleneck only if all earlier entries are synced. Otherwise the leader
+  // may be waiting for this node's acknowledgement, which needs a sync.
   void EntriesArrived(Index from) override {
     if (node_.leads()) return;
     const raft::Log& log = node_.log();
@@ -69,7 +72,8 @@ class SharedLinkLimit final : public ForwardLimit {
                           /*link_limits=*/node_.raft().durable_index() >= from);
   }
   void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
-  // After a stall, the same leader is heard again behind a queue, which is no idle link to measure.
+  // Resets the idle round trips only if the leader is a different node. If the same leader returns
+  // after a stall, its replies are still queued, so new measurements would be too high.
   void LeaderChanged() override {
     share_.LoseAll();
     if (node_.leader().empty() || node_.leader() == measured_leader_) return;
@@ -88,7 +92,8 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// A node on stdin has no link to share, and golden transcripts depend on its timing.
+// A node that serves on stdin (applied_bytes_per_step is zero) keeps the old limit: it has no
+// network link to share, and golden transcripts depend on its timing.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
   if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
     return std::make_unique<SharedLinkLimit>(node);

@@ -13,7 +13,8 @@
 
 namespace tidemark::simulation::steady {
 
-// The seconds by which a hub's region may recover later than a lone replica.
+// The extra recovery time, in seconds, that is allowed for a hub (a replica that feeds other
+// replicas) and its sidecars, compared with a single replica.
 inline constexpr int64_t kHubMayAdd = 15;
 
 struct Outcome {

@@ -36,12 +36,14 @@ class Users {
   void Write(std::string key, int64_t bytes);
   int64_t writes() const { return writes_; }
   int64_t acknowledged() const { return std::ssize(acknowledged_); }
-  // The token of the last write that was acknowledged at least `ago`, or else of the first.
+  // Returns the token of the latest write that was acknowledged at least `ago` before now. If no
+  // write is that old, returns the token of the first write.
   const protocol::Session& TokenOf(Duration ago) const;
   // REQUIRES: the writes of Fill are acknowledged.
   void Begin();
   void Take(const protocol::Reply& reply);
-  // Notes a violation if the answer is stale. Returns whether `process` has served the read itself.
+  // Records a violation if the answer is stale. Returns true if `process` served the read itself
+  // instead of forwarding it.
   bool CheckServed(int process, protocol::LogIndex must_see, const protocol::Session& seen,
                    const protocol::Served& served);
   // Its clients lose their connections.
