@@ -36,7 +36,8 @@ void ClientCore::On(const Connected& event, Time now) {
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
   endpoint.has_failed = false;
-  // The node's feature level is still unknown, so Send cannot fail and remove a request below.
+  // The loop below is safe: Send removes a request only if the node's feature level is too low,
+  // and that level is still unknown.
   TM_ASSERT(!endpoint.knows_level);
   for (const uint64_t number : endpoint.requests) Send(number, now);
   if (routing_ != nullptr) routing_->OnLookedUp(now);

@@ -17,7 +17,8 @@ namespace tidemark::raft {
 struct Options {
   Duration heartbeat = Duration::Millis(50);
   // Each election timeout is drawn from [min, max] (§5.2). After hearing from its leader, a
-  // follower refuses to vote until election_timeout_min has passed.
+  // follower refuses to vote until election_timeout_min has passed, except in a leadership
+  // transfer. A slow network or disk raises both limits.
   Duration election_timeout_min = Duration::Millis(250);
   Duration election_timeout_max = Duration::Millis(500);
   size_t max_entries_per_message = 512;

@@ -18,8 +18,8 @@ namespace tidemark::kv {
 class Deadlines {
  public:
   // An item's position in a queue: ordered by `number` (see PlaceOf), then by key. Up to a thousand
-  // items can share a deadline, so a search may compare about ten keys, each a likely cache miss.
-  // The functions below therefore avoid searches where they can.
+  // items can share a deadline, so a binary search may compare about ten keys, each a likely cache
+  // miss. The functions below therefore avoid searches where they can.
   struct Place {
     uint64_t number;
     // Mutable, so that the item can be moved in memory without being reinserted into the queue.

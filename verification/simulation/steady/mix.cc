@@ -16,8 +16,8 @@ constexpr int64_t kLargestAnswer = 1'000'000;
 constexpr int64_t kBytesAroundItem = 100;
 constexpr Duration kShortestInterval = Duration::Millis(20);
 
-// Returns a random number from `low` to `low` * 10^`powers`. Each order of magnitude is equally
-// likely.
+// Returns a random number from `low` to `low` * 10^`powers`. Each order of magnitude is about
+// equally likely.
 int64_t DrawMagnitude(Random* random, int64_t low, int64_t powers) {
   for (int64_t power = random->Between(1, powers); power > 1; --power) low *= 10;
   return ChancePercent(random, 10) ? low * 10
