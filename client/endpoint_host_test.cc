@@ -160,7 +160,7 @@ TEST_F(HostTest, TheLastAddressIsUsedWhileTheNameServerIsSilent) {
   EXPECT_EQ(Told(1), Lines{"0 connected"});
 }
 
-TEST_F(HostTest, TheLastAddressIsUsedIfTheNameServerFailsOrDoesNotKnowTheName) {
+TEST_F(HostTest, TheLastKnownAddressIsUsedIfADnsLookupFails) {
   ConnectToFirstAndLeave();
   host_->Connect(0);
   Answer(absl::UnavailableError("try again"));
@@ -191,7 +191,7 @@ TEST_F(HostTest, ALongIdleClientSendsNothingToAnAddressRemovedFromDns) {
   EXPECT_EQ(NodeGets(), "");
 }
 
-TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfDnsIsUnchanged) {
+TEST_F(HostTest, ALongIdleClientKeepsItsConnectionIfDnsIsUnchanged) {
   context_.max_hold = Duration::Millis(60'000);
   StayIdleForLong();
   host_->Send(0, "{}");
@@ -199,7 +199,7 @@ TEST_F(HostTest, AClientThatWasIdleForLongKeepsItsConnectionIfDnsIsUnchanged) {
   EXPECT_EQ(NodeGets(), kRequest);
 }
 
-TEST_F(HostTest, ANodeRemovedFromDnsGetsNoMoreRequestsAfterRejectingTheClientId) {
+TEST_F(HostTest, TheClientLeavesANodeRemovedFromDnsOnceItRejectsTheClientId) {
   context_.max_hold = Duration::Millis(60'000);
   ConnectToFirstAndStay();
   NodeSays(kForgotten);
@@ -216,7 +216,7 @@ TEST_F(HostTest, AHangingNameServerDelaysRequestsOnlyBriefly) {
   EXPECT_EQ(NodeGets(), kRequest);
 }
 
-TEST_F(HostTest, TheNameIsLookedUpAgainAfterAnotherClusterHasRefusedASession) {
+TEST_F(HostTest, ATokenFromAnotherClusterTriggersANewDnsLookup) {
   ConnectToFirstAndStay();
   NodeSays(R"("type": "error", "code": 22, "reason": "token_other_cluster")");
   host_->Send(0, "{}");

@@ -323,7 +323,7 @@ TEST_F(RoutedCalls, TheFirstCallGoesToTheNearestAddressOfAName) {
   EXPECT_EQ(nodes_[0].calls, 0);
 }
 
-TEST_F(RoutedCalls, TheClientStopsUsingAndDisconnectsFromAnAddressRemovedFromDns) {
+TEST_F(RoutedCalls, TheClientDisconnectsFromAnAddressRemovedFromDns) {
   for (const Client::Route route : {kOrdered, kNearest}) {
     Begin(route, {{1}});
     Get();
@@ -338,7 +338,7 @@ TEST_F(RoutedCalls, TheClientStopsUsingAndDisconnectsFromAnAddressRemovedFromDns
   }
 }
 
-TEST_F(RoutedCalls, FailoverPrefersAnotherAddressOfTheSameHostAndDoesNotProbeTheFailedOne) {
+TEST_F(RoutedCalls, FailoverPrefersAnotherAddressOfTheSameHost) {
   Begin(kOrdered, {{.is_down = true}, {}});
   nodes_.push_back({});
   core_->Handle(Found{2, "kv/10.0.0.2", /*rank=*/0}, now_);
@@ -382,7 +382,7 @@ TEST_F(RoutedCalls, TheClientRarelyReconnectsToAReachableEndpointThatCannotServe
 
 // --- Which failures make the client switch endpoints ---
 
-TEST_F(RoutedCalls, TheClientKeepsReadingFromTheNearestEndpointWhenAllNodesFailWrites) {
+TEST_F(RoutedCalls, ReadsStayOnTheNearestEndpointWhenWritesFailOnAllNodes) {
   Begin(kNearest, {{1}, {40}, {80}});
   for (ModelNode& node : nodes_) node.write_error = kUnavailableNow;
   EXPECT_FALSE(Put().decided);
@@ -397,7 +397,7 @@ TEST_F(RoutedCalls, WritesSucceedDespiteANearReplicaWithReadOnlyAccess) {
   }
 }
 
-TEST_F(RoutedCalls, SkipsNodesWithOutdatedTokenFilesButStopsIfTheTokenIsRevoked) {
+TEST_F(RoutedCalls, TheClientSkipsNodesThatDoNotYetKnowItsAccessToken) {
   Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
   EXPECT_EQ(Get().reply->endpoint, 2U);
   nodes_[2].denies = true;
@@ -414,7 +414,7 @@ TEST_F(RoutedCalls, TheClientLeavesAFollowerThatDelaysEveryRead) {
   EXPECT_EQ(Home(), "1 unready");
 }
 
-TEST_F(RoutedCalls, ALoadBalancerIsNotMistakenForANodeThatForwardsReads) {
+TEST_F(RoutedCalls, TheClientKeepsUsingALoadBalancerWhenDifferentNodesAnswer) {
   Begin(kNearest, {{.cluster = kOurs, .calls_reach = "other"}, {.cluster = kOurs}});
   nodes_[1].is_down = true;
   Get();
@@ -434,7 +434,7 @@ TEST_F(RoutedCalls, TheClientReconnectsToALoadBalancerAfterACallGetsNoAnswer) {
 
 // --- One cluster ---
 
-TEST_F(RoutedCalls, NoWriteGoesToANearNodeOfAnotherClusterEvenInAFailover) {
+TEST_F(RoutedCalls, FailoverNeverSendsAWriteToAnotherCluster) {
   Begin(kNearest, {{.round_trip_ms = 1, .cluster = kTheirs},
                    {.round_trip_ms = 60, .cluster = kOurs},
                    {.round_trip_ms = 90, .cluster = kOurs}});

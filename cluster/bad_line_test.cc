@@ -11,9 +11,11 @@ std::string MessageWithText(const std::string& text) {
   return R"({"src": "n1", "dest": "c1", "body": {"text": ")" + text + R"("}})";
 }
 
-TEST(BadLine, ValidMessageGetsNoExplanation) { EXPECT_EQ(WhyNoMessage(MessageWithText("a")), ""); }
+TEST(InvalidNodeOutput, AValidMessageProducesNoDiagnostic) {
+  EXPECT_EQ(WhyNoMessage(MessageWithText("a")), "");
+}
 
-TEST(BadLine, QuotesTheBoundaryBetweenTwoLongMessagesOnOneLine) {
+TEST(InvalidNodeOutput, TheDiagnosticShowsWhereTwoMessagesOnOneLineMeet) {
   const std::string message = MessageWithText(std::string(1000, 'a'));
   const std::string why = WhyNoMessage(message + message);
   EXPECT_NE(why.find("at byte " + std::to_string(message.size())), why.npos) << why;
@@ -22,7 +24,7 @@ TEST(BadLine, QuotesTheBoundaryBetweenTwoLongMessagesOnOneLine) {
   EXPECT_LT(why.size(), 400);
 }
 
-TEST(BadLine, LogLineGetsAdviceAboutStderrRatherThanThreads) {
+TEST(InvalidNodeOutput, ALogLineOnStdoutProducesAdviceToUseStderr) {
   for (const std::string& line : {"got " + MessageWithText("a") + MessageWithText("b"),
                                   std::string("\x1b[2J"), std::string("[1]"), std::string()}) {
     const std::string why = WhyNoMessage(line);

@@ -81,7 +81,7 @@ class CompareTest(unittest.TestCase):
                 self.assertRegex(done.stderr, complaint)
                 self.assertEqual(done.stdout, "")
 
-    def test_the_many_sessions_scenario_reports_elections_failed_requests_and_long_steps_as_faults(self):
+    def test_the_many_sessions_benchmark_flags_elections_failed_requests_and_cpu_stalls(self):
         well = {"title": "a backup", "elections": 0, "errors": 0, "step_ms": 50}
         self.assertEqual(many_sessions.faults_in([well, well]), [])
         for change, fault in [({"elections": 1}, "a backup: 1 elections"), ({"errors": 2}, "a backup: 2 failed requests"),

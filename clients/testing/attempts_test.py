@@ -143,7 +143,7 @@ class Attempts(unittest.TestCase):
         for language, words in programs("router_user").items():
             yield language, World(started(self.enterContext(contextlib.ExitStack()), words), language)
 
-    def test_each_language_passes_each_case(self):
+    def test_each_client_library_retries_and_fails_over_as_specified(self):
         for language, world in self.worlds():
             for name, (endpoints, script) in CASES.items():
                 with self.subTest((name, language)):
@@ -162,7 +162,7 @@ class Attempts(unittest.TestCase):
                     verdicts.add(verdict)
             self.assertEqual(verdicts, {"served", "unknown", "refused", "unavailable"})
 
-    def test_under_overload_only_one_call_asks_a_second_endpoint_and_only_after_half_the_timeout(self):
+    def test_under_overload_only_one_call_at_a_time_tries_a_second_endpoint(self):
         for language, world in self.worlds():
             with self.subTest(language):
                 first, *others = overloaded(world)
@@ -177,7 +177,7 @@ class Attempts(unittest.TestCase):
                     play(world, f"{kind} 0? 1? 0=served")
                     self.assertEqual(world("silent_after"), [ms])
 
-    def test_a_call_pauses_after_five_errors(self):
+    def test_a_call_backs_off_after_five_errors(self):
         for language, world in self.worlds():
             with self.subTest(language):
                 world.begin("ordered", *[1] * 8)

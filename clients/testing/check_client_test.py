@@ -48,7 +48,7 @@ class CheckClient(unittest.TestCase):
                 self.assertRegex(said, rf"^FAILED  {scenario}: .*{words}.* See docs/any-language\.md#[\w-]+\n")
                 self.assertEqual((status, said.splitlines()[-1]), (1, "0 passed, 1 failed, 0 skipped"))
 
-    def test_the_faulty_client_passes_the_same_scenarios_when_no_mistake_is_enabled(self):
+    def test_the_faulty_client_passes_when_its_deliberate_mistakes_are_disabled(self):
         scenarios = ",".join(scenario for scenario, _ in MISTAKES.values())
         self.assert_passes("--only", scenarios, sys.executable, HERE / "faulty_driver.py", "none")
 
@@ -62,7 +62,7 @@ class CheckClient(unittest.TestCase):
         status, said = check_client("--only", "late-reply,signed-cookie", *answering('{"id": 1, "value": []}'))
         self.assertEqual((status, said.splitlines()[-1]), (0, "0 passed, 0 failed, 2 skipped"))
 
-    def test_a_broken_driver_or_command_gives_status_2_and_the_reason(self):
+    def test_a_broken_driver_or_command_is_reported_with_exit_status_2(self):
         for arguments, reason in [((), "give the command"), (("--only", "nothing", "true"), "no scenario 'nothing'"),
                                   ((HERE / "missing",), "cannot start"), (("true",), "has ended"),
                                   (answering("Notice: hello"), "printed 'Notice: hello'"),

@@ -14,7 +14,7 @@ SEEDS = int(os.environ.get("SEEDS", "10"))
 
 
 class Crowd(unittest.TestCase):
-    def test_after_a_disturbance_reads_are_fast_and_succeed_and_ordered_clients_use_their_first_endpoint(self):
+    def test_many_clients_return_to_fast_successful_reads_after_a_disturbance(self):
         for language, words in programs("crowd").items():
             with self.subTest(language):
                 results = list(map(json.loads, subprocess.check_output([*words, "1", str(SEEDS)]).splitlines()))

@@ -75,12 +75,12 @@ class Go(unittest.TestCase):
         go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.lazy(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
            TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
 
-    def test_the_go_client_passes_check_client(self):
+    def test_the_go_client_passes_the_client_conformance_check(self):
         status, said = check_client(STACK.dir / "driver")
         self.assertEqual(status, 0, said)
         self.assertRegex(said, r"\n\d\d passed, 0 failed, 0 skipped\n$")
 
-    def test_go_and_python_sites_accept_each_others_session_cookie_for_read_your_writes(self):
+    def test_go_and_python_sites_accept_each_others_session_cookie(self):
         replica = nodes.lazy(STACK)
         sites = self.go_site(replica), self.python_site(replica)
         for writer, reader in sites, reversed(sites):

@@ -151,7 +151,7 @@ func TestNewRefusesAWrongConfiguration(t *testing.T) {
 	}
 }
 
-func TestAWriteThatIsCancelledInFlightHasAnUnknownOutcome(t *testing.T) {
+func TestAWriteCancelledInFlightIsReportedAsPossiblyApplied(t *testing.T) {
 	session := Verify(someToken+"."+signature("s", someToken), "s")
 	ctx, cancel := context.WithCancel(WithSession(background, session))
 	defer cancel()
@@ -222,7 +222,7 @@ func visit(method, cookie string, handler http.HandlerFunc) (*http.Response, str
 	return recorder.Result(), recorder.Body.String(), cookies
 }
 
-func TestCallingPutAfterWriteHeaderStillSetsTheCookieAndDisablesCaching(t *testing.T) {
+func TestAWriteAfterWriteHeaderStillSetsTheSessionCookie(t *testing.T) {
 	db := connect(t)
 	response, body, cookies := visit("POST", "", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "public")
@@ -241,7 +241,7 @@ func TestCallingPutAfterWriteHeaderStillSetsTheCookieAndDisablesCaching(t *testi
 	equal(t, []any{body, len(cookies)}, []any{"new", 0})
 }
 
-func TestSendingHeadersBeforeAPostHandlerReturnsSetsThePendingCookie(t *testing.T) {
+func TestAPostThatSendsHeadersEarlySetsTheWritePendingCookie(t *testing.T) {
 	long := strings.Repeat("a", 10_000)
 	for method, want := range map[string]string{"POST": "1", "GET": ""} {
 		response, _, cookies := visit(method, "", func(w http.ResponseWriter, _ *http.Request) {
@@ -262,7 +262,7 @@ func TestTheCookieIsSetEvenIfTheHandlerPanicsAfterWriting(t *testing.T) {
 	equal(t, []any{response.StatusCode, len(Verify(cookies["tidemark"], "secret").tokens)}, []any{500, 1})
 }
 
-func TestASignedCookieIsTrustedUnlessASecondCookieDiffersOrAWriteIsPending(t *testing.T) {
+func TestASignedCookieIsIgnoredIfAPendingOrConflictingCookieAccompaniesIt(t *testing.T) {
 	signed := someToken + "." + signature("secret", someToken)
 	for cookie, want := range map[string]string{
 		"tidemark=" + signed: signed,

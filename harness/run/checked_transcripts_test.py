@@ -120,12 +120,12 @@ class Transcripts(unittest.TestCase):
                             {"drop": link, "after_writes": writes}, ask("n2", "write", key="x", value="new"),
                             expect("n2", arrived=arrived)], "--clock=real", "--node", f"'{sys.executable}' '{node}' {values}")
 
-    def test_elect_makes_any_node_the_leader(self):
+    def test_the_elect_command_can_make_any_node_the_leader(self):
         for size, node in (3, "$L"), (3, "$A"), (3, "$B"), (4, "$B"), (5, "$A"):
             start = {"start": [f"n{number + 1}" for number in range(size)]}
             self.replay(0, [start, CHECK, ROLES, WRITE, {"elect": node}, ask(node, "status", msg_id=1), expect(node, leader=node)])
 
-    def test_a_step_is_reported_as_not_carried_out_if_the_awaited_leader_change_does_not_happen(self):
+    def test_replay_reports_an_expected_leader_change_that_does_not_happen(self):
         begin = [START, CHECK, ROLES, WRITE, {"await_leader": "$L"}]
         for step, words in [({"await_leader": "$A"}, "n1 was elected instead of n2"),
                             ({"drop": ["$A", "$B"], "once_elected": True}, "n1 was elected instead of n2")]:
@@ -134,7 +134,7 @@ class Transcripts(unittest.TestCase):
         patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}
         self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
-    def test_a_split_vote_is_reported_as_not_carried_out_if_a_candidate_starts_another_election(self):
+    def test_replay_reports_a_split_vote_as_not_staged_if_a_candidate_campaigns_again(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
         self.replay(0, [*split, {"read_back": True}], "--strict")
         late = [{"advance_ms": 5000}, {"read_back": True}]
@@ -142,12 +142,12 @@ class Transcripts(unittest.TestCase):
         old_heartbeats = [{"release": ["$L", "$A"]}, {"release": ["$L", "$B"]}]
         self.assertIn("campaigned again", self.replay(0, [*split, *old_heartbeats, *late]))
 
-    def test_a_split_vote_is_not_carried_out_if_only_one_node_campaigns(self):
-        """$A misses a write, so $B refuses its pre-vote, and only $B starts a real election."""
+    def test_replay_reports_a_split_vote_as_not_staged_if_only_one_node_campaigns(self):
+        """$A misses a write, so $B refuses $A's pre-vote, and only $B starts a real election."""
         lines = [START, CHECK, ROLES, {"partition": [["$A"]]}, WRITE, {"heal": True}, {"split_vote": ["$A", "$B"]}]
         self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(0, [*lines, {"read_back": True}]))
 
-    def test_await_with_the_option_new_ignores_messages_that_are_already_held(self):
+    def test_awaiting_a_new_message_ignores_messages_intercepted_earlier(self):
         link = ["$L", "$A"]
         held = [START, CHECK, ROLES, WRITE, {"hold": link}, {"advance_ms": 100}, {"pause": "$L"}]
         self.replay(0, [*held, {"await": link}], "--strict")

@@ -389,7 +389,7 @@ class Scenarios(Case):
         self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
 
-    def test_the_advice_about_majorities_appears_only_if_no_write_succeeded_while_a_node_was_down(self) -> None:
+    def test_the_report_gives_quorum_advice_if_one_stopped_node_blocks_all_writes(self) -> None:
         advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
         self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))
@@ -407,7 +407,7 @@ class Scenarios(Case):
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
         self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
 
-    def test_a_crash_or_two_messages_on_one_line_are_explained_without_a_hint_about_raft_rules(self) -> None:
+    def test_the_report_gives_no_raft_hint_for_a_crash_or_malformed_output(self) -> None:
         joins = """print(json.dumps({"src": self.name, "dest": read["client"], "body": {"text": "a" * 600}}) * 2, flush=True)"""
         for mistake, words in ("self.typo", "AttributeError"), (joins, r'aaa"}}{"src".*hold a lock'):
             node = self.variant(f"""
@@ -419,7 +419,7 @@ class Scenarios(Case):
             self.assertRegex(said, words)
             self.assertNotIn("Hint", said)
 
-    def test_a_scenario_is_retried_if_its_steps_could_not_be_carried_out(self) -> None:
+    def test_a_scenario_is_retried_if_it_could_not_be_staged(self) -> None:
         node = self.variant(f"""
     def write(self, request):
         if request["key"] == "x" and request["value"] == "new" and not os.path.exists("{self.folder}/once"):
@@ -430,7 +430,7 @@ class Scenarios(Case):
         self.assertIn("1 of 1 scenario passed", said)
         self.assertIn("missed_writes again, because no write was acknowledged", self.progress)
 
-    def test_a_command_that_cannot_start_replaces_the_old_junit_report_with_an_error(self) -> None:
+    def test_the_junit_report_shows_an_error_if_the_node_cannot_start(self) -> None:
         green = '<testsuites><testsuite><testcase name="old"/></testsuite></testsuites>'
         for words in (["run", "--bin=./nothing"], ["run", "--bin", NODE, "--only=none"], ["run", "--rate=0"],
                       ["replay", "none.jsonl"]):
@@ -495,7 +495,7 @@ class Regression(Case):
             compile((self.folder / f"{name}.py").read_text(), name, "exec")
         self.assertEqual(set(raft_mistakes.SCENARIOS), set(raft_mistakes.MISTAKES))
 
-    def test_six_combinations_cover_all_pairs_of_traits(self) -> None:
+    def test_six_raft_variants_cover_all_pairs_of_implementation_choices(self) -> None:
         for one, other in itertools.combinations(set(raft_mistakes.TRAITS) - {"all_entries"}, 2):
             self.assertEqual(len({(one in traits, other in traits) for traits in raft_mistakes.COMBINATIONS[1:]}), 4)
 
@@ -555,13 +555,13 @@ class Traits(Case):
         said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
         self.assertIn("An acknowledged write was not found", said)
 
-    def test_a_commit_bug_is_found_even_if_a_deposed_leader_drops_its_pending_requests(self) -> None:
+    def test_the_harness_finds_a_commit_bug_when_deposed_leaders_drop_pending_requests(self) -> None:
         self.loses_a_write("checks_the_term_of_its_last_entry", "figure_8_with_a_new_entry", "drops_clients")
 
-    def test_a_bug_that_counts_acknowledgements_of_old_terms_is_found_even_if_the_leader_is_slow(self) -> None:
+    def test_the_harness_catches_a_slow_leader_that_counts_acknowledgements_from_old_terms(self) -> None:
         self.loses_a_write("counts_acknowledgements_of_old_terms", "acknowledgement_of_an_old_term", "slow", "all_entries")
 
-    def test_a_bug_that_counts_votes_of_old_terms_is_found_even_with_pre_vote(self) -> None:
+    def test_the_harness_catches_a_node_with_pre_vote_that_counts_outdated_votes(self) -> None:
         self.loses_a_write("counts_votes_of_old_terms", "late_vote", "pre_vote")
 
 

@@ -69,7 +69,7 @@ class Credentials(unittest.TestCase):
         self.run_here("openssl", "x509", "-in", f"c/{ca}.pem", "-signkey", f"c/{ca}.key", "-days", str(days), "-out", "short.pem")
         (self.dir / "short.pem").replace(self.dir / f"c/{ca}.pem")
 
-    def test_an_expired_ca_issues_nothing_and_renewing_it_makes_old_certificates_valid_again(self):
+    def test_an_expired_ca_must_be_renewed_before_it_issues_certificates(self):
         for command in CERTS_COMMANDS:
             for ca, untouched in ("peer-ca", "n2"), ("client-ca", "n2-client"):
                 with self.subTest(command=command, ca=ca):

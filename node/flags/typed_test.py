@@ -116,7 +116,7 @@ class Units(InAFolder):
                 values = ["1s", "2s"] if is_range else [{"ms": "0.1s", "bytes": "2MiB", "guard": "2GiB"}[kind]]
                 self.assertEqual(run(NODE, command, "--print-config", "--http-listen=127.0.0.1", flag, *values)[::2], (0, ""))
 
-    def test_the_election_timeout_range_may_contain_spaces_in_the_environment_or_a_config_file(self):
+    def test_the_election_timeout_range_accepts_spaces_in_environment_and_config_file(self):
         for typed, least, most in [("300 600", 300, 600), ("300 ms 600 ms", 300, 600), ("1s 1500ms", 1000, 1500),
                                    ("1s 500ms 2s", 1500, 2000), ("500ms 1s 500ms", 500, 1500), ("300 1 s 5 ms", 300, 1005),
                                    ("1s 500ms 1600", 1500, 1600), ("'1min 30s' \"2 min\"", 90_000, 120_000)]:
@@ -171,7 +171,7 @@ class Addresses(InAFolder):
                 for typed in "[::1]", "[::1]:7500":
                     self.assertEqual(list(self.printed(command, name, typed)), [typed] * 5, name)
 
-    def test_brackets_around_addresses_are_kept_and_brackets_around_a_list_are_removed(self):
+    def test_parsing_an_address_list_keeps_the_brackets_of_ipv6_addresses(self):
         for typed, meant in [("[::1],[::2]", ["[::1]", "[::2]"]), ("[::1]:1,[fe80::2%lo]", ["[::1]:1", "[fe80::2%lo]"]),
                              ("[[::1],[::2]]", ["[::1]", "[::2]"]), ("[a:1,b:2]", ["a:1", "b:2"]), ("[a:1]", "a:1")]:
             self.assertEqual(list(self.printed("replica", "from", typed)), [meant] * 5)
@@ -209,7 +209,7 @@ class PrintConfig(InAFolder):
             self.assertIn('\n# follower-wait-ms = "100"  # default\n', run(NODE, command, "--config", saved, "--print-config")[1])
             self.assertIn('\nfollower-wait-ms = "100"', run(NODE, command, "--follower-wait-ms=100", "--print-config")[1])
 
-    def test_the_default_history_size_is_commented_out_so_a_saved_config_does_not_pin_it(self):
+    def test_print_config_comments_out_the_default_history_size(self):
         for command in "serve", "replica":
             self.assertIn('\n# change-history-bytes = "16777216"', run(NODE, command, "--print-config")[1])
 

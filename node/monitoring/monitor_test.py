@@ -59,7 +59,7 @@ class Health(unittest.TestCase):
         follower.relay.flows.set()
         wait_for(replica.is_ready)
 
-    def test_readiness_names_the_cluster_and_any_known_leader(self):
+    def test_readyz_headers_identify_the_cluster_and_its_leader(self):
         cluster = self.enterContext(Cluster(["n1", "n2"], one_voter=True))
         leader, follower = cluster.nodes
         strict = cluster.replica(follower)
@@ -76,7 +76,7 @@ class Health(unittest.TestCase):
         wait_for(lambda: says(follower)[:2] == (503, name))
         wait_for(lambda: says(strict) == (503, name, None))
 
-    def test_readiness_has_the_stale_header_if_it_relies_on_stale_if_error(self):
+    def test_readyz_sets_the_stale_header_when_the_node_serves_stale_data(self):
         cluster = self.enterContext(Cluster(["n1", "n2"], ["--bootstrap", "--stale-if-error-ms=1h"], one_voter=True))
         follower = cluster.nodes[1]
         nodes = follower, cluster.replica(follower, "--stale-if-error-ms=1h")

@@ -18,7 +18,7 @@ void UseCpuFor(int64_t ms) {
   }
 }
 
-TEST(LongestStepTest, ReportsTheMaximumCpuTimeOfAStepAcrossThreads) {
+TEST(LongestStepTest, ReportsTheMostCpuTimeUsedByOneMeasuredCallOnAnyThread) {
   LongestStep longest;
   longest.Measure([] { UseCpuFor(2); });
   std::thread([&] { longest.Measure([] { UseCpuFor(10); }); }).join();
@@ -26,7 +26,7 @@ TEST(LongestStepTest, ReportsTheMaximumCpuTimeOfAStepAcrossThreads) {
   EXPECT_GE(longest.cpu_time().ToMillis(), 10);
 }
 
-TEST(LongestStepTest, CountsNeitherWaitsNorTheWorkBetweenSteps) {
+TEST(LongestStepTest, ExcludesWaitingAndWorkOutsideTheMeasuredCalls) {
   LongestStep longest;
   longest.Measure([] {});
   UseCpuFor(100);

@@ -93,7 +93,7 @@ TEST_F(GuardedMemory, AdmitsSomeDataHoweverManyOutcomesThereAre) {
   EXPECT_EQ(guard_.capacity(), 800u);
 }
 
-TEST_F(GuardedMemory, DropsStoredWriteOutcomesOnlyWhenTheDataNeedsTheMemory) {
+TEST_F(GuardedMemory, CachedWriteResultsAreEvictedWhenTheDataNeedsTheMemory) {
   EXPECT_FALSE(NeedsLimit(0));
   surplus_ = 5'000;
   EXPECT_FALSE(NeedsLimit(1'200));
@@ -105,7 +105,7 @@ TEST_F(GuardedMemory, DropsStoredWriteOutcomesOnlyWhenTheDataNeedsTheMemory) {
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
 }
 
-TEST_F(GuardedMemory, DropsStoredWriteOutcomesInBatchesWhileTheDataIsAtItsLimit) {
+TEST_F(GuardedMemory, CachedWriteResultsAreEvictedInBatchesAtTheDataLimit) {
   surplus_ = 100;
   EXPECT_FALSE(NeedsLimit(6'400, /*limit=*/6'400));
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 0u);
@@ -114,7 +114,7 @@ TEST_F(GuardedMemory, DropsStoredWriteOutcomesInBatchesWhileTheDataIsAtItsLimit)
   EXPECT_EQ(guard_.OutcomeBytesToDrop(usage_), 101u);
 }
 
-TEST_F(GuardedMemory, OutcomesOfWritesHavePriorityForMemoryOverKeptReads) {
+TEST_F(GuardedMemory, CachedWriteResultsGetMemoryBeforeCachedReadResults) {
   reads_ = 2'900;
   surplus_ = 2'000;
   EXPECT_EQ(LimitForReads(2'007), 700u) << "the floor, and a quarter of the 2,000 that are left";
@@ -166,11 +166,11 @@ TEST_F(GuardedMemory, NoticesMoreMemoryWhileTheDataStandsAtItsLimit) {
   EXPECT_EQ(guard_.capacity(), 12'800u);
 }
 
-class GuardedHistory : public GuardedMemory {
+class ChangeHistoryMemory : public GuardedMemory {
  protected:
   static constexpr uint64_t kMiB = uint64_t{1} << 20;
 
-  GuardedHistory() {
+  ChangeHistoryMemory() {
     capacity_ = 3'200 * kMiB;
     NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
   }
@@ -188,7 +188,7 @@ class GuardedHistory : public GuardedMemory {
   uint64_t history_ = 16 * kMiB;
 };
 
-TEST_F(GuardedHistory, IsResizedToAnEighthOfTheDataSize) {
+TEST_F(ChangeHistoryMemory, TheHistoryIsResizedToAnEighthOfTheDataSize) {
   EXPECT_EQ(SettleAt(100), 16u);
   EXPECT_EQ(SettleAt(1'600), 200u);
   EXPECT_EQ(SettleAt(1'596), 200u) << "it does not change with each write";
@@ -196,14 +196,14 @@ TEST_F(GuardedHistory, IsResizedToAnEighthOfTheDataSize) {
   EXPECT_EQ(SettleAt(0), 16u);
 }
 
-TEST_F(GuardedHistory, ShrinksAsTheDataFillsMemoryWithoutLoweringTheCapacity) {
+TEST_F(ChangeHistoryMemory, TheHistoryShrinksAsTheDataFillsMemory) {
   EXPECT_EQ(SettleAt(2'400), 300u);
   EXPECT_EQ(SettleAt(3'000), 66u);
   EXPECT_EQ(SettleAt(3'100), 16u);
   EXPECT_EQ(guard_.capacity(), 3'200 * kMiB);
 }
 
-TEST_F(GuardedHistory, ShrinksWhenStoredWriteOutcomesNeedTheMemory) {
+TEST_F(ChangeHistoryMemory, TheHistoryShrinksWhenCachedWriteResultsNeedTheMemory) {
   EXPECT_EQ(SettleAt(2'900), 116u);
   surplus_ = 100 * kMiB;
   EXPECT_EQ(SettleAt(2'900), 16u);
@@ -214,7 +214,7 @@ TEST(KeptReadFloor, HoldsTwoOfTheLargestAnswers) {
   EXPECT_EQ(KeptReadFloor({.answer = 8 << 20}), 16u << 20);
 }
 
-TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadSnapshotsInPlace) {
+TEST_F(GuardedMemory, CapacityRisesIfNoMemberNeedsASecondCopyToLoadSnapshots) {
   all_load_in_place_ = true;
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_FALSE(NeedsLimit(10'000));
@@ -225,19 +225,19 @@ TEST_F(GuardedMemory, AdmitsMoreDataOnlyIfAllMembersLoadSnapshotsInPlace) {
   EXPECT_EQ(guard_.capacity(), 6'400u);
 }
 
-TEST_F(GuardedMemory, AssumesAnUnconnectedMemberNeedsTwoCopiesOfTheDataIfBothFit) {
+TEST_F(GuardedMemory, AnUnconnectedMemberIsAssumedToNeedMemoryForTwoCopies) {
   all_load_in_place_.reset();
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_TRUE(NeedsLimit(6'300));
   EXPECT_FALSE(NeedsLimit(8'000));
 }
 
-TEST_F(GuardedMemory, LeavesRoomToSortManySmallKeys) {
+TEST_F(GuardedMemory, MemoryIsReservedForSortingManySmallKeys) {
   EXPECT_EQ(CapacityInPlace(1'000, 1'000, {.present = 1'000, .when_loaded = 1'000, .sorting = 600}),
             1'250u);
 }
 
-TEST_F(GuardedMemory, DelaysWritesOnlyWhenValuesKeptForASnapshotExhaustTheSpareMemory) {
+TEST_F(GuardedMemory, WritesAreDelayedWhenASnapshotInProgressExhaustsSpareMemory) {
   all_load_in_place_ = true;
   percent_held_ = 100;
   NeedsLimit(6'400);

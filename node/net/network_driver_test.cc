@@ -82,9 +82,9 @@ class FullMailboxTest : public DriverTest {
   }
 };
 
-class GuardAtLevel1Test : public DriverTest {
+class MemoryGuardAtFeatureLevel1Test : public DriverTest {
  protected:
-  GuardAtLevel1Test() : DriverTest(WithGuardAtLevel1(OptionsOfN1())) {}
+  MemoryGuardAtFeatureLevel1Test() : DriverTest(WithGuardAtLevel1(OptionsOfN1())) {}
 
   static NetworkOptions WithGuardAtLevel1(NetworkOptions options) {
     options.server.raft.newest_level = raft::kFirstLevel;
@@ -93,7 +93,7 @@ class GuardAtLevel1Test : public DriverTest {
   }
 };
 
-TEST_F(GuardAtLevel1Test, WarnsOfGrowingDataWhenTheFeatureLevelHasNoDataLimit) {
+TEST_F(MemoryGuardAtFeatureLevel1Test, TheNodeWarnsOfDataGrowthIfItCannotEnforceALimit) {
   Client client(ClientPort());
   for (int key = 0; key < 40; ++key) {
     ASSERT_THAT(client.Ask(Concat(R"({"body": {"type": "write", "msg_id": 1, "key": )", key,

@@ -117,7 +117,7 @@ TEST_F(ReplicaForwards, LargeRepliesDoNotHoldUpTheWriteOfAnotherCaller) {
   EXPECT_TRUE(Is<protocol::TxnOk>(Await(reading)));
 }
 
-class ReplicaForwardsABurst : public ReplicaForwards {
+class BurstOfForwardedReads : public ReplicaForwards {
  protected:
   // Sends six reads of large values over a link so slow that each answer takes half a second.
   void SendBurst() {
@@ -132,19 +132,19 @@ class ReplicaForwardsABurst : public ReplicaForwards {
   int64_t last_ = 0;
 };
 
-TEST_F(ReplicaForwardsABurst, ReadsOfUnknownSizeDoNotDelaySmallReads) {
+TEST_F(BurstOfForwardedReads, ReadsOfUnknownSizeDoNotDelaySmallReads) {
   Await(SendRead("x"));
   SendBurst();
   EXPECT_EQ(Listed(Await(SendRead("x"), 20).body), "0");
 }
 
-TEST_F(ReplicaForwardsABurst, ReadsOfUnknownSizeDoNotDelayReadsOfMissingKeys) {
+TEST_F(BurstOfForwardedReads, ReadsOfUnknownSizeDoNotDelayReadsOfMissingKeys) {
   Await(SendRead("user/1"));
   SendBurst();
   EXPECT_EQ(AsError(Await(SendRead("user/2"), 20).body).code, ErrorCode::kKeyMissing);
 }
 
-TEST_F(ReplicaForwardsABurst, UnexpectedlyLargeAnswersDelayASmallReadByAtMostOneAnswer) {
+TEST_F(BurstOfForwardedReads, LargeRepliesDelayASmallReadByAtMostOneReply) {
   Set("doc/small", "1");
   Await(SendRead("doc/small"));
   SendBurst();

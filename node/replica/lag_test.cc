@@ -19,21 +19,21 @@ int SecondsToVerdict(Lag::Sample sample, int64_t age_ms, int64_t change_ms) {
   return 0;
 }
 
-TEST(Lag, MustShrinkFasterAtAFallbackThanAtThePreferredUpstream) {
+TEST(Lag, AReplicaMustCatchUpFasterOnABackupUpstreamThanOnThePreferredOne) {
   EXPECT_EQ(SecondsToVerdict({}, 7'000, -120), 0);
   EXPECT_EQ(SecondsToVerdict({.is_fallback = true}, 7'000, -120), 7);
 }
 
-TEST(Lag, IsToleratedAtAFallbackWhileALongBacklogShrinks) {
+TEST(Lag, AReplicaStaysOnABackupUpstreamWhileALongBacklogShrinks) {
   EXPECT_EQ(SecondsToVerdict({.is_fallback = true}, 25'000, -400), 0);
 }
 
-TEST(Lag, IsToleratedForThirtySecondsWhileAHubSendsFasterThanTheWriteRate) {
+TEST(Lag, AReplicaToleratesUpstreamLagForThirtySecondsDuringABulkImport) {
   EXPECT_EQ(SecondsToVerdict({.upstream_lags = true}, 1'000, 1'000), 11);
   EXPECT_EQ(SecondsToVerdict({.upstream_lags = true, .outpaces_writes = true}, 1'000, 1'000), 31);
 }
 
-TEST(Lag, IsToleratedForASecondImportOnlyAfterTenSecondsWithoutLag) {
+TEST(Lag, TheGracePeriodForBulkImportsResetsAfterTenSecondsWithoutLag) {
   const Lag::Sample import{.upstream_lags = true, .outpaces_writes = true};
   for (const int fresh_seconds : {9, 10}) {
     Lag lag;

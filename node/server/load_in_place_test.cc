@@ -58,7 +58,7 @@ class LoadInPlace : public Queries {
   const protocol::Session old_position_;
 };
 
-TEST_F(LoadInPlace, FreesTheKeysBeforeLoadingAndAcknowledgesTheSnapshotAfterwards) {
+TEST_F(LoadInPlace, TheNodeFreesItsOldDataBeforeLoadingTheSnapshot) {
   bool frees = false;
   cluster_.on_output = [&](const Output& out) {
     if (!out.load_decisions.empty()) frees = out.replaced_state != nullptr;
@@ -75,7 +75,7 @@ TEST_F(LoadInPlace, FreesTheKeysBeforeLoadingAndAcknowledgesTheSnapshotAfterward
   EXPECT_TRUE(Loader().ready());
 }
 
-TEST_F(LoadInPlace, ForwardsEvenTheReadsThatTheOldKeysWouldHaveServed) {
+TEST_F(LoadInPlace, TheLoadingNodeForwardsReadsItCouldPreviouslyServeLocally) {
   BeginLoad();
   EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "1");
   EXPECT_EQ(ValueOf(cluster_.AskInSession("n3", GetOwn(), old_position_).body), "1");
@@ -114,7 +114,7 @@ TEST_F(LoadInPlace, ALinearizableReadWaitsUntilTheSnapshotIsLoaded) {
   EXPECT_EQ(ValueOf(Await(asked)), "1");
 }
 
-TEST_F(LoadInPlace, RelaysTheLeadersCompactedErrorForChangesFromBeforeTheLoad) {
+TEST_F(LoadInPlace, TheLoadingNodeRelaysTheLeadersCompactedErrorToAWatcher) {
   BeginLoad();
   Question question;
   cluster_.lose = [&](const PeerMessage& message) {
@@ -131,13 +131,13 @@ TEST_F(LoadInPlace, RelaysTheLeadersCompactedErrorForChangesFromBeforeTheLoad) {
   EXPECT_EQ(AsError(Await(asked, 10)).reason, protocol::Reason::kCompacted);
 }
 
-TEST_F(LoadInPlace, ForwardsWrites) {
+TEST_F(LoadInPlace, TheLoadingNodeForwardsWrites) {
   BeginLoad();
   EXPECT_GT(IndexOf(cluster_.Write("n3", "x", "2")), 0u);
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
-TEST_F(LoadInPlace, TheLoadingNodeVotesButNeitherCampaignsNorAcceptsEntries) {
+TEST_F(LoadInPlace, TheLoadingNodeVotesButDoesNotStartElections) {
   BeginLoad();
   const Index last = Loader().raft().log().last_index();
   cluster_.on_send = [](const PeerMessage& message) {
@@ -154,7 +154,7 @@ TEST_F(LoadInPlace, TheLoadingNodeVotesButNeitherCampaignsNorAcceptsEntries) {
   EXPECT_EQ(Loader().raft().log().last_index(), last);
 }
 
-TEST_F(LoadInPlace, IsNotRepeatedEvenIfTheLeaderTakesSnapshotsMeanwhile) {
+TEST_F(LoadInPlace, TheNodeLoadsOnlyOnceEvenIfTheLeaderTakesNewerSnapshots) {
   int loads = 0;
   cluster_.on_output = [&](const Output& out) { loads += out.load_decisions.empty() ? 0 : 1; };
   BeginLoad();
@@ -167,7 +167,7 @@ TEST_F(LoadInPlace, IsNotRepeatedEvenIfTheLeaderTakesSnapshotsMeanwhile) {
   EXPECT_EQ(loads, 1);
 }
 
-TEST_F(LoadInPlace, TheLeaderKeepsItsLogForTheLoadingNodeForAtMostTenMinutes) {
+TEST_F(LoadInPlace, TheLeaderRetainsItsLogForALoadingNodeUpToTenMinutes) {
   BeginLoad();
   WriteUntilSnapshot();
   const raft::Raft& leader = cluster_.node("n1").raft();
@@ -177,7 +177,7 @@ TEST_F(LoadInPlace, TheLeaderKeepsItsLogForTheLoadingNodeForAtMostTenMinutes) {
   EXPECT_EQ(leader.disk_base(), std::min(leader.snapshot_index(), leader.log().base().index));
 }
 
-TEST_F(LoadInPlace, AsksForARestartWithTheOldDataIfTheFileIsDamaged) {
+TEST_F(LoadInPlace, TheNodeRequestsARestartIfTheSnapshotFileIsDamaged) {
   BeginLoad();
   cluster_.disk("n3").DamageReceived();
   EXPECT_FALSE(Loader().must_restart());
@@ -189,7 +189,7 @@ TEST_F(LoadInPlace, AsksForARestartWithTheOldDataIfTheFileIsDamaged) {
   EXPECT_TRUE(CatchesUp());
 }
 
-TEST_F(LoadInPlace, KeepsTheKeysIfTheStoredSnapshotIsNotTheSnapshotBeingReceived) {
+TEST_F(LoadInPlace, TheNodeKeepsItsDataIfAnUnexpectedSnapshotIsStored) {
   bool load = true;
   cluster_.on_output = [&](const Output& out) {
     if (!out.load_decisions.empty()) load = out.load_decisions.front().load;
@@ -213,7 +213,7 @@ TEST_F(WithBackpressure, ALeaderDelaysDirectAndForwardedWritesButServesReads) {
   EXPECT_GT(IndexOf(Await(forwarded, 10)), 0u);
 }
 
-TEST_F(WithBackpressure, AFollowerAppendsNoCommandsWhileTheOtherNodesStillCommit) {
+TEST_F(WithBackpressure, AFollowerStopsAppendingWithoutBlockingCommitsOnOtherNodes) {
   cluster_.DeliverTogether("n3", {Backpressure{true}});
   const Index written(IndexOf(cluster_.Write("n1", "x", "1")));
   cluster_.Advance(1'000);

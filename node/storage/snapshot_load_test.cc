@@ -94,7 +94,7 @@ TEST_F(LargeSnapshot, IsLoadedWhileItsFileGrows) {
   ExpectSame(loader.Finish(Sorting::kNow));
 }
 
-TEST_F(LargeSnapshot, PausesLoadingAtTheMemoryLimitAndResumesLater) {
+TEST_F(LargeSnapshot, LoadingPausesAtTheMemoryLimitAndResumesLater) {
   const uint64_t bytes = Write();
   EXPECT_TRUE(SnapshotLoader(&files_, "file").FitsInto(uint64_t{64} << 20));
   SnapshotLoader loader(&files_, "file");
@@ -103,7 +103,7 @@ TEST_F(LargeSnapshot, PausesLoadingAtTheMemoryLimitAndResumesLater) {
   ExpectSame(loader.Finish(Sorting::kNow));
 }
 
-TEST_F(LargeSnapshot, DoesNotFitIfTheEndOfTheFileUnpacksToMoreThanTheSpareMemory) {
+TEST_F(LargeSnapshot, TheMemoryCheckAccountsForHighlyCompressedDataAtTheEnd) {
   const std::string compressible(1'000'000, '1');
   for (auto part = parts_.end() - 60; part != parts_.end(); ++part) {
     std::get<kv::KeyPart>(*part).value = compressible;

@@ -85,7 +85,7 @@ class DataDirAtTheWrongLevel(Case):
             self.assert_refused(volume, "n1")
         self.assert_serves("n1")
 
-    def test_start_is_refused_if_the_data_dir_repeats_the_node_id_too_many_or_too_few_times(self):
+    def test_start_is_refused_if_the_data_dir_is_several_levels_too_high_or_low(self):
         for volume in "n1/n1/n1", "n1/n1/n1/n1/", "n1/n1/data":
             self.assert_refused(volume, "n1")
         self.restore("a/n1/n1")
@@ -101,7 +101,7 @@ class DataDirAtTheWrongLevel(Case):
                 self.assertIn(f"give --data-dir {self.dir}/var/lib/tidemark/data. ", done.stderr)
             self.assertEqual(sorted(self.dir.rglob("*")), before)
 
-    def test_data_in_a_nearby_directory_does_not_stop_a_joining_node_or_a_node_with_its_own_data(self):
+    def test_a_node_that_is_not_bootstrapping_ignores_data_in_nearby_directories(self):
         self.restore("a/old")
         self.serve(self.node, [self.node], until(-1), volume="a")
         await_log(self.node, "waits for the leader")
@@ -109,7 +109,7 @@ class DataDirAtTheWrongLevel(Case):
         self.restore("a")
         self.assert_serves("a")
 
-    def test_bootstrap_ignores_nearby_data_that_is_hidden_or_in_a_shared_directory_or_in_use(self):
+    def test_bootstrap_ignores_data_in_hidden_shared_or_locked_directories_nearby(self):
         self.restore("a/.snapshot")
         self.restore("tmp")
         (self.dir / "tmp").chmod(0o1777)

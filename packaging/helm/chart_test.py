@@ -168,7 +168,7 @@ class WithoutACluster(unittest.TestCase):
         [container] = objects[REPLICAS]["spec"]["template"]["spec"]["containers"]
         self.assertIn("--from=eu1.example,10.0.0.3:7511", container["args"])
 
-    def test_traffic_distribution_spreads_replicas_over_zones_and_is_set_only_on_services_that_route_to_ready_pods(self):
+    def test_traffic_distribution_is_set_only_on_the_load_balancing_services(self):
         objects = render("trafficDistribution=PreferSameZone")
         self.assertCountEqual([name for name, one in objects.items() if one["spec"].get("trafficDistribution") == "PreferSameZone"],
                               ["Service/tidemark", "Service/tidemark-replicas"])
@@ -177,7 +177,7 @@ class WithoutACluster(unittest.TestCase):
         self.assertEqual(of_an_older_chart, render(""))
         self.assertNotIn("trafficDistribution", str(of_an_older_chart))
 
-    def test_the_headless_service_tidemark_all_selects_voters_and_replicas_but_not_backup_pods(self):
+    def test_the_headless_service_selects_voters_and_replicas_but_not_backup_pods(self):
         objects = render(EVERYTHING)
         service = objects["Service/tidemark-all"]["spec"]
         self.assertEqual((service["clusterIP"], service["publishNotReadyAddresses"]), ("None", True))

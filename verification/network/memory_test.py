@@ -143,7 +143,7 @@ class Memory(unittest.TestCase):
     def test_kilobyte_values(self):
         self.survives(writes(1_000))
 
-    def test_full_nodes_survive_overwrites_during_a_snapshot(self):
+    def test_nodes_at_their_data_limit_survive_overwrites_during_a_snapshot(self):
         self.fill(writes(1_000))
         self.overwrite_during_a_snapshot()
         print(f"{self.id()}: at most {self.peak} MiB resident", flush=True)

@@ -115,7 +115,7 @@ class OneName(unittest.TestCase):
         old.kill()
         self.all_go_on()
 
-    def test_no_call_fails_and_every_increment_counts_once(self):
+    def test_replacing_all_nodes_and_the_ca_fails_no_client_call(self):
         self.current = self.nodes[:3]
         self.publish(self.current)
         self.install("ca.pem", "old/client-ca.pem")

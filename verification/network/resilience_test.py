@@ -74,7 +74,7 @@ class Resilience(unittest.TestCase):
             wait_for(lambda node=node: "no longer known" in node.ask(**sent[0]).get("text", ""), "dropped values")
         self.assertEqual(decided(nodes[1], type="read", key="count")["value"], 50)
 
-    def test_stored_outcomes_of_old_writes_are_dropped_when_data_needs_the_memory(self):
+    def test_cached_write_results_are_evicted_when_data_needs_the_memory(self):
         nodes = self.cluster(3, "--memory-guard", "16MiB")
         opened = decided(nodes[0], type="open")
 
@@ -82,7 +82,7 @@ class Resilience(unittest.TestCase):
             once = {"client": opened["client"], "key": opened["key"], "seq": seq}
             return {"type": "write", "key": "last", "value": seq, "once": once}
 
-        # The node stores each write's outcome for retries. These outcomes take 3 MB of the 5 MB that it has for data.
+        # The node stores each write's outcome for retries. These outcomes take 3 MB of the node's 5 MB for data.
         with socket.create_connection((nodes[0].host, nodes[0].client_port)) as link, link.makefile() as replies:
             for first in range(0, 20_000, 500):
                 link.sendall("".join(json.dumps({"msg_id": 1, **write(first + i)}) + "\n" for i in range(500)).encode())

@@ -39,7 +39,7 @@ class Case(unittest.TestCase):
 
 
 class PreferredLeader(Case):
-    def test_the_preferred_voter_becomes_leader_and_its_restart_undoes_a_manual_transfer(self):
+    def test_the_preferred_leader_takes_leadership_back_after_it_restarts(self):
         first, _, preferred = self.nodes
         flags = "--prefer-leader", "n9,n3", "--record", f"{self.stack.dir}/", *PATIENT
         self.start(self.nodes, *flags)
@@ -95,7 +95,7 @@ class MemoryGuard(Case):
     def await_dropped_values(self, node, request):
         wait_for(lambda: "no longer known" in node.ask(**request).get("text", ""), "dropped values")
 
-    def test_values_kept_for_retries_count_as_data_until_the_cluster_reaches_level_4(self):
+    def test_cached_read_results_count_toward_the_data_limit_before_feature_level_4(self):
         # Create the cluster with nodes that run on stdin, which stay at cluster level 3. Then restart only n1 and n2
         # with `serve`. The cluster's level cannot rise until n3 connects too.
         with Piped(os.path.abspath(NODE), self.stack.dir, ["n1", "n2", "n3"]) as older:
@@ -119,7 +119,7 @@ class MemoryGuard(Case):
             decided(node, type="write", key=key, value=VALUE)
         self.await_dropped_values(last, oldest)
 
-    def test_a_leader_without_a_memory_guard_removes_the_limit_on_values_kept_for_retries(self):
+    def test_disabling_the_memory_guard_removes_the_limit_on_cached_read_results(self):
         self.nodes = node, = self.nodes[:1]
         self.start(self.nodes, "--memory-guard", "64MiB")
         self.await_dropped_values(node, self.read_in_transactions(node, 40)[0])

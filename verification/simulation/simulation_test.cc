@@ -109,7 +109,7 @@ TEST(Simulation, TheLevelIsRaisedWhileClientsWork) {
   EXPECT_GT(sums.clients.pages, 20u);
 }
 
-TEST(Simulation, AThirdOfTheSeedsUseTheOptionsOfServeUnlessASettingOverridesIt) {
+TEST(Simulation, AThirdOfTheSeedsRunWithProductionDefaults) {
   const server::Options serve = flags::DefaultServeOptions();
   const auto count = [&](Settings settings) {
     int seeds = 0;
@@ -126,7 +126,7 @@ TEST(Simulation, AThirdOfTheSeedsUseTheOptionsOfServeUnlessASettingOverridesIt) 
   EXPECT_EQ(count({.serve_options = false}), 0);
 }
 
-TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
+TEST(Simulation, ThePreferredNodeBecomesLeaderAutomatically) {
   const Settings settings{
       .sim_seconds = 15, .nodes = 3, .faults = kTransfer | kClock, .serve_options = true};
   const Result sums = RunSome(settings, 2, [](const Plan& plan) {
@@ -136,7 +136,7 @@ TEST(Simulation, APreferredVoterTakesOverWithoutAnOperator) {
   EXPECT_TRUE(Reached(sums, "a preferred voter took the leadership over"));
 }
 
-TEST(Simulation, TheLimitOnValuesKeptForRetriesIsEnforcedAndSurvivesRestarts) {
+TEST(Simulation, TheLimitOnCachedReadResultsSurvivesRestarts) {
   const Result sums = RunSome({.sim_seconds = 10, .serve_options = true}, 8, [](const Plan& plan) {
     return plan.limits_kept_reads && plan.once_percent >= 70 && plan.doubling_permille > 50 &&
            plan.Has(InjectionKind::kCrash) && plan.injection_interval.us < 1'000'000;

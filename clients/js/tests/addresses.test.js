@@ -65,7 +65,7 @@ async function world(t, count) {
   return state;
 }
 
-test("with the nearest route, a client finds the ready address and still sends the DNS name as Host", async (t) => {
+test("the nearest route finds the ready address among those of a DNS name", async (t) => {
   const { nodes: [unready, ready], client, readsUntil, name } = await world(t, 2);
   unready.answer = (request) => (request.url === "/readyz" ? BUSY : served(request));
   const db = client("nearest");
@@ -82,7 +82,7 @@ test("with the ordered route, a client stays at a working address and sends no p
 });
 
 for (const route of ["ordered", "nearest"]) {
-  test(`with the ${route} route, a client survives a failed DNS lookup and follows a change of address`, async (t) => {
+  test(`with the ${route} route, a client follows a DNS change after a failed lookup`, async (t) => {
     const all = await world(t, 2);
     const [[old, added], db] = [all.nodes, all.client(route)];
     all.found = [old];
@@ -94,7 +94,7 @@ for (const route of ["ordered", "nearest"]) {
   });
 }
 
-test("a failure triggers a new lookup of the name", async (t) => {
+test("a failed request triggers a new DNS lookup", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -123,7 +123,7 @@ test("the DNS name is looked up again before a closed connection is replaced", a
   assert.equal(old.calls, 1);
 });
 
-test("the DNS name is looked up again after another service has answered", async (t) => {
+test("a reply from an unrelated server triggers a new DNS lookup", async (t) => {
   const all = await world(t, 2);
   const [old, added] = all.nodes;
   for (const answer of [problem(401, 10, "access_denied"), { status: 400, body: "a page" }]) {
@@ -137,7 +137,7 @@ test("the DNS name is looked up again after another service has answered", async
   }
 });
 
-test("the DNS name is looked up again after another cluster has refused a session", async (t) => {
+test("a token from another cluster triggers a new DNS lookup", async (t) => {
   const all = await world(t, 2);
   const [[old, added], db] = [all.nodes, all.client("ordered")];
   all.found = [old];
@@ -149,7 +149,7 @@ test("the DNS name is looked up again after another cluster has refused a sessio
   await db.get("k");
 });
 
-test("an address of the other IP family is a fallback for connecting, not a separate endpoint", async (t) => {
+test("the client connects over IPv4 if the host's IPv6 address is unreachable", async (t) => {
   const all = await world(t, 1);
   const [[working], db] = [all.nodes, all.client("nearest")];
   // Nothing listens at this IPv4-mapped IPv6 address.
@@ -158,7 +158,7 @@ test("an address of the other IP family is a fallback for connecting, not a sepa
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
 });
 
-test("the client leaves a fallback address that hangs", async (t) => {
+test("the client tries the next IPv4 address if IPv6 fails and the first hangs", async (t) => {
   const all = await world(t, 2);
   const [hung, working] = all.nodes;
   [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
@@ -215,7 +215,7 @@ test("calls succeed despite an endpoint that refuses the host name", async (t) =
   await client("ordered").put("k", 1);
 });
 
-test("DNS lookups run one at a time, unless a call needs the result or a direct DNS query succeeds", async (t) => {
+test("a queued dns.lookup starts early if a call needs it or DNS is responding", async (t) => {
   const [begun, asked, ends] = [[], new Queue(), []];
   t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));
   t.mock.method(dns.promises.Resolver.prototype, "resolve4", async (host) => assert.equal(host, "answered"));
@@ -231,7 +231,7 @@ test("DNS lookups run one at a time, unless a call needs the result or a direct 
   await Promise.all(lookups.map(({ result }) => result));
 });
 
-test("caFile is read again, and an unusable file leaves the old certificates in use", async (t) => {
+test("the client keeps its old CA certificates if the reloaded caFile is invalid", async (t) => {
   const folder = mkdtempSync(`${tmpdir()}/tidemark-`);
   t.after(() => rmSync(folder, { recursive: true }));
   const [old, renewed] = ["old", "new"].map((name) => {

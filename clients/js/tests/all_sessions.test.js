@@ -12,7 +12,7 @@ const { fixture, times } = require("./support.js");
 
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 
-test("length, all and clear handle several pages of sessions, and ignore other keys under the prefix", async (t) => {
+test("length(), all() and clear() cover every session when a scan needs several requests", async (t) => {
   const { db, prefix } = await fixture(t);
   const [store, ...others] = ["", "admin/", "2"].map((more) => sessionStore(session, db, { prefix: prefix + more }));
   assert.deepEqual([await call(store, "length"), await call(store, "all")], [0, []]);
@@ -39,7 +39,7 @@ test("all() omits expired sessions", async (t) => {
   assert.deepEqual(await call(store, "all"), []);
 });
 
-test("a request in flight does not undo clear(), and calling clear() sets the token cookie", async (t) => {
+test("a request in flight does not undo clear()", async (t) => {
   const { app, visit, park } = await site(t);
   app.get("/clear", (req, res) => req.sessionStore.clear(() => res.end()));
   await visit("/login");

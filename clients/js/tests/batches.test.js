@@ -178,7 +178,7 @@ test("the keys of a replica's prefix get a batch of their own", async (t) => {
   assert.deepEqual(proxy.seen.slice(1).map(({ body }) => JSON.parse(body).keys).sort(), [others, own]);
 });
 
-test("an unanswered batch falls back to single reads, and does so sooner at an endpoint not used before", async (t) => {
+test("the client falls back to single reads if a batch gets no answer", async (t) => {
   const { client, proxy, keys } = await begin(t);
   const db = client(proxy.endpoint, { timeoutMs: 10_000 });
   proxy.meddle = (request) => (request.method === "POST" ? never() : request.forward());

@@ -13,7 +13,7 @@ const { nodes, times } = require("./support.js");
 
 const [COUNT, BATCH] = [1_000_000, 2000];
 
-test("length, all and clear work with a million sessions", async (t) => {
+test("length(), all() and clear() work with a million sessions", async (t) => {
   const db = new Client(nodes.other);
   t.after(() => db.close());
   const store = sessionStore(session, db);

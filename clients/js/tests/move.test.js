@@ -140,7 +140,7 @@ test("sessions and logouts survive every stage of a rolling migration, including
 for (const [slow, url, fast] of [
   [2, "/me", 1], [2, "/me", 2], [2, "/set?a=1", 1], [1, "/set?a=1", 1], [1, "/set?a=1", 2],
 ]) {
-  test(`a request for ${url} at step ${slow} does not undo a concurrent logout at step ${fast}`, async (t) => {
+  test(`${url} on a server at migration step ${slow} does not undo a logout on one at step ${fast}`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);
@@ -151,7 +151,7 @@ for (const [slow, url, fast] of [
 }
 
 for (const [slow, fast] of [[1, 2], [2, 1], [2, 2]]) {
-  test(`concurrent session changes on servers at step ${slow} and step ${fast} are both kept`, async (t) => {
+  test(`concurrent session changes on servers at migration steps ${slow} and ${fast} are both kept`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);
@@ -190,7 +190,7 @@ test("a logged-out session stays ended even if it reappears in Redis", async (t)
   assert.deepEqual([marker.value, marker.ttlMs], [true, undefined]);
 });
 
-test("a live Redis session whose stored expiry date has passed can still be renewed, saved and copied", async (t) => {
+test("a session still in Redis stays usable after its cookie's stored expiry date", async (t) => {
   const { db, prefix, login } = await fleet(t);
   for (const [at, url] of [[1, "/me"], [1, "/set?a=1"], [2, "/me"]]) {
     const ada = await login(0);
@@ -204,7 +204,7 @@ test("a live Redis session whose stored expiry date has passed can still be rene
   }
 });
 
-test("with resave and disableTouch, a page view at step 1 renews the session in Redis alone", async (t) => {
+test("resaving an unchanged session at migration step 1 renews it only in Redis", async (t) => {
   const { db, prefix, login } = await fleet(t, { ofRedis: { disableTouch: true }, ofSession: { resave: true } });
   const ada = await login(0);
   await redis.expire(ada.redisKey, 1000);
@@ -212,7 +212,7 @@ test("with resave and disableTouch, a page view at step 1 renews the session in 
   assert.deepEqual([(await redis.ttl(ada.redisKey)) > 1000, await db.count(prefix)], [true, 0]);
 });
 
-test("length and all count each session once, whether it is in Redis, in Tidemark or in both", async (t) => {
+test("length() and all() count a session once even if both stores hold it", async (t) => {
   const { login, stores } = await fleet(t);
   const [, copied, , ended] = await Promise.all([login(0, "a"), login(0, "b"), login(2, "c"), login(0, "d")]);
   await copied.visit(2, "/me");
@@ -223,7 +223,7 @@ test("length and all count each session once, whether it is in Redis, in Tidemar
   }
 });
 
-test("a Redis outage fails requests, but neither logs users out nor prevents a logout", async (t) => {
+test("a Redis outage neither logs users out nor prevents a logout", async (t) => {
   const { hooks, login } = await fleet(t);
   const [ada, bob] = [await login(0), await login(0, "bob")];
   await bob.visit(2, "/me");
@@ -245,7 +245,7 @@ test("a session that Tidemark refuses stays in Redis", async (t) => {
   assert.equal(warn.mock.callCount(), 1);
 });
 
-test("the manual's example finds a session in Redis, and a wrong option is refused", async (t) => {
+test("the manual's migration example finds a session in Redis", async (t) => {
   const { db, stores: [redisStore] } = await fleet(t);
   await call(redisStore, "set", "id", { cookie: {}, user: "ada" });
   const [line] = /sessionStore\(session, db, \{ move.*\)/.exec(readFileSync("docs/redis.md", "utf8"));

@@ -52,7 +52,7 @@ class Names(Case):
 
         wait_for(read)
 
-    def test_the_nearest_route_finds_the_ready_address_and_still_sends_the_dns_name_as_host(self):
+    def test_the_nearest_route_finds_the_ready_address_among_those_of_a_dns_name(self):
         self.found = unready, ready = self.proxy(), self.proxy()
         unready.meddle = lambda request: problem(503, 11) if request.path == "/readyz" else request.forward()
         db = self.client(NAME, route="nearest")
@@ -66,7 +66,7 @@ class Names(Case):
         self.reads_until(db, lambda: self.lookups > 3, step=20)
         self.assertEqual((len(broken.seen), len(later.seen), calls(working)), (1, 0, len(working.seen)))
 
-    def test_a_client_survives_a_failed_dns_lookup_and_follows_a_change_of_address(self):
+    def test_a_client_follows_a_dns_change_after_a_failed_lookup(self):
         for route in "ordered", "nearest":
             old, new = self.proxy(), self.proxy()
             self.found, self.lookups = [old], 0
@@ -77,7 +77,7 @@ class Names(Case):
             self.found = [new]
             self.reads_until(db, lambda new=new: calls(new), step=20)
 
-    def test_a_failure_triggers_a_new_lookup_of_the_name(self):
+    def test_a_failed_request_triggers_a_new_dns_lookup(self):
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME, timeout=20)
         db.put(self.key, 1)
@@ -102,7 +102,7 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((calls(old), calls(new)), (1, 1))
 
-    def test_the_dns_name_is_looked_up_again_after_another_service_has_answered(self):
+    def test_a_reply_from_an_unrelated_server_triggers_a_new_dns_lookup(self):
         self.enterContext(mock.patch("tidemark._resolver._MAX_HOLD", 10))  # a lookup can be slow on a loaded machine
         for answer in problem(401, 10, "access_denied"), bare(400):
             old, new = self.proxy(), self.proxy()
@@ -114,7 +114,7 @@ class Names(Case):
                 db.get(self.key)
             db.get(self.key)
 
-    def test_the_dns_name_is_looked_up_again_after_another_cluster_has_refused_a_session(self):
+    def test_a_token_from_another_cluster_triggers_a_new_dns_lookup(self):
         old, new = self.proxy(), self.proxy()
         self.found, db = [old], self.client(NAME)
         db.get(self.key)
@@ -137,13 +137,13 @@ class Names(Case):
             db.get(self.key)
         self.assertLess(time.monotonic() - began, 15)
 
-    def test_the_other_ip_family_is_only_a_fallback(self):
+    def test_the_client_connects_over_ipv4_if_the_ipv6_address_is_unreachable(self):
         self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]
         db = self.client(NAME, route="nearest")
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
 
-    def test_the_client_leaves_a_fallback_address_that_hangs(self):
+    def test_the_client_tries_the_next_ipv4_address_if_ipv6_fails_and_the_first_hangs(self):
         hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
         never = self.gate()
         hung.meddle = lambda _: never.wait() and CUT
@@ -204,7 +204,7 @@ class AsyncNames(Names):
 
 
 class Certificates(Case):
-    def test_the_ca_file_is_reloaded_and_the_old_ca_is_kept_if_the_file_is_invalid(self):
+    def test_the_client_keeps_its_old_ca_if_the_reloaded_file_is_invalid(self):
         folder = self.enterContext(type(STACK)()).dir
         contexts = {}
         for name in "old", "new":

@@ -114,7 +114,7 @@ class Move(Case):
                 return
             yield ada
 
-    def test_users_stay_logged_in_or_out_with_servers_at_mixed_migration_steps(self):
+    def test_login_state_is_consistent_across_servers_at_different_migration_steps(self):
         pick = random.Random(89).choice
         users, ended = [(User(0, f"user{i}"), {"user": f"user{i}"}) for i in range(20)], []
         for servers in (0, 1), (1,), (1, 2), (2,), (2, 1), (2,), (2, 3), (3,):
@@ -154,7 +154,7 @@ class Move(Case):
             for ada in self.overlaps((slow, "/set?a=1"), (fast, "/set?b=2")):
                 self.assertEqual([ada.seen_at(at) for at in (1, 2, 3)], [{"user": "ada", "a": "1", "b": "2"}] * 3)
 
-    def test_a_login_keeps_the_data_under_a_new_id(self):
+    def test_a_login_keeps_the_session_data_under_a_new_session_id(self):
         for at in 1, 2:
             ada = User(0)
             self.assertEqual(ada.visit(at, "/login?role=admin"), both := {"user": "ada", "role": "admin"})
@@ -181,7 +181,7 @@ class Move(Case):
         ada.visit(2, "/me")
         self.assertAlmostEqual(next(self.db.scan(self.prefix)).ttl, 4900, delta=101)
 
-    def test_saving_an_unchanged_session_at_step_1_renews_it_in_redis_and_writes_nothing_to_tidemark(self):
+    def test_resaving_an_unchanged_session_at_migration_step_1_renews_it_only_in_redis(self):
         ada = User(0)
         caches["default"].touch(cache.KEY_PREFIX + ada.id, 1000)
         with override_settings(SESSION_SAVE_EVERY_REQUEST=True):
@@ -189,7 +189,7 @@ class Move(Case):
         self.assertGreater(caches["default"].ttl(cache.KEY_PREFIX + ada.id), 1000)
         self.assertEqual(self.db.count(self.prefix), 0)
 
-    def test_a_session_that_only_pickle_can_store_stays_in_redis_as_it_is(self):
+    def test_a_session_that_is_not_json_serializable_stays_in_redis(self):
         ada, data = User(0), {"user": "ada", 7: (1, 2), "day": datetime.date(2020, 1, 2)}
         caches["default"].set(cache.KEY_PREFIX + ada.id, data)
         with self.assertLogs("tidemark") as logs:
@@ -205,7 +205,7 @@ class Move(Case):
             ada.visit(2, "/set?a=1")
         self.assertEqual((ada.seen_at(2), ada.seen_at(3)), ({"user": "ada", "a": "1"}, {}))
 
-    def test_a_redis_outage_fails_requests_but_neither_logs_users_out_nor_prevents_a_logout(self):
+    def test_a_redis_outage_neither_logs_users_out_nor_prevents_a_logout(self):
         ada, bob = User(0), User(2, "bob")
         down = {"default": settings.CACHES["default"] | {"LOCATION": f"redis://127.0.0.1:{STACK.port()}"}}
         with override_settings(CACHES=down), mock.patch.dict("django_redis.pool.ConnectionFactory._pools", clear=True):

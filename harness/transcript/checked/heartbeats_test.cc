@@ -22,7 +22,7 @@ class HeartbeatsTest : public testing::Test {
   Heartbeats heartbeats_{{"n1", "n2", "n3"}, Time()};
 };
 
-TEST_F(HeartbeatsTest, IntervalIgnoresShortGapsBetweenTheMessagesOfOneWrite) {
+TEST_F(HeartbeatsTest, TheEstimatedIntervalIgnoresShortGapsWithinOneWrite) {
   SendToAll({1, 2, 3});
   EXPECT_EQ(heartbeats_.Interval("n1", At(500)), std::nullopt);
   SendToAll({1003});
@@ -31,12 +31,12 @@ TEST_F(HeartbeatsTest, IntervalIgnoresShortGapsBetweenTheMessagesOfOneWrite) {
   EXPECT_EQ(heartbeats_.Interval("n1", At(2003)), Duration::Millis(1000));
 }
 
-TEST_F(HeartbeatsTest, OneStallDoesNotLengthenTheInterval) {
+TEST_F(HeartbeatsTest, OneStallDoesNotLengthenTheEstimatedInterval) {
   SendToAll({10, 70, 220, 280, 340, 400, 460, 520, 580, 640});
   EXPECT_EQ(heartbeats_.Interval("n1", At(640)), Duration::Millis(60));
 }
 
-TEST_F(HeartbeatsTest, CandidateCountsAsLeaderOnlyOnceItSendsAtRegularIntervals) {
+TEST_F(HeartbeatsTest, ACandidateCountsAsLeaderOnceItSendsAtRegularIntervals) {
   SendToAll({300, 302, 650, 652, 654});
   EXPECT_FALSE(Leads());
   SendToAll({714, 774});

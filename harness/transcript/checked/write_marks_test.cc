@@ -18,7 +18,7 @@ WriteMarks MarksAfterBurst() {
   return marks;
 }
 
-TEST(WriteMarks, NeededMarksStartWithAnEarlierWriteThatTheFollowerMissed) {
+TEST(ReplicationTracking, AFollowerNeedsTheOldestWriteItMissedBeforeAnyNewWrites) {
   WriteMarks marks = MarksAfterBurst();
   EXPECT_EQ(marks.Needed({"n1", "n2"}, 2), (Marks{"734000003", "734000004"}));
   EXPECT_EQ(marks.Needed({"n1", "n3"}, 1), (Marks{"734000002", "734000003"}));
@@ -26,7 +26,7 @@ TEST(WriteMarks, NeededMarksStartWithAnEarlierWriteThatTheFollowerMissed) {
   EXPECT_EQ(marks.Needed({"n1", "n3"}, 1), (Marks{"734000003"}));
 }
 
-TEST(WriteMarks, DetectsAMessageWithoutWritesAfterABurst) {
+TEST(ReplicationTracking, TheHarnessDetectsAPeerMessageThatCarriesNoWrites) {
   WriteMarks marks = MarksAfterBurst();
   marks.Arrived({"n1", "n3"}, "[734000002, 734000003]");
   EXPECT_FALSE(marks.HadMessageWithoutWrites({"n1", "n3"}));
@@ -34,7 +34,7 @@ TEST(WriteMarks, DetectsAMessageWithoutWritesAfterABurst) {
   EXPECT_TRUE(marks.HadMessageWithoutWrites({"n1", "n3"}));
 }
 
-TEST(WriteMarks, WritesCountAsVisibleOnlyOnceANodeSendsOneToSeveralPeers) {
+TEST(ReplicationTracking, AWriteSentToSeveralPeersShowsThatReplicationIsObservable) {
   WriteMarks marks;
   marks.Arrived({"n2", "n1"}, "734000001");
   EXPECT_FALSE(marks.visible());

@@ -61,7 +61,7 @@ TEST(Defragmentation, WorkPerWriteDoesNotGrowWithTheNumberOfKeys) {
   EXPECT_LT(GappyPools(2'500).WorkOwedFor(3'000), with_a_million_keys * 5 / 4);
 }
 
-TEST(Defragmentation, WorkPerStepDoesNotGrowWithTheNumberOfKeys) {
+TEST(Defragmentation, WorkPerCallDoesNotGrowWithTheNumberOfKeys) {
   const size_t with_a_million_keys = GappyPools(250).LargestMove();
   for (const size_t items : {2'500, 10'000})
     EXPECT_LT(GappyPools(items).LargestMove(), with_a_million_keys * 3 / 2) << items;

@@ -10,7 +10,7 @@
 namespace tidemark::kv {
 namespace {
 
-class SurplusOutcomes : public testing::Test {
+class WriteResultEviction : public testing::Test {
  protected:
   static constexpr uint64_t kBits = 0xc1;
 
@@ -38,7 +38,7 @@ class SurplusOutcomes : public testing::Test {
   Store store_;
 };
 
-TEST_F(SurplusOutcomes, ClientsWithTheMostStoredOutcomesLoseTheirOldestFirst) {
+TEST_F(WriteResultEviction, TheClientWithTheMostResultsLosesItsOldestFirst) {
   const protocol::LogIndex oldest = ClientWith(1'100);
   const protocol::LogIndex largest = ClientWith(3'000);
   const protocol::LogIndex second = ClientWith(2'000);
@@ -51,7 +51,7 @@ TEST_F(SurplusOutcomes, ClientsWithTheMostStoredOutcomesLoseTheirOldestFirst) {
   EXPECT_EQ(store_->Get("count"), "6100");
 }
 
-TEST_F(SurplusOutcomes, EachClientKeepsItsNewestOutcomesRegardlessOfSequenceNumbers) {
+TEST_F(WriteResultEviction, EachClientKeepsItsNewestResultsRegardlessOfSequenceNumbers) {
   constexpr uint64_t kCount = 1'500;
   for (const uint64_t stride : {1, 7}) {
     for (const uint64_t first : {uint64_t{0}, uint64_t{1}, kMaxCount - kCount * stride}) {
@@ -67,7 +67,7 @@ TEST_F(SurplusOutcomes, EachClientKeepsItsNewestOutcomesRegardlessOfSequenceNumb
   EXPECT_EQ(store_->Get("count"), "9006");
 }
 
-TEST_F(SurplusOutcomes, TheCountOfDroppableOutcomesIsRestoredFromASnapshot) {
+TEST_F(WriteResultEviction, TheCountOfEvictableResultsIsRestoredFromASnapshot) {
   ClientWith(2'000);
   ClientWith(1'000);
   Drop(500);

@@ -26,7 +26,7 @@ std::string ZstdFrameOf(const std::string& plain) {
   return frame;
 }
 
-TEST(CompressedReply, ReplacesOnlyTheLastLineAndDecompressesToTheOriginal) {
+TEST(CompressedReply, CompressingTheLastReplyInABufferIsLossless) {
   const std::string line(kMaxCompressedReplyBytes, 'x');
   std::string out = "earlier\n" + line;
   CompressReply(7, 8, &out);

@@ -26,7 +26,7 @@ NetworkOptions OptionsOfServe(const std::string& more,
 }
 
 // The simulators use DefaultServeOptions(), so it must agree with the defaults of `serve`.
-TEST(ServeFlags, DefaultsMatchTheOptionsThatTheSimulatorsRun) {
+TEST(ServeFlags, DefaultsMatchTheOptionsUsedInSimulations) {
   for (const server::Options& options : {OptionsOfServe("").server, flags::DefaultServeOptions()}) {
     EXPECT_EQ(options.raft.heartbeat, Duration::Millis(30));
     EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));
@@ -57,11 +57,11 @@ TEST(ServeFlags, TimeoutFlagsSetTheServerOptions) {
   EXPECT_EQ(options.follower_wait, Duration::Millis(55));
 }
 
-TEST(ServeFlags, AnExplicitFollowerWaitSelectsAFixedTimerEvenAtTheDefaultValue) {
+TEST(ServeFlags, PassingFollowerWaitMsSelectsAFixedWait) {
   EXPECT_FALSE(OptionsOfServe("--follower-wait-ms 100").server.wait_from_reply);
 }
 
-TEST(ServeFlags, HttpMaxStalenessSetsTheKeepFreshIntervalUpToFourSeconds) {
+TEST(ServeFlags, HttpMaxStalenessSetsTheFreshnessCheckIntervalUpToFourSeconds) {
   const auto kept = [](const std::string& bound) {
     return OptionsOfServe("--http-max-staleness-ms " + bound).server.keep_fresh;
   };
@@ -127,7 +127,7 @@ TEST(ServeFlags, StorageFlagsSetTheServerAndStartupOptions) {
   EXPECT_FALSE(OptionsOfServe("", "--in-memory").server.raft.log_on_disk);
 }
 
-TEST(ServeFlags, TheMemoryGuardAllowsLessDataWithoutADiskOrWhenNodesShareAMachine) {
+TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {
   const uint64_t on_disk = OptionsOfServe("--memory-guard 1GiB").data_capacity();
   EXPECT_LT(on_disk, 1u << 30);
   EXPECT_GT(on_disk, OptionsOfServe("--memory-guard 512MiB").data_capacity());

@@ -194,7 +194,7 @@ TEST(ReasonToRefuseTest, NodesWithoutALogNeedTheSameBackup) {
   EXPECT_EQ(ReasonToRefuse(n1, n2), "");
 }
 
-TEST(HelloTest, ParsesAnEarlierReleasesHelloWithoutTheLastFields) {
+TEST(HelloTest, AHandshakeFromAnEarlierReleaseParsesWithoutTheNewerFields) {
   Hello hello = HelloOf("n1", 17);
   hello.backup = 7;
   hello.loads_in_place = true;

@@ -38,7 +38,7 @@ TEST_F(WaitingFramesTest, ShortFramesWaitForAtMostOneLongFrame) {
   EXPECT_EQ(frames_.bytes(), 0u);
 }
 
-TEST_F(WaitingFramesTest, ALongFrameIsSentHoweverManyShortFramesCome) {
+TEST_F(WaitingFramesTest, ShortFramesCannotStarveALongFrame) {
   EXPECT_TRUE(Add(1, kLongFrame));
   EXPECT_TRUE(Add(2, kLongFrame));
   for (uint64_t number = 3; number < 60; ++number) {
@@ -48,20 +48,20 @@ TEST_F(WaitingFramesTest, ALongFrameIsSentHoweverManyShortFramesCome) {
   FAIL() << "the second long frame was overtaken 57 times";
 }
 
-TEST_F(WaitingFramesTest, AnswersGetAThirdOfTheBandwidthWhenCompetingWithLogEntries) {
+TEST_F(WaitingFramesTest, RepliesGetAThirdOfTheBandwidthWhenCompetingWithLogEntries) {
   for (uint64_t number = 1; number <= 6; ++number) EXPECT_TRUE(AddEntries(number, kLongFrame));
   for (uint64_t number = 7; number <= 9; ++number) EXPECT_TRUE(Add(number, kLongFrame));
   EXPECT_EQ(All(), "172384596");
 }
 
-TEST_F(WaitingFramesTest, AQueueGetsNoCreditForTheTimeInWhichItWasEmpty) {
+TEST_F(WaitingFramesTest, AnIdleQueueDoesNotAccumulateBandwidthCredit) {
   for (uint64_t number = 1; number <= 6; ++number) EXPECT_TRUE(AddEntries(number, kLongFrame));
   for (uint64_t number = 1; number <= 4; ++number) EXPECT_EQ(Next(), number);
   for (uint64_t number = 7; number <= 9; ++number) EXPECT_TRUE(Add(number, kLongFrame));
   EXPECT_EQ(All(), "75689");
 }
 
-TEST_F(WaitingFramesTest, AFullQueueOfLongFramesDoesNotBlockShortFramesOrLogEntries) {
+TEST_F(WaitingFramesTest, AFullQueueOfLongFramesDoesNotBlockOtherTraffic) {
   EXPECT_TRUE(Add(1, kLongFrame));
   EXPECT_TRUE(Add(2, kLongFrame));
   EXPECT_TRUE(Add(3, kLongFrame));
@@ -71,7 +71,7 @@ TEST_F(WaitingFramesTest, AFullQueueOfLongFramesDoesNotBlockShortFramesOrLogEntr
   EXPECT_FALSE(AddEntries(6, 100));
 }
 
-TEST_F(WaitingFramesTest, ContainsAQuestionOrAnswerOnlyWhileItIsQueued) {
+TEST_F(WaitingFramesTest, ContainsReportsWhetherARequestOrReplyIsStillQueued) {
   const ExchangeId answer{true, 1, 2};
   EXPECT_TRUE(Add(2, 100));
   EXPECT_TRUE(frames_.Contains({false, 1, 2}));

@@ -37,7 +37,7 @@ class WaitingUpstreamInputs : public ::testing::Test {
   int64_t requests_ = 0;
 };
 
-TEST_F(WaitingUpstreamInputs, AStepGetsOneLargePageOrManySmallOnes) {
+TEST_F(WaitingUpstreamInputs, OneLargeMessageOrManySmallOnesAreDeliveredAtATime) {
   for (const size_t bytes : {2'000'000, 250'000, 100, 100, 100}) AddPage(bytes);
   EXPECT_EQ(NextStep(), "1 ");
   EXPECT_EQ(NextStep(), "2 ");
@@ -46,7 +46,7 @@ TEST_F(WaitingUpstreamInputs, AStepGetsOneLargePageOrManySmallOnes) {
   EXPECT_TRUE(inputs_.empty());
 }
 
-TEST_F(WaitingUpstreamInputs, OnlyInputsFromOtherConnectionsOvertakeAQueuedPage) {
+TEST_F(WaitingUpstreamInputs, MessagesFromTheSameConnectionStayInOrder) {
   AddPage(250'000);
   AddPage(250'000);
   AddReply(1, protocol::FreshnessOk{});

@@ -141,7 +141,7 @@ TEST_F(LaggingFeed, ReturnsToAStaleHubAfterEachFallbackHasLostGround) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
-TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackSlowlyCatchesUp) {
+TEST_F(LaggingFeed, ReplicaReturnsToItsPreferredUpstreamIfThatUpstreamIsAhead) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};
@@ -152,7 +152,7 @@ TEST_F(LaggingFeed, ReturnsToAHubThatIsAheadEvenIfTheFallbackSlowlyCatchesUp) {
   EXPECT_EQ(statistics().loads, 1);
 }
 
-TEST_F(LaggingFeed, ReloadsFromAHubThatIsAheadButHasCompactedTheChanges) {
+TEST_F(LaggingFeed, ReplicaResyncsFromAnUpstreamThatIsAheadButHasCompactedItsHistory) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};
@@ -166,7 +166,7 @@ TEST_F(LaggingFeed, ReloadsFromAHubThatIsAheadButHasCompactedTheChanges) {
   EXPECT_EQ(statistics().loads, 2);
 }
 
-TEST_F(LaggingFeed, StaysAtTheFallbackWhileTheHubIsFurtherBehind) {
+TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatIsFurtherBehind) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};
@@ -177,7 +177,7 @@ TEST_F(LaggingFeed, StaysAtTheFallbackWhileTheHubIsFurtherBehind) {
   EXPECT_EQ(WhyNotReady(), "");
 }
 
-TEST_F(LaggingFeed, StaysAtTheFallbackIfTheHubIsAheadOnlyWhileAPageIsInTransit) {
+TEST_F(LaggingFeed, ReplicaDoesNotReturnToALaggingUpstreamThatIsOnlyBrieflyAhead) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   lagging_ = {"a"};

@@ -6,7 +6,7 @@ namespace {
 
 // The old copy is at index 11, and holds "x" = 0 and a value of 100 kB. The new copy is at index
 // 20.
-class ReloadInLittleMemory : public Fixture {
+class ReplicaResyncWithLowMemory : public Fixture {
  protected:
   void BeginReload(uint64_t memory) {
     StartAnew();
@@ -35,7 +35,7 @@ class ReloadInLittleMemory : public Fixture {
   }
 };
 
-TEST_F(ReloadInLittleMemory, TheOldCopyServesReadsDuringTheWholeLoadIfBothCopiesFit) {
+TEST_F(ReplicaResyncWithLowMemory, TheOldCopyServesReadsDuringTheWholeLoadIfBothCopiesFit) {
   BeginReload(300'000);
   LoadKey("a", 50'000);
   LoadKey("b", 50'000);
@@ -44,7 +44,7 @@ TEST_F(ReloadInLittleMemory, TheOldCopyServesReadsDuringTheWholeLoadIfBothCopies
   EXPECT_EQ(Try(Get("x")), "2 after 0");
 }
 
-TEST_F(ReloadInLittleMemory, TheOldCopyIsDroppedOnlyWhenTheNewCopyNeedsTheMemory) {
+TEST_F(ReplicaResyncWithLowMemory, TheOldCopyIsDroppedOnlyWhenTheNewCopyNeedsTheMemory) {
   BeginReload(220'000);
   LoadKey("a", 50'000);
   EXPECT_EQ(Try(Get("x")), "0 after 0");
@@ -55,14 +55,14 @@ TEST_F(ReloadInLittleMemory, TheOldCopyIsDroppedOnlyWhenTheNewCopyNeedsTheMemory
   EXPECT_TRUE(Has(events_.back().text, "the new copy needs its memory"));
 }
 
-TEST_F(ReloadInLittleMemory, AnOldCopyOverTheMemoryLimitIsKeptUntilNewKeysArrive) {
+TEST_F(ReplicaResyncWithLowMemory, AnOldCopyOverTheMemoryLimitIsKeptUntilNewKeysArrive) {
   BeginReload(1'000);
   EXPECT_EQ(Try(Get("x")), "0 after 0");
   LoadKey("a", 1);
   EXPECT_EQ(replica_->copy(), nullptr);
 }
 
-TEST_F(ReloadInLittleMemory, WithoutTheOldCopyTheReplicaIsNotReadyAndForwardsReads) {
+TEST_F(ReplicaResyncWithLowMemory, TheReplicaForwardsReadsAfterDroppingItsOldCopy) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
   EXPECT_TRUE(Has(WhyNotReady(), "is loading its copy"));
@@ -80,7 +80,7 @@ TEST_F(ReloadInLittleMemory, WithoutTheOldCopyTheReplicaIsNotReadyAndForwardsRea
   EXPECT_TRUE(AdvanceUntil([&] { return WhyNotReady().empty(); }, 1'000));
 }
 
-TEST_F(ReloadInLittleMemory, DroppingTheOldCopyCancelsSubscribersAndForwardsWatchers) {
+TEST_F(ReplicaResyncWithLowMemory, DroppingTheOldCopyCancelsDownstreamSubscriptions) {
   BeginReload(150'000);
   const int64_t below = Send(FeedRequest{.since = At(20)});
   const int64_t watcher = Send(Poll(At(11), 9'000), {}, "c2");
@@ -93,7 +93,7 @@ TEST_F(ReloadInLittleMemory, DroppingTheOldCopyCancelsSubscribersAndForwardsWatc
   EXPECT_EQ(Last(kForward).poll().watch.since, At(11));
 }
 
-TEST_F(ReloadInLittleMemory, AnInterruptedLoadResumesEvenAfterTheOldCopyWasDropped) {
+TEST_F(ReplicaResyncWithLowMemory, AnInterruptedLoadResumesEvenAfterTheOldCopyWasDropped) {
   BeginReload(150'000);
   LoadKey("a", 50'000);
   EXPECT_EQ(replica_->copy(), nullptr);

@@ -41,7 +41,7 @@ TEST_F(ThrottledReads, HaveAWindowThatDoublesWhileTheLinkHasRoom) {
   for (const size_t expected : {26, 52, 104, 208, 10}) EXPECT_EQ(AnswerForwarded(), expected);
 }
 
-TEST_F(ThrottledReads, EstimateTheSizeOfABatchOrAScanFromTheLocalCopy) {
+TEST_F(ThrottledReads, ReplicaEstimatesTheSizeOfABatchOrScanFromLocalData) {
   Push("huge", Quoted(std::string(600'000, 'v')));
   ++upstream_index_;
   for (const protocol::Selection& keys :
@@ -53,7 +53,7 @@ TEST_F(ThrottledReads, EstimateTheSizeOfABatchOrAScanFromTheLocalCopy) {
   }
 }
 
-TEST_F(ThrottledReads, TreatAScanAsLargeEvenIfItIsSmallInTheLocalCopy) {
+TEST_F(ThrottledReads, ReplicaTreatsAScanAsLargeEvenIfItIsSmallLocally) {
   FillLink();
   Try(Get("x"), At(12));
   const ConnectionId of_small_reads = Last(kForward).connection;
@@ -77,7 +77,7 @@ TEST_F(ThrottledReads, KeepTheirPlacesWhenTheCopyHasServedThem) {
   EXPECT_EQ(AnswerForwarded(), 25);
 }
 
-TEST_F(ThrottledReads, GetLimitedBandwidthDuringABacklogAndAreThenServedLocally) {
+TEST_F(ThrottledReads, ReplicaLimitsTheBandwidthOfForwardedReadsWhileCatchingUp) {
   upstream_index_ = 100;
   FillLink();
   SendMany(100, Get("long"), At(14));
@@ -94,7 +94,7 @@ TEST_F(ThrottledReads, GetLimitedBandwidthDuringABacklogAndAreThenServedLocally)
   EXPECT_EQ(Result(100), long_);
 }
 
-TEST_F(ThrottledReads, AreForwardedOneSecondAfterTheBacklogHasEnded) {
+TEST_F(ThrottledReads, ReplicaForwardsWaitingReadsOneSecondAfterCongestionEnds) {
   FillLink();
   SendMany(30, Get("long", {Ms(1'000)}), {});
   Advance(200);
@@ -106,7 +106,7 @@ TEST_F(ThrottledReads, AreForwardedOneSecondAfterTheBacklogHasEnded) {
   EXPECT_EQ(All(kForward).size(), 30);
 }
 
-TEST_F(ThrottledReads, AreLimitedAsSoonAsFeedPagesDelayAFreshnessReply) {
+TEST_F(ThrottledReads, ReplicaStartsThrottlingWhenReplicationTrafficDelaysAFreshnessCheck) {
   upstream_index_ = 100;
   scripts_["a"].ignores = {kQuestion};
   Advance(400);
@@ -116,7 +116,7 @@ TEST_F(ThrottledReads, AreLimitedAsSoonAsFeedPagesDelayAFreshnessReply) {
   EXPECT_EQ(AnswerForwarded(), 13);
 }
 
-TEST_F(ThrottledReads, AreStillForwardedAfterOneLargeAnswerWhileTheReplicaLoads) {
+TEST_F(ThrottledReads, ALoadingReplicaKeepsForwardingReadsAfterOneLargeReply) {
   const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();
@@ -132,7 +132,7 @@ TEST_F(ThrottledReads, AreStillForwardedAfterOneLargeAnswerWhileTheReplicaLoads)
   EXPECT_EQ(Outcome(read), "forwarded after 0");
 }
 
-TEST_F(ThrottledReads, ShortReadsAndExplicitRedirectsDoNotWaitForOtherReads) {
+TEST_F(ThrottledReads, SmallReadsAndReadsThatAskForTheLeaderAreNotThrottled) {
   FillLink();
   SendMany(20, Get("long"));
   Advance(200);
@@ -159,7 +159,7 @@ TEST_F(ThrottledReads, FailAtTheirDeadlineAndSoonerForAReplicaBelow) {
             "timed_out after 2000");
 }
 
-TEST_F(ThrottledReads, StopWaitingWhenTheHubStopsFeedingButStillForwards) {
+TEST_F(ThrottledReads, ReplicaForwardsWaitingReadsWhenItsUpstreamStopsSendingChanges) {
   scripts_["a"].status.role = protocol::Role::kReplica;
   Start();
   Push("long", long_);

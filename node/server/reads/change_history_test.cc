@@ -75,7 +75,7 @@ TEST_F(RecordedChanges, RaisingTheHistoryLimitKeepsMoreOverwrittenValues) {
   EXPECT_GT(history_.horizon(), 280u);
 }
 
-TEST_F(RecordedChanges, RetireWithEmptiesTheHistoryAndReturnsTheOwnerOfTheState) {
+TEST_F(RecordedChanges, DiscardingTheStateMachineEmptiesTheHistory) {
   Apply(protocol::Write{"a", TextOf(5'000)});
   Apply(protocol::Txn{{{Kind::kSetTtl, "a", "1000"}}});
   auto state = std::make_shared<kv::StateMachine>();

@@ -104,7 +104,7 @@ TEST_F(WaitFromReply, ForwardedReadsAreLimitedWhileTheLeadersRepliesAreDelayed) 
   EXPECT_EQ(forwarded_, 51);
 }
 
-TEST_F(WaitFromReply, LateAnswersToRedirectsDoNotHoldUpReadsThatPreferTheLeader) {
+TEST_F(WaitFromReply, SlowRedirectedReadsDoNotDelayReadsThatPreferTheLeader) {
   Delay<ReadServed>(600);
   StarveN2();
   const protocol::RywReadRequest read =
@@ -123,7 +123,7 @@ TEST_F(WaitFromReply, ABoundedStalenessReadWaitsForASlowAnswerFromTheLeader) {
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 5'000)), "1");
 }
 
-TEST_F(WaitFromReply, ABoundedStalenessReadWaitsHalfTheTimeoutIfTheLeaderIsReachable) {
+TEST_F(WaitFromReply, ABoundedStalenessReadWaitsLongerIfTheLeaderIsReachable) {
   WriteAtN1();
   Delay<ReadIndexReply>(4'000);
   EXPECT_EQ(ValueOf(Await(cluster_.Send("n2", GetWith(Within(1'000))), 4'100)), "1");
@@ -136,7 +136,7 @@ TEST_F(WaitFromReply, ABoundedStalenessReadWaitsHalfTheTimeoutIfTheLeaderIsReach
             protocol::Reason::kStale);
 }
 
-TEST_F(WaitFromReply, AForwardedPollWithoutAPositionAsksForOneChange) {
+TEST_F(WaitFromReply, AForwardedWatchWithoutAStartPositionFetchesOneChange) {
   StarveN2();
   for (int i = 0; i < 20; ++i) WriteAtN1();
   // This read makes the leader confirm that its data is fresh, so it starts the page at n2's index.
@@ -148,7 +148,7 @@ TEST_F(WaitFromReply, AForwardedPollWithoutAPositionAsksForOneChange) {
   EXPECT_FALSE(page.complete);
 }
 
-TEST_F(WaitFromReply, AForwardedPollAsksForAPageOfLimitedSize) {
+TEST_F(WaitFromReply, AForwardedWatchFetchesALimitedNumberOfChanges) {
   const protocol::Session since =
       std::get<protocol::ChangesOk>(cluster_.Ask("n1", protocol::ChangesRequest())).page.since;
   StarveN2();

@@ -11,13 +11,13 @@ namespace {
 
 using Cause = LinkShare::Cause;
 
-class SharedLink : public ::testing::Test {
+class ReadThrottling : public ::testing::Test {
  protected:
   static constexpr int64_t kLink = 1'000'000;  // bytes a second
   static constexpr int64_t kEntryBytes = 1'000;
   static constexpr int64_t kStepMs = 100;
 
-  SharedLink() {
+  ReadThrottling() {
     Pass(1'000);
     idle_.Measure(store_.now(), Duration::Millis(80));
   }
@@ -92,25 +92,26 @@ class SharedLink : public ::testing::Test {
   bool has_readers_ = false;
 };
 
-class SharedLinkBesideWrites : public SharedLink, public ::testing::WithParamInterface<int> {};
-INSTANTIATE_TEST_SUITE_P(Percent, SharedLinkBesideWrites, ::testing::Values(0, 10, 33, 40));
+class ReadThrottlingUnderWrites : public ReadThrottling,
+                                  public ::testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Percent, ReadThrottlingUnderWrites, ::testing::Values(0, 10, 33, 40));
 
-TEST_P(SharedLinkBesideWrites, ReadsGetAThirdOfTheBandwidthThatWritesLeaveFree) {
+TEST_P(ReadThrottlingUnderWrites, ReadsGetAThirdOfTheBandwidthThatWritesLeaveFree) {
   ImportAfterWritesOf(GetParam());
   EXPECT_NEAR(static_cast<double>(Run(20, GetParam())), (100 - GetParam()) / 3.0, 1.5);
 }
 
-TEST_F(SharedLink, ReadsGetLessThanAThirdOfTheFreeBandwidthIfWritesTakeMostOfTheLink) {
+TEST_F(ReadThrottling, ReadsGetASmallerShareOfFreeBandwidthUnderHeavyWrites) {
   ImportAfterWritesOf(60);
   EXPECT_NEAR(static_cast<double>(Run(20, 60)), 40 * 0.15, 1.5);
 }
 
-TEST_F(SharedLink, ReadsGetAMinimumBandwidthEvenIfWritesFillTheLink) {
+TEST_F(ReadThrottling, ReadsGetAMinimumBandwidthEvenIfWritesFillTheLink) {
   ImportAfterWritesOf(100);
   EXPECT_EQ(Run(20, 100), 3);
 }
 
-TEST_F(SharedLink, ReadsGetLessBandwidthIfHeavyWritesStartWithTheBacklog) {
+TEST_F(ReadThrottling, ReadsGetLittleBandwidthWhenHeavyWritesStartSuddenly) {
   Run(10, 0);
   written_ += 2 * kLink;
   has_readers_ = true;
@@ -119,12 +120,12 @@ TEST_F(SharedLink, ReadsGetLessBandwidthIfHeavyWritesStartWithTheBacklog) {
   EXPECT_LE(Run(3, 80), 8);
 }
 
-TEST_F(SharedLink, ReadBandwidthIsNotLimitedWithoutABacklog) {
+TEST_F(ReadThrottling, ReadBandwidthIsNotLimitedWithoutABacklog) {
   has_readers_ = true;
   EXPECT_EQ(Run(10, 10), 50);
 }
 
-TEST_F(SharedLink, LateEntriesCountAsABacklogUnlessTheReceiverIsTheBottleneck) {
+TEST_F(ReadThrottling, DelayedReplicationThrottlesReadsIfTheNetworkIsTheBottleneck) {
   written_ = 100 * kLink;
   Probe(/*queued=*/false);
   for (const bool link_limits : {false, true}) {
@@ -135,7 +136,7 @@ TEST_F(SharedLink, LateEntriesCountAsABacklogUnlessTheReceiverIsTheBottleneck) {
   }
 }
 
-TEST_F(SharedLink, ABacklogLastsWithoutNewProbesWhileAnswersKeepArriving) {
+TEST_F(ReadThrottling, ThrottlingContinuesWhileRepliesKeepArriving) {
   Probe(/*queued=*/true);
   for (int second = 0; second < 5; ++second) {
     Pass(1'000);
@@ -147,7 +148,7 @@ TEST_F(SharedLink, ABacklogLastsWithoutNewProbesWhileAnswersKeepArriving) {
   EXPECT_TRUE(Fetch("large", kLink)) << "a silent link has no queue";
 }
 
-TEST_F(SharedLink, ALargeAnswerDelaysTheNextLargeReadButNoSmallRead) {
+TEST_F(ReadThrottling, ALargeReplyDelaysTheNextLargeReadButNotSmallReads) {
   ImportAfterWritesOf(10);
   has_readers_ = false;
   for (int i = 0; i < 2; ++i) {
@@ -158,19 +159,19 @@ TEST_F(SharedLink, ALargeAnswerDelaysTheNextLargeReadButNoSmallRead) {
   }
 }
 
-TEST_F(SharedLink, ReadsExemptFromTheLimitLeaveOtherReadsAQuarterOfTheirShare) {
+TEST_F(ReadThrottling, UnthrottledReadsCannotStarveThrottledReads) {
   ImportAfterWritesOf(10);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/10)), 20, 1.5);
   EXPECT_NEAR(static_cast<double>(Run(20, 10, /*chosen_percent=*/50)), 7.5, 1.5);
 }
 
-TEST_F(SharedLink, AFullWindowDoesNotDelayReadsForwardedForAnotherCause) {
+TEST_F(ReadThrottling, EachReasonForForwardingHasItsOwnInFlightLimit) {
   EXPECT_EQ(FillWindow("a", Cause::kClientsChoice), 32);
   EXPECT_TRUE(Ask("a", Cause::kOnlyUpstream));
   EXPECT_TRUE(Ask("a", Cause::kLag));
 }
 
-TEST_F(SharedLink, TheOldestReadIsForwardedFirstUnlessItHasWaitedTooLong) {
+TEST_F(ReadThrottling, ReadsQueuedTooLongOnALaggingNodeAreForwardedLast) {
   for (const Cause cause : {Cause::kLag, Cause::kOnlyUpstream}) {
     FillWindow("a", cause);
     const uint64_t first = last_read_ + 1;
@@ -186,7 +187,7 @@ TEST_F(SharedLink, TheOldestReadIsForwardedFirstUnlessItHasWaitedTooLong) {
   }
 }
 
-TEST_F(SharedLink, AWindowGrowsWithPromptAnswersAndShrinksWithLateAnswers) {
+TEST_F(ReadThrottling, TheInFlightLimitGrowsWithFastRepliesAndShrinksWithSlowOnes) {
   const auto round = [this](int64_t takes_ms) {
     const uint64_t first = last_read_ + 1;
     const int sent = FillWindow("a");
@@ -198,7 +199,7 @@ TEST_F(SharedLink, AWindowGrowsWithPromptAnswersAndShrinksWithLateAnswers) {
   for (const int expected : {512, 256, 128, 64, 32, 32}) EXPECT_EQ(round(700), expected);
 }
 
-TEST_F(SharedLink, UnansweredReadsStopCountingAgainstTheWindowOnceTheLinkIsIdle) {
+TEST_F(ReadThrottling, UnansweredReadsStopCountingAsInFlightOnceTheLinkIsIdle) {
   FillWindow("a", Cause::kOnlyUpstream);
   EXPECT_FALSE(Ask("a", Cause::kOnlyUpstream));
   Pass(2'000);
@@ -215,7 +216,7 @@ TEST_F(SharedLink, UnansweredReadsStopCountingAgainstTheWindowOnceTheLinkIsIdle)
   EXPECT_FALSE(share_.MayBeQueued(1));
 }
 
-TEST_F(SharedLink, DuringABacklogSimilarReadsOfUnknownSizeWaitForTheFirstAnswer) {
+TEST_F(ReadThrottling, UnderCongestionSimilarReadsWaitUntilOneReplyRevealsTheirSize) {
   Probe(/*queued=*/true);
   int sent = 0;
   for (int key = 0; key < 20; ++key) sent += Ask(Concat("doc/", key)) ? 1 : 0;
@@ -225,7 +226,7 @@ TEST_F(SharedLink, DuringABacklogSimilarReadsOfUnknownSizeWaitForTheFirstAnswer)
   EXPECT_EQ(CostOf("doc/2").bytes, kLink);
 }
 
-TEST_F(SharedLink, ExpectsASmallAnswerOnlyIfTheSameQueryOrAllSimilarQueriesGotSmallAnswers) {
+TEST_F(ReadThrottling, ReplySizeIsPredictedFromEarlierRepliesToSimilarQueries) {
   const auto may_be_large = [this](const char* key) { return CostOf(key).guess.may_be_large; };
   EXPECT_TRUE(may_be_large("user/1"));
   Fetch("user/1", 200);
@@ -236,7 +237,7 @@ TEST_F(SharedLink, ExpectsASmallAnswerOnlyIfTheSameQueryOrAllSimilarQueriesGotSm
   EXPECT_TRUE(may_be_large("user/3"));
 }
 
-TEST_F(SharedLink, OneLargeAnswerBarelyRaisesTheSizeEstimateOfSimilarQueries) {
+TEST_F(ReadThrottling, OneLargeReplyBarelyRaisesTheSizeEstimateOfSimilarQueries) {
   for (int key = 0; key < 5; ++key) Fetch(Concat("user/", key), 200);
   Fetch("user/9", kLink);
   EXPECT_EQ(CostOf("user/9").bytes, kLink);

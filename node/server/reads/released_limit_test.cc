@@ -27,7 +27,7 @@ TEST(ForwardedReadsWindow, AdmitsInOrderAndGrowsWithSmallAnswers) {
   for (uint64_t read = 2; read < 20; ++read) EXPECT_EQ(window.Admit(read, 1), read <= 16);
 }
 
-TEST(ShareOfALink, DoesNotMistakeAQuorumRoundForCongestionAndGrowsAsASnapshotArrives) {
+TEST(ForwardedReadsTokenBucket, QuorumCheckDelayDoesNotCountAsCongestion) {
   TokenBucket share;
   for (const bool confirmed : {false, true}) {
     share.Replied(Time(), Duration::Millis(confirmed ? 240 : 120), confirmed);
@@ -58,7 +58,7 @@ class ShrinkingWindow : public ::testing::Test {
   ReadWindow window_;
 };
 
-TEST_F(ShrinkingWindow, AdmitsTheNewestReadsAfterLateAnswersAndGrowsWithTimelyAnswers) {
+TEST_F(ShrinkingWindow, TheNewestReadsAreAdmittedFirstAfterLateReplies) {
   EXPECT_TRUE(Admitted().empty());
   for (uint64_t read = 1; read <= 10; ++read) window_.AnsweredLate(read, 8, At(100));
   EXPECT_EQ(Admitted(), (std::vector<uint64_t>{30, 29, 28, 27}));
@@ -67,7 +67,7 @@ TEST_F(ShrinkingWindow, AdmitsTheNewestReadsAfterLateAnswersAndGrowsWithTimelyAn
   EXPECT_EQ(Admitted(), (std::vector<uint64_t>{26, 25}));
 }
 
-TEST_F(ShrinkingWindow, StopsWaitingForLostAnswersAndGrowsAgain) {
+TEST_F(ShrinkingWindow, QueuedReadsAreAdmittedOnceUnansweredReadsTimeOut) {
   window_.Expire(At(499));
   EXPECT_TRUE(Admitted().empty());
   window_.Expire(At(500));

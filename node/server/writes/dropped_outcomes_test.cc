@@ -14,11 +14,11 @@
 namespace tidemark::server::testing {
 namespace {
 
-class DroppedOutcomes : public ::testing::TestWithParam<uint64_t> {
+class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
  protected:
   static constexpr uint64_t kWritesPerRound = 100;
 
-  DroppedOutcomes()
+  EvictedWriteResults()
       : cluster_({.seed = GetParam(), .options = {.snapshot_log_bytes = 50'000}}),
         client_(OpenAt(&cluster_, "n1")) {}
 
@@ -52,7 +52,7 @@ class DroppedOutcomes : public ::testing::TestWithParam<uint64_t> {
   std::map<int64_t, uint64_t> seqs_;  // by msg_id
 };
 
-TEST_P(DroppedOutcomes, NoWriteHappensTwiceAndNoAcknowledgedWriteIsLost) {
+TEST_P(EvictedWriteResults, NoWriteHappensTwiceAndNoAcknowledgedWriteIsLost) {
   uint64_t next = 0;
   for (int round = 0; round < 30; ++round) {
     for (uint64_t i = 0; i < kWritesPerRound; ++i) Send(next++);
@@ -82,7 +82,7 @@ TEST_P(DroppedOutcomes, NoWriteHappensTwiceAndNoAcknowledgedWriteIsLost) {
   EXPECT_TRUE(std::holds_alternative<protocol::TxnOk>(cluster_.Ask("n2", AddOne(next))));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, DroppedOutcomes, ::testing::Range(uint64_t{1}, uint64_t{7}));
+INSTANTIATE_TEST_SUITE_P(Seeds, EvictedWriteResults, ::testing::Range(uint64_t{1}, uint64_t{7}));
 
 }  // namespace
 }  // namespace tidemark::server::testing

@@ -68,7 +68,7 @@ INSTANTIATE_TEST_SUITE_P(
                       1500943,    // sidecars with waiting reads return to a hub that is loading
                       1700507));  // watchers fetch pages before the backlog is noticed
 
-TEST_P(SteadySeed, PassesAllChecks) {
+TEST_P(SteadySeed, ARandomScenarioViolatesNoInvariant) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());
   EXPECT_FALSE(outcome.violation) << outcome.violation->text;
 }

@@ -557,7 +557,7 @@ TEST_F(LinksTest, SnapshotsHaveAConnectionOfTheirOwnToTheSameProcess) {
   EXPECT_THAT(core_, ElementsAre(Pair("n3", kNew3)));
 }
 
-TEST_F(LinksTest, RemembersWhetherEachMemberLoadsSnapshotsInPlace) {
+TEST_F(LinksTest, EachMembersSnapshotLoadingModeIsRememberedAfterItDisconnects) {
   options_.hello.loads_in_place = true;
   Configure({MemberAt(kOld3, "old")}, {});
   Start();

@@ -68,7 +68,7 @@ class Upstreams(FleetTest):
         self.assertEqual([slow.read("x", session), slow.read("gone", session)], [([29, LARGE], "r1"), (None, "r1")])
         self.assertEqual([one.metrics()["replica_loads_total"] for one in (slow, fast)], [2, 1])
 
-    def test_a_reload_drops_the_old_copy_only_if_the_memory_cannot_hold_both(self):
+    def test_a_resync_drops_the_old_data_if_memory_cannot_hold_two_copies(self):
         (node,) = self.cluster("--change-history-bytes=1000000")
         for number in range(24):
             node.write(number, LARGE)
@@ -89,7 +89,7 @@ class Upstreams(FleetTest):
         self.assertTrue(12e6 < small < 22.4e6 < large < 44.8e6, (small, large))
         self.assertIsNone(unguarded)
 
-    def test_the_change_history_grows_with_the_data_unless_its_size_is_configured(self):
+    def test_the_change_history_grows_with_the_data_by_default(self):
         (node,) = self.cluster("--memory-guard=2GiB")
         for number in range(180):  # the history may grow to an eighth of this data, or 22 MB
             since = node.write(number, LARGE * 2)

@@ -138,7 +138,7 @@ class Clients(FleetTest):
 
 
 class Steps(FleetTest):
-    def test_the_metrics_count_each_step(self):
+    def test_the_metrics_count_each_event_loop_iteration(self):
         replica = self.replica(self.cluster())
         before = replica.metrics()
         for _ in range(10):
