@@ -54,8 +54,9 @@ void Attempts::Add(size_t endpoint, Time now) {
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
   Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
-  // Give each endpoint at least a fifth of the timeout. With many endpoints, an equal share would
-  // be so short that a small delay would send the request to all of them.
+  // A call waits for each endpoint for a share of its timeout before it also tries the next
+  // endpoint. Make that share at least a fifth. With many endpoints, equal shares would be so short
+  // that a small delay would send the request to every endpoint.
   if (router_ != nullptr) share = std::max(share, FifthOfTimeout());
   return from + std::min(plan_.attempt_timeout, share);
 }

@@ -34,14 +34,15 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
-  // If true, the router decides which endpoints to try, and is told which ones fail. A refusal then
-  // does not end the call while an earlier attempt may still succeed.
+  // If true, the router decides which endpoints to try, and is told which ones fail. Also, if one
+  // endpoint refuses the request, the call keeps waiting for earlier attempts that may still
+  // succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
   Duration history_timeout = {};
-  // For rare requests that must not wait in a node's queue, such as the renewal of a lock. If an
-  // endpoint is slow, such a request is also sent to the next one, even while nodes are overloaded.
+  // Normally a call limits its parallel attempts while nodes are overloaded. If true, the call
+  // ignores that limit. Meant for rare requests that cannot wait, such as the renewal of a lock.
   bool is_urgent = false;
 };
 
@@ -104,8 +105,8 @@ class Attempts {
   std::vector<size_t> Awaited() const;
   // Ends the attempts. REQUIRES: it has not been called before.
   AttemptsResult Finish(Time now, bool cancelled);
-  // The endpoints that were too slow or returned an error. Their connections are still open, and
-  // should be replaced with new ones.
+  // The endpoints that were too slow or returned an error during this call. The client should close
+  // its connections to them and reconnect.
   const std::vector<size_t>& to_renew() const { return to_renew_; }
 
  private:
@@ -140,8 +141,8 @@ class Attempts {
   Time OverdueAt(const Asked& asked) const;
   void NoteReply(const Asked& asked, const protocol::Reply& reply, Time now);
   void NoteFailure(const Asked& asked, Problem::Kind kind, Time now);
-  // Returns true if `reply` refuses access and the call should ask another endpoint before it
-  // treats the refusal as final.
+  // Returns true if `reply` denies access and the call should ask another endpoint before reporting
+  // the denial.
   bool DoubtDenial(const Reply& reply, Time now);
   bool AsksWitnesses() const;
   bool GivesUpOn(size_t unreachable, Time now) const;
@@ -162,10 +163,12 @@ class Attempts {
   // Whether the call takes `candidates_` from the router. Most calls succeed at their first
   // endpoint, so a call asks the router only when it needs a second attempt.
   bool follows_router_ = false;
-  // A refusal of access. It becomes the call's result unless another endpoint gives a final answer.
+  // An "access denied" reply. It becomes the call's result unless another endpoint gives a final
+  // answer.
   std::optional<Reply> denial_;
-  Time denied_at_;  // when access was first refused
-  // A refusal that becomes the call's result if the other attempts turn out to have had no effect.
+  Time denied_at_;  // when access was first denied
+  // A reply that refused a write while another attempt of the write might still take effect. This
+  // reply becomes the call's result if the other attempts turn out to have had no effect.
   std::optional<Reply> refusal_;
   // The endpoints that returned an error, each with the start time of its first failed attempt.
   std::map<size_t, Time> suspects_;

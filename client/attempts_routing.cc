@@ -36,8 +36,8 @@ void Attempts::FollowRouter(Time now) {
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  // After a refusal of access, the call asks other endpoints ("witnesses") for a second opinion. A
-  // read stops waiting for them once their answers are overdue, and reports the refusal.
+  // When an endpoint denies access, the call asks other endpoints ("witnesses") for a second
+  // opinion. If the witnesses do not answer in time, a read stops waiting and reports the denial.
   const auto limit_wait_for_witnesses = [&] {
     if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
     if (!held_refusal_ && !candidates_.empty()) return;
@@ -75,8 +75,9 @@ void Attempts::FollowRouter(Time now) {
 // Limits parallel attempts (hedges) while nodes are overloaded, because each extra attempt makes
 // their queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  // Only a call's first hedge needs the router's permission. If later ones did too, a call that
-  // meets two hanging endpoints would time out before it reached a third.
+  // A hedge is an extra attempt that starts while an earlier attempt is still unanswered. Only a
+  // call's first hedge needs the router's permission. If every hedge needed permission, a call that
+  // meets two hanging endpoints would time out before reaching a third.
   const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
   const bool is_first_hedge =
       asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
@@ -103,8 +104,8 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
     if (open.at >= asked.at) continue;
     Blame(open.candidate.endpoint, open.at, Router::Failure::kSlow, now);
   }
-  // If this endpoint also returned an error earlier, the whole cluster had a problem, so the errors
-  // count against no endpoint.
+  // If the endpoint that served the call had itself returned an error earlier, the problem probably
+  // affected the whole cluster. In that case, blame no endpoint for its errors.
   if (suspects_.contains(endpoint)) suspects_.clear();
   for (const auto& [suspect, asked_at] : suspects_) {
     Blame(suspect, asked_at, Router::Failure::kError, now);
@@ -112,9 +113,11 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
   if (has_blamed_) router_->Rescued(endpoint, now);
 }
 
-// Reports a failed connection to the router. Normally a call gives up when access is refused twice.
-// But several nodes may have an outdated tokens file, so if the token is refused while connecting,
-// that counts as the second refusal only when no endpoint is left to try.
+// Reports a failed connection to the router.
+//
+// Normally a call gives up once two endpoints have denied access. A token that is rejected while
+// connecting is an exception: several nodes may have an outdated tokens file, so the call goes on
+// to the remaining endpoints.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -130,8 +133,8 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
   const bool is_second = denial_.has_value();
-  // A replica's own access token may cover only some key prefixes. If it refuses a key outside
-  // them, the client's token may still be valid, so the call asks another endpoint.
+  // A replica has its own access token, which may cover fewer keys than the client's token. So
+  // after an "outside the prefixes" error, another endpoint may still serve the key.
   const bool is_outside =
       ErrorIn(reply.typed)->text.find(protocol::phrases::kOutsidePrefixes) != std::string::npos;
   const bool needs_witness =
@@ -142,21 +145,22 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// Returns whether the call is only seeking a second opinion on a refusal of access. Returns false
-// for a write that may have been applied, because such a write is retried at all endpoints until
-// one reports the result.
+// Returns whether an endpoint has denied access and the call is only asking other endpoints for a
+// second opinion. Returns false for a write that may have been applied, because such a write is
+// retried at all endpoints until its result is known.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
-// After a refusal of access, an unreachable endpoint is not retried. The exception is an endpoint
-// that has served this kind of call before. It may just be restarting, so it is retried for up to
-// kAwaitWitness.
+// Returns whether to stop retrying an unreachable endpoint. A call stops once another endpoint has
+// denied access. But if the unreachable endpoint has served this kind of call before, it may just
+// be restarting, so the call keeps retrying it for up to kAwaitWitness.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// Reports overdue attempts to the router, newest first. The router switches endpoints when its
-// current one is reported, and by then it knows to avoid the others that did not answer.
+// Reports overdue attempts to the router, newest first. The oldest attempt usually went to the
+// router's current endpoint, and reporting that attempt makes the router switch. Reporting it last
+// keeps the router from switching to another endpoint that did not answer.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

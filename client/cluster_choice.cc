@@ -49,8 +49,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   voice.is_heard = true;
   voice.is_nameless = !answer.cluster && answer.health == ProbeAnswer::Health::kReady;
   voice.has_leader = answer.cluster && answer.has_leader;
-  // Only silence counts as a miss. An overloaded node may answer without a cluster id, but it is
-  // still there.
+  // Only an unanswered probe counts as a miss. An answer without a cluster id does not count,
+  // because the node may just be overloaded.
   voice.misses = answer.health == ProbeAnswer::Health::kSilent ? voice.misses + 1 : 0;
   if (answer.cluster || voice.is_nameless) voice.cluster = answer.cluster;
   if (is_agreed_ && voice.has_leader && answer.cluster == cluster_) {
@@ -61,7 +61,7 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
 }
 
 // Returns whether the chosen cluster seems to be gone, in which case the client must choose again.
-// For example, a cluster gets a new id when it is restored from a backup.
+// This happens, for example, after a restore from a backup, which gives the cluster a new id.
 bool ClusterChoice::MustLetGo() const {
   return leaderless_rounds_ > kLeaderlessRounds ||
          std::ranges::none_of(voices_, [this](const auto& one) {

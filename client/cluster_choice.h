@@ -23,8 +23,8 @@ class ClusterChoice {
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // Prevents endpoints that are added later from outvoting this one. Call it if the client has
-  // already been using this endpoint as its only one.
+  // Lets endpoint `at` outvote all endpoints that are added later, so that the client stays with
+  // the cluster of `at`. Call this if `at` has so far been the client's only endpoint.
   void MakeFounder(size_t at);
   // To be called at the start of each round of probes.
   void Round();

@@ -215,8 +215,8 @@ void ClientCore::Send(uint64_t number, Time now) {
   Running& call = calls_.at(request.call);
   if (KeepsToCluster(call, request.endpoint)) {
     if (MustIdentify(call, request.endpoint, now)) return Hold(number, request.endpoint);
-    // Ask which node this connection leads to. Behind a load balancer, it may not be the node that
-    // the probes reach.
+    // Ask which node this connection leads to. Behind a load balancer, calls and probes to the same
+    // endpoint may reach different nodes.
     const Endpoint& to = endpoints_.at(request.endpoint);
     if (!to.knows_level && to.asks_level == 0) AskStatus(request.endpoint);
   }

@@ -61,7 +61,7 @@ struct LineReceived {
 struct Found {
   size_t endpoint = 0;
   std::string name;  // for EndpointWords
-  size_t rank = 0;   // the host's list position, which is the number of its first endpoint
+  size_t rank = 0;   // the host's position in the client's endpoint list
 };
 // The host name no longer resolves to this endpoint's address.
 struct Lost {
@@ -215,8 +215,8 @@ class ClientCore {
     ClusterId cluster = {};        // the cluster id in the node's reply to `status`
     std::string node = {};
     Time used_at = {};
-    // A call has failed on this connection, so the client closes it once it is idle. Behind a load
-    // balancer, a new connection may reach a healthier node.
+    // A call has failed on this connection, so the client closes the connection once no request is
+    // using it. Behind a load balancer, a new connection may reach a healthier node.
     bool has_failed = false;
     // The client is closing this idle connection. New requests wait for the next connection.
     bool is_closing = false;

@@ -1,5 +1,5 @@
-// The part of ClientCore that handles routed calls. It delays them until the router has chosen an
-// endpoint, and keeps them from reaching another cluster.
+// The part of ClientCore that handles routed calls, whose endpoints the router chooses. It delays
+// these calls until the router has made its choice, and keeps them from reaching the wrong cluster.
 #include <memory>
 #include <set>
 
@@ -55,7 +55,7 @@ void ClientCore::NoteEnd(const Running& call, Time now) {
   if (call.call.is_write) routing_->router().Wrote(now);
 }
 
-// Without this, each client would eventually hold a connection to every endpoint.
+// Closes idle connections, so that a client does not end up connected to every endpoint.
 void ClientCore::CloseIdleConnections(Time now) {
   closes_idle_at_ = now + Duration::Millis(1'000);
   for (size_t i = 0; i < endpoints_.size(); ++i) {
@@ -69,8 +69,9 @@ void ClientCore::CloseIdleConnections(Time now) {
   }
 }
 
-// Returns whether the call must avoid `endpoint` if that endpoint is in another cluster. The first
-// endpoint of an unrouted call is exempt, because the user asked for it.
+// Returns whether the call may use `endpoint` only if the endpoint belongs to the client's chosen
+// cluster. The first endpoint of an unrouted call may belong to any cluster, because the user
+// selected that endpoint explicitly.
 bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
   if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
   return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();
@@ -81,9 +82,9 @@ bool ClientCore::IsForeign(const Running& call, size_t endpoint) const {
   return KeepsToCluster(call, endpoint) && cluster && cluster != routing_->router().cluster();
 }
 
-// Returns whether the client must ask for the node's cluster id before it sends the call. A node
-// that has reported another cluster is asked again, because a replica's cluster id changes when its
-// upstream is restored from a backup.
+// Returns whether the client must ask for the node's cluster id before sending the call. Even a
+// node that has already reported a different cluster is asked again, because its id can change: a
+// replica gets a new cluster id when its upstream is restored from a backup.
 bool ClientCore::MustIdentify(const Running& call, size_t endpoint, Time now) const {
   if (endpoints_.at(endpoint).knows_level) return IsForeign(call, endpoint);
   const Router& router = routing_->router();

@@ -78,9 +78,10 @@ void Host::AddLink(size_t link) {
               }});
 }
 
-// Watches for errors which suggest that this address now belongs to another cluster. If a node
-// rejects the client id, the name is looked up before any further request is sent. Otherwise the
-// client would get a new id and repeat its write, and the wrong cluster would acknowledge it.
+// Watches for errors which suggest that the node's address now belongs to another cluster. If the
+// node rejects the client id, further requests wait for a new DNS look-up. Without that wait, the
+// client would get a new id and repeat its write, and the wrong cluster would acknowledge the
+// write.
 void Host::NoteReply(std::string_view line) {
   has_served_ = has_served_ || Serves(line);
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
@@ -88,8 +89,8 @@ void Host::NoteReply(std::string_view line) {
   has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
 }
 
-// Looks the name up again, and delays all requests except probes until the answer arrives, but at
-// most for `max_hold`.
+// Looks the host name up again. All requests except probes are delayed until the look-up ends or
+// `max_hold` has passed.
 void Host::Confirm() {
   if (std::exchange(confirms_, true)) return;
   context_->io.loop->RunAfter(context_->max_hold, [this, lookup = lookups_] {
@@ -151,9 +152,9 @@ void Host::LookUp() {
   });
 }
 
-// Addresses expire in two steps. After max_age_of_addresses, the next request starts a look-up in
-// the background. After twice that time, requests wait for the look-up. Only an idle client reaches
-// the second step.
+// Cached DNS addresses expire in two steps. After max_age_of_addresses, the next request starts a
+// look-up in the background. After twice that time, requests wait for the look-up. Only an idle
+// client reaches the second step.
 void Host::ExpireLater() {
   context_->io.loop->RunAfter(context_->max_age_of_addresses, [this, lookup = lookups_] {
     if (lookup != lookups_) return;
@@ -183,7 +184,7 @@ void Host::Assign(std::vector<Addresses> nodes) {
     Disconnect(ProbeLinkOf(endpoint));
     if (!links_.at(endpoint)->is_idle()) continue;
     addresses.clear();
-    // An endpoint that a call is waiting for is the first to get a new address.
+    // New addresses go first to the endpoints that are waiting to connect.
     unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
   }
   for (size_t i = 0; i < nodes.size(); ++i) {

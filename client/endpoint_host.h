@@ -31,7 +31,7 @@ struct HostContext {
   std::function<void(Event)> on_event;
   std::function<void(const net::Address&, net::EventLoop::ResolveCallback)> resolve;
   std::vector<Host*> hosts = {};  // by endpoint
-  // Once the addresses are this old, the next request triggers a new look-up.
+  // Once a host's cached addresses are this old, the next request triggers a new DNS look-up.
   Duration max_age_of_addresses = Duration::Millis(50'000);
   // How long requests may wait for a DNS look-up. They wait only if their connection's address may
   // have been reassigned to another cluster or service.
@@ -72,7 +72,7 @@ class Host {
   std::map<size_t, std::unique_ptr<EndpointLink>> links_;
   std::map<size_t, uint64_t>
       waiting_;             // by link: the number of the Connect that awaits the look-up
-  std::set<size_t> lost_;   // endpoints whose latest event is Lost
+  std::set<size_t> lost_;   // endpoints whose address was removed from DNS
   std::set<size_t> sound_;  // links whose last Connect has succeeded
   // The requests (link and body) that are delayed until the look-up ends. See Confirm.
   std::vector<std::pair<size_t, std::string>> held_;

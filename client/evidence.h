@@ -43,7 +43,7 @@ struct ProbeAnswer {
 };
 
 // An exponential backoff. If Begin is called less than a minute after the previous wait ended, the
-// wait doubles, up to 32 s. Otherwise it starts again at `least`.
+// new wait is twice as long, up to 32 s. Otherwise the new wait lasts `least`.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -63,7 +63,8 @@ struct Evidence {
   size_t at = 0;
   size_t rank = 0;  // the position of the endpoint's host in the client's list
   double lot = 0;   // a fixed random tie-breaker, so that clients probe different endpoints
-  // The round trips of the last two probes; kEndless unless the endpoint was ready.
+  // The round-trip times of the last two probes. A probe that found the endpoint unready, or got no
+  // answer, counts as kEndless.
   Duration older = kEndless;
   Duration newer = kEndless;
   bool is_probed = false;

@@ -10,9 +10,10 @@
 namespace tidemark::client {
 namespace {
 
-// Large batches save time, because each page and each transaction needs a round trip to the node
-// and another to a majority. Transactions are smaller than pages, because a node does nothing else
-// while it applies a transaction. With millions of keys, each deletion takes up to 20 µs.
+// Keys are listed in pages and deleted in transactions. Large batches save time, because each page
+// and each transaction needs a round trip to the node and another to a majority. Transactions are
+// smaller than pages, because a node does nothing else while it applies a transaction. In a store
+// with millions of keys, each deletion takes up to 20 µs.
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 

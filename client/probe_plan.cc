@@ -72,8 +72,9 @@ bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
   return !is_first;
 }
 
-// Picks the unwatched endpoint to probe next. Alternates between the one that was probed longest
-// ago and one that may be better than the current endpoint, `home`.
+// Picks the next endpoint to probe among `others`, which are not probed regularly. Alternates
+// between the endpoint that was probed longest ago and an endpoint that may be better than the
+// current one, `home`.
 const Evidence* ProbePlan::ChooseVisit(const Endpoints& others, const Evidence& home) {
   wants_better_ = !wants_better_;
   return std::ranges::min(others, {}, [&](const Evidence* one) {

@@ -82,7 +82,8 @@ void Router::Add(size_t at, size_t rank, Time now) {
   const bool replaces = all_.contains(at);
   if (is_nearest_ && is_settled_ && size() == 1 && !replaces) clusters_.MakeFounder(home_);
   plan_.Remove(at);
-  // Without "nearest", an endpoint counts as ready until it fails.
+  // With an ordered endpoint list, a new endpoint counts as ready until it fails. With
+  // Route::kNearest, it must first answer a probe.
   const Duration time = is_nearest_ ? kEndless : Duration{0};
   all_[at] = {.at = at, .rank = rank, .lot = random_(), .older = time, .newer = time};
   clusters_.Add(at, rank);
@@ -175,8 +176,9 @@ std::vector<size_t> Router::Due(Time now) {
   probes_at_ = candidates.empty() ? Time::Never() : now + kProbeEvery;
   if (probes_all()) {
     clusters_.Round();
-    // Periodically switch to a random near endpoint, to spread the load. Postpone this just after a
-    // write, because the next read may need the write, and the current endpoint has it first.
+    // Periodically switch to a random nearby endpoint, to spread the load. Postpone the switch just
+    // after a write: the next read may need to see that write, and other endpoints may not have
+    // applied it yet.
     if (now >= draw_at_ && now >= std::min(wrote_at_ + kQuietAfterWrite, draw_at_ + kDrawEvery) &&
         MayMove(now) && Home().is_ready()) {
       PlanDraw(now);
@@ -196,8 +198,8 @@ void Router::Measured(size_t at, Duration round_trip) {
 
 std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time now) {
   Evidence* const one = Find(at);
-  // Ignore the probe if its endpoint was removed. With an ordered list, also ignore it if the
-  // client now uses an endpoint of equal or higher priority.
+  // Ignore the probe if its endpoint was removed. With an ordered endpoint list, also ignore the
+  // probe unless its endpoint has a higher priority than the current endpoint.
   if (one == nullptr || (!is_nearest_ && one->rank >= Home().rank)) return {at};
   one->Probed(answer, now);
   if (is_nearest_) {
@@ -208,8 +210,8 @@ std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time no
     if (is_settled_ && MayMove(now)) Compare(*one, now);
   } else if (one->IsUsable(now)) {
     Move(*one, Reason::kReturned, now);
-    // Forget the failures of endpoints with equal or lower priority. They are not probed, so they
-    // would otherwise never count as ready again.
+    // Endpoints whose priority is no higher than the new current endpoint's are not probed. Forget
+    // their failures, or they would never count as ready again.
     for (auto& [number, later] : all_) {
       if (later.rank >= one->rank) later.older = later.newer = {};
     }
@@ -245,13 +247,15 @@ void Router::Compare(const Evidence& probed, Time now) {
   }
 }
 
-// Decides whether to leave a slow endpoint. All clients see the same queue, and would overload the
-// next node if they left together, so each leaves only with some probability. The probability is
-// higher the faster the queue grows, and zero while the queue shrinks.
+// Decides whether to leave the current endpoint because it is slow. All clients of a node see the
+// same slowdown, and would overload the next node if they left together. So each client leaves only
+// with some probability, which is higher the faster the latency grows, and zero while the latency
+// falls.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
-  // The periodic random switch may send too many clients to one node. So a client that has just
-  // made such a switch leaves again after one slow probe, before the node's queue grows long.
+  // Clients periodically switch to a random endpoint to spread the load, and too many may pick the
+  // same node. So a client that has just made such a switch leaves again after one slow probe,
+  // before the node's queue grows long.
   if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
     Endpoints better = Watched(now);
     std::erase_if(better, [&home](const Evidence* one) {
@@ -349,8 +353,8 @@ void Router::Handicap(Duration handicap, Time now) {
   if (HasBetter(now)) Choose(Reason::kUnready, Watched(now), now);
 }
 
-// Leaves an endpoint that forwards most reads, but only if reading from another endpoint would not
-// be noticeably slower.
+// Called when the current endpoint forwards most reads to another node. Switches endpoints, unless
+// reading from every other endpoint would be noticeably slower than the forwarded reads.
 void Router::LeaveForwarder(Duration fastest_forwarded, Time now) {
   Endpoints others = Usable(now);
   std::erase(others, &Home());

@@ -17,7 +17,7 @@
 
 namespace tidemark::client {
 
-// Reports about an endpoint that has been removed are ignored.
+// The router ignores the results of probes and calls for an endpoint that has been removed.
 class Router {
  public:
   // Why the home is where it is.
@@ -34,12 +34,13 @@ class Router {
   };
   enum class Failure {
     kBroken,  // the connection has ended, or could not be made
-    kSlow,    // no answer came before a later attempt succeeded or the call timed out
+    kSlow,    // still unanswered when a later attempt succeeded or the call timed out
     kError,   // the endpoint returned an error, and another endpoint then served the call
   };
 
-  // `count` is the number of hosts in the client's list, and each starts as one endpoint. Without
-  // `is_nearest`, earlier hosts are preferred. `random` returns a number in [0, 1).
+  // `count` is the number of hosts in the client's list. Each host starts with one endpoint. If
+  // `is_nearest` is false, hosts earlier in the list are preferred. `random` returns a number in
+  // [0, 1).
   Router(size_t count, bool is_nearest, std::function<double()> random);
   ~Router();
   Router(const Router&) = delete;
@@ -72,8 +73,8 @@ class Router {
   ClusterId cluster() const { return clusters_.cluster(); }
   // Returns the endpoint's cluster if it is not the client's cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const { return clusters_.Foreign(at); }
-  // Whether an attempt must first ask for the endpoint's cluster id, and pass the answer to
-  // Checked.
+  // Whether the client must ask endpoint `at` for its cluster id before sending it a call. Pass the
+  // answer to Checked().
   bool NeedsCheck(size_t at, Time now) const;
   void Checked(size_t at, const ProbeAnswer& answer, Time now);
   // Commits to the current choice of cluster. Called when the first write has waited long enough
@@ -98,7 +99,7 @@ class Router {
   // Whether the nodes seem overloaded. A missing answer then probably means a long queue, which
   // extra attempts would only make longer.
   bool IsOverloaded(Time now) const { return now < overloaded_until_ && probes_all(); }
-  // Reports a sign of overload, such as a read that was answered only after it was overdue.
+  // Reports a sign that the nodes are overloaded, such as a read that was answered very late.
   void FoundQueue(Time now);
   // Whether a call that is still waiting for the endpoint `at` may also try another endpoint.
   bool AllowHedge(size_t at, Time now);
@@ -108,8 +109,8 @@ class Router {
   void Wrote(Time now) { wrote_at_ = now; }
   // Reports that this endpoint has sent a reply that is marked as stale.
   void FoundStale(size_t at, Time now);
-  // Reports a read that carried a session token and returned fresh data. `took` is the total time,
-  // and `waited` is the part of it that the node spent catching up.
+  // Reports a read that carried a session token and returned fresh data. `took` is the read's total
+  // latency. `waited` is how long the node waited to catch up with the token.
   void Sampled(size_t at, Duration took, Duration waited, bool is_forwarded, Time now);
 
   // --- Access ---
@@ -178,13 +179,14 @@ class Router {
   Time left_silence_at_ = kLongAgo;
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
-  double chance_;          // probability of leaving a slow endpoint at its next probe
+  double chance_;          // base probability of leaving a slow endpoint at its next probe
   bool has_fled_ = false;  // the client switched because its previous endpoint was slow
-  // Until this expires, the client stays at a near endpoint even though that endpoint lags. Started
-  // when the network path to a farther endpoint is congested.
+  // Starts when the client returns to a nearby but lagging endpoint because the network path to a
+  // farther endpoint is congested. Until this backoff expires, the client stays despite the lag.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
-  // How long the latest sampled reads waited at the node. A short wait clears the list.
+  // How long each recent sampled read waited for the node to catch up. A wait shorter than
+  // kLongWait clears the list.
   std::vector<Duration> waits_;
   std::map<CallKind, Time> denied_twice_at_;
 };

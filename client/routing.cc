@@ -157,8 +157,9 @@ void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members
       {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
-// Sends the probe even if connecting took longer than the probe's deadline. Otherwise the router
-// would not learn that this connection is open, and would never close it.
+// Sends the probe even if connecting took longer than the probe's deadline. The router learns of an
+// open connection only from a probe's result, so without the probe it would never close this
+// connection.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   probes_.at(endpoint).link = LinkState::kConnected;

@@ -281,8 +281,8 @@ TEST_F(RoutedCalls, TheNearEndpointIsLeftWhileItIsUnwell) {
     Begin(kNearest, {{1}, {80}});
     KeepReading(1'000);
     nodes_[0] = fault;
-    // So that clients do not all switch at once, each leaves a slow endpoint at a random time
-    // within nine rounds of probes.
+    // A client leaves a slow endpoint at a random time within nine rounds of probes, so that
+    // clients do not all switch at once. The test must wait longer in that case.
     const bool is_by_chance = fault.round_trip_ms > 0;
     KeepReading(is_by_chance ? 24'000 : 8'000);
     EXPECT_EQ(Home(), why);

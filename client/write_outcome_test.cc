@@ -74,7 +74,7 @@ class ErraticEndpoints {
   struct WriteRecord {
     uint64_t call = 0;
     std::string once;
-    int live_copies = 0;  // attempts sent, minus those whose reply says they had no effect
+    int live_copies = 0;  // attempts sent, minus those reported to have had no effect
     bool is_applied = false;
     bool is_never_applied = false;
     bool has_ended = false;

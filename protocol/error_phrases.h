@@ -25,8 +25,8 @@ inline constexpr std::string_view kBeforeAdvice[] = {
 // Appears in a `data_full` error that already suggests the CLI's `limit` command. The CLI then adds
 // no advice of its own.
 inline constexpr char kLimitCommand[] = " limit BYTES`";
-// A node that does not use access tokens returns an error with this ending when it is sent one. A
-// replica ignores that error and keeps using the connection.
+// The end of the error text that a node returns if it receives an access token but was started
+// without --tokens. A replica ignores this error from its upstream and keeps using the connection.
 inline constexpr char kWithoutTokens[] = "without --tokens";
 // Appears in an `access_denied` error if the token is valid but does not cover the key. A client
 // then asks a second endpoint, because a replica's own token may cover fewer keys than the

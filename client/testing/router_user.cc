@@ -77,7 +77,8 @@ class User {
     std::istringstream words(line);
     now_ = Time{} + TakeDuration(words);
     const auto verb = Take<std::string>(words);
-    // An attempt counts as sent unless the very next line reports the attempt as unsent.
+    // Mark the attempt that the previous command started as sent, unless this command reports that
+    // the attempt was never sent.
     if (just_asked_ && !line.ends_with(Concat("ended ", *just_asked_, " unsent"))) {
       attempts_->OnSent(*std::exchange(just_asked_, std::nullopt));
     }
