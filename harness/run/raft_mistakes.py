@@ -133,17 +133,17 @@ COMBINATIONS = [
     ("one_entry", "pre_vote", "drops_clients", "slow"),
     ("all_entries", "drops_clients", "slow"),
 ]
-# HARMLESS_WITH maps a mistake to the traits that together keep it from causing a wrong answer. With the two traits
-# below, every batch ends with an entry of the leader's term. So whatever a follower accepts is stored on two of three
-# nodes in the current term, and is never overwritten.
+# HARMLESS_WITH maps a planted mistake to the traits that together keep the mistake from causing a wrong answer. With
+# the two traits below, every batch of entries ends with an entry of the leader's term. So whatever a follower accepts
+# is stored on two of three nodes in the current term, and is never overwritten.
 ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
 HARMLESS_WITH = {
     "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
     "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
     "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
-    # With a no-op, the first batch that a follower accepts always truncates its stale entries, so its log length is a
-    # correct acknowledgement.
+    # If each new leader appends a no-op, the first batch that a follower accepts always truncates the follower's stale
+    # entries. So the follower's log length is a correct acknowledgement.
     "acknowledges_its_log_length": {"no_op"},
     # With these traits, a follower gets stuck at its first conflicting entry, and never wins an election. The leader's
     # entry at that index is a no-op, and the client that wrote the follower's entry gets no reply. So the cluster
@@ -152,8 +152,8 @@ HARMLESS_WITH = {
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
-# These are tested only in combination 0, the example without traits. The three mistakes here already add a no-op, so
-# testing them in other combinations would repeat other tests.
+# These mistakes and variants are tested only in the example Raft without traits (combination 0). The three mistakes
+# named here already add a no-op, so testing them in other combinations would repeat other tests.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
 # The scenarios that are meant to find each mistake.
@@ -186,8 +186,8 @@ SCENARIOS = {
     "leader_ignores_the_index": "leader_paused",
     "compares_before_appending": "rival_updates",
 }
-# These mistakes are tried only with the ryw workload. The others are tried with lin-kv first, where they are harder to
-# find, because followers forward every read to the leader.
+# These mistakes are tried only with the ryw workload. All other mistakes are tried first with lin-kv. That is the
+# harder test, because in lin-kv followers forward every read to the leader.
 ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
 TRIES = 4  # attempts for a scenario that could not be carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")

@@ -155,8 +155,8 @@ class Case(unittest.TestCase):
         said = self.verdict(1, node, *flags)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # A run ends at its first violation. A read of any key can be that violation, if its reply reports an applied
-        # index below the index of the client's last write.
+        # A run ends at its first violation, which is either a stale value or a reply whose applied index is below the
+        # index of the client's last write. The second kind can occur on a read of any key.
         if "says that it had not applied the client's last write" in " ".join(said.split()):
             self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
         else:
@@ -555,7 +555,7 @@ class Traits(Case):
         said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
         self.assertIn("An acknowledged write was not found", said)
 
-    def test_the_harness_finds_a_commit_bug_when_deposed_leaders_drop_pending_requests(self) -> None:
+    def test_the_harness_finds_a_commit_bug_even_if_deposed_leaders_drop_pending_requests(self) -> None:
         self.loses_a_write("checks_the_term_of_its_last_entry", "figure_8_with_a_new_entry", "drops_clients")
 
     def test_the_harness_catches_a_slow_leader_that_counts_acknowledgements_from_old_terms(self) -> None:

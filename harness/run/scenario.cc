@@ -80,8 +80,8 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    // Only an `if_served` without `else` makes the later steps optional. With `else`, the request
-    // is expected to succeed in every implementation.
+    // An `if_served` step without `else` makes the later steps optional. An `if_served` with `else`
+    // does not, because its request is expected to succeed in every implementation.
     const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
     conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);
@@ -91,8 +91,8 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
     if (std::holds_alternative<transcript::DropAfterWrites>(line.step) ||
         std::holds_alternative<transcript::Elect>(line.step))
       kinds.insert(FaultKind::kPartition);
-    // `split_vote` holds messages, which counts as lag. `await_step_down` does not count, because
-    // it holds messages only briefly, during a partition.
+    // `split_vote` holds messages back, so it counts as a lag fault. `await_step_down` also holds
+    // messages back, but only briefly and during a partition, so it does not count as lag.
     if (std::holds_alternative<transcript::SplitVote>(line.step)) kinds.insert(FaultKind::kLag);
   }
   if (kinds.contains(FaultKind::kRestart)) kinds.erase(FaultKind::kKill);

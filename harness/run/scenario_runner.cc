@@ -48,8 +48,8 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
                 what, stderr_of(mismatch.node));
 }
 
-// Returns the scenario's duration from its first successful reply on. The startup is left out,
-// because on a busy machine it may take longer than the scenario itself.
+// Returns the time from the scenario's first successful reply to the scenario's end. The nodes'
+// startup is left out, because on a busy machine starting may take longer than the scenario itself.
 Duration TimeAfterStart(const Outcome& outcome) {
   const auto first = std::ranges::find_if(outcome.result.calls, &Call::ok);
   return first == outcome.result.calls.end() ? outcome.took : Time() + outcome.took - first->ended;
@@ -153,8 +153,9 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
           Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
-    // After a failure, start no more scenarios. Cancel the running ones only after a wrong answer:
-    // if the failure was something else, such as a crash, they may still reveal its cause.
+    // After any failure, start no more scenarios. Cancel the running scenarios only after a wrong
+    // answer. After another kind of failure, such as a crash, the running scenarios may still
+    // reveal the cause.
     if (until == Until::kViolation && played.outcome.failed()) starts_more = false;
     if (until == Until::kViolation && !played.outcome.result.violations.empty()) enough = true;
     ended.push_back(std::move(played));

@@ -114,9 +114,10 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
          write.node == leader && (!write.ok || write.ended > faults[0]->to);
 }
 
-// Returns whether writes seem to succeed only while all nodes are reachable. A write that waited
-// for a follower counts as a sign of this only in a scenario in which a step had to be skipped. A
-// random fault may be too short to tell.
+// Returns whether writes seem to succeed only while all nodes are reachable. The evidence is a
+// write that waited for a follower, in a scenario in which a step had to be skipped. Waits during
+// randomly injected faults are ignored, because such a fault may end before even a correct node
+// replies.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {

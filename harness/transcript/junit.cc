@@ -41,7 +41,8 @@ std::vector<std::string> CaseNames(const std::vector<Result>& results) {
     return Concat("classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
                   Escaped(name));
   };
-  // The results' paths, grouped by the attributes that they get if the file extension is left out.
+  // The transcripts' paths, grouped by the XML attributes that each path would get without its file
+  // extension.
   std::map<std::string, std::set<std::string>> paths;
   for (const Result& result : results)
     paths[attributes(result.path, std::filesystem::path(result.path).stem())].insert(result.path);

@@ -47,7 +47,7 @@ class Player {
  private:
   void Do(const Silent&) {}
   void Do(const AnyOrder&) {}      // ParseScript has joined the lines of the group
-  void Do(const Redact&) {}        // ParseScript has applied it
+  void Do(const Redact&) {}        // ParseScript has applied the redaction
   void Do(const CheckReplies&) {}  // holds for the whole file
   void Do(const Unanswered&) {}    // checked at the end
   void Do(const Never&) { play_.Forbid(); }
@@ -145,8 +145,9 @@ class Player {
     if (!play_.stopped()) golden_.End();
   }
 
-  // Prepares for a directive, and returns whether to carry it out. Does not add the directive to
-  // the recording, whose timestamps already show how much time has passed.
+  // Prepares for a directive, and returns whether to carry it out. Unlike BeginRecordedDirective,
+  // does not add the directive to the recording. A directive that only lets time pass needs no
+  // entry there, because the recording has timestamps.
   bool BeginDirective() {
     play_.Anchor();
     golden_.set_after_request(false);

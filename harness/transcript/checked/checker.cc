@@ -99,7 +99,8 @@ bool Checker::Hear(const cluster::Line& line) {
   trace_.Add(line.at, line.at, line.text);
   on_reply({line.to, line.node, *body, line.at});
   // A restarted node may send old replies again, even to clients of an earlier cluster. So a
-  // checked transcript need not list replies to clients that it does not use.
+  // transcript with a `check` directive need not list replies to clients that the transcript never
+  // uses.
   return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
          (script_.check && !script_clients_.contains(line.to));
 }
@@ -167,8 +168,9 @@ absl::Status Checker::CheckServed() {
 // --- Reading back ---
 
 // Returns whether the nodes are required to serve requests again after the faults. Without this
-// requirement, they could hide a lost write by never serving again. But a simple design without
-// elections need not survive a dead node or a lost message.
+// requirement, the nodes could hide a lost write by never serving again. The requirement is waived
+// if a node is dead. It is also waived after a partition, unless a node has restarted or the leader
+// has changed, because a simple design without elections need not survive lost messages.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&

@@ -1,5 +1,5 @@
-// The clients that the harness runs during a transcript. Some send requests whose replies the
-// history checker judges, and others search for the leader.
+// The clients that the harness runs during a transcript. Some clients send requests whose replies
+// the history checker judges. Other clients search for the leader.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 

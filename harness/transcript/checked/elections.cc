@@ -12,9 +12,9 @@ namespace tidemark::transcript {
 
 using cluster::Link;
 
-// Records the messages that are sent during this object's lifetime. The network has only one
-// callback for sent messages (its tap), so only one Watch may exist at a time, and no search for
-// the leader may run meanwhile.
+// Records the messages that are sent during this object's lifetime, using the network's only
+// callback for sent messages (set_tap). So only one Watch may exist at a time. A search for the
+// leader needs the same callback, and must not run while a Watch exists.
 class Elections::Watch : public Heartbeats {
  public:
   explicit Watch(Elections* elections)
@@ -161,9 +161,9 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
 
 // --- Changes of the leader ---
 
-// Waits until the messages already sent on these links are held. The network holds a message only
-// when it is due to arrive, so this waits for the links' delay, and then 1 ms more in case a
-// message was missed.
+// Waits until the network holds the messages that were already sent on these links. A `hold` fault
+// catches a message only when the message is due to arrive. So this function waits for the links'
+// longest delay, plus a margin of 1 ms.
 void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
@@ -179,9 +179,10 @@ void Elections::LetThrough(const std::vector<Link>& links) {
   }
 }
 
-// A step-down is detected as a pause in the node's messages. Some nodes campaign right after they
-// step down, and would never pause if they won at once. So messages to the node are held, and are
-// let through in rounds: the node learns that its heartbeats were refused, but gets no votes yet.
+// Detects a step-down as a pause in the node's messages. Some nodes campaign right after they step
+// down, and would never pause if they won at once. To prevent such a win, messages to the node are
+// held back and delivered in rounds. The node thus learns that its heartbeats were refused, but
+// gets no votes yet.
 absl::Status Elections::AwaitStepDown(const std::string& node) {
   constexpr int kRounds = 3;
   std::vector<Link> links;
@@ -210,9 +211,10 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   return absl::DeadlineExceededError(Concat(node, " did not step down"));
 }
 
-// Delivers only the first request that each of the two nodes sends to the other, and then the
-// replies. Without pre-vote, each node refuses to vote for the other. With pre-vote, each grants
-// the other's pre-vote, so both start a real election, and those vote requests stay held.
+// Holds back all messages until both nodes campaign. Then delivers only the requests that the two
+// nodes have sent to each other, followed by the replies. Without pre-vote, each node refuses to
+// vote for the other. With pre-vote, each node grants the other's pre-vote, so both start a real
+// election, whose vote requests stay held back.
 absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
   const Link there = {one, other}, back = {other, one};
   play_.Inject(cluster::Hold{});
@@ -228,12 +230,13 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
         Concat(one, " and ", other, " did not both campaign within ", workload::Seconds(limit_)));
   }
   const Duration election_timeout = world_.Now() - began;
-  // Wait until both have campaigned equally often. Otherwise one node has a later term, and would
-  // get the other's vote.
+  // Wait until both nodes have campaigned equally often. Otherwise one node has a later term, and
+  // would get the other node's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Returns false if exactly one node has sent a message other than the requests so far and their
-  // replies. That node has won, or has started another election alone.
+  // Returns false if exactly one of the two nodes has sent more than its own requests so far and
+  // its replies to the other node's requests. An extra message means that the sender has won, or
+  // has started another election alone.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };
@@ -260,8 +263,9 @@ absl::Status Elections::CheckSplitVote() const {
   return split_ ? split_->Check(play_.tracer().trace(), names_) : absl::OkStatus();
 }
 
-// Makes `node` the only node with an up-to-date log in a connected majority. Then only `node` can
-// win, whatever the election timeouts are, and with or without pre-vote.
+// Gets `node` elected by cutting off the leader and leaving a connected majority in which only
+// `node` has an up-to-date log. No other node can win that election, whatever the election timeouts
+// are, and with or without pre-vote.
 absl::Status Elections::Elect(const std::string& node) {
   constexpr int kAttempts = 3;
   std::string leader;
@@ -297,8 +301,8 @@ std::vector<std::string> Elections::Favour(const std::string& node, const std::s
   }
   play_.Inject(cluster::Partition{{{voters.begin() + 1, voters.end()}}});
   if (!trial_.Await(probes_.Write(leader), limit_ / 3)) return {};
-  // With an even cluster size, the remaining nodes are one short of a majority. Add a node that has
-  // the write, although that node may then win instead of `node`.
+  // With an even cluster size, `voters` is one node short of a majority. Add a node that has the
+  // new write, although the added node may win the election instead of `node`.
   if (voters.size() < majority && have_it.size() > 1) {
     voters.push_back(have_it.back());
     have_it.pop_back();
@@ -315,9 +319,9 @@ void Elections::NoteBurst(const std::string& node, std::vector<std::string> mark
 
 void Elections::Cut(const Link& link) { play_.Inject(cluster::Drop{link.first, link.second}); }
 
-// A write counts as delivered only after all earlier writes have been delivered. This is because a
-// leader that searches backwards for the end of a follower's log sends the later writes first, and
-// the follower refuses them.
+// The writes in `marks` must be delivered in order: a write that arrives before an earlier write
+// does not count. A leader that is searching backwards for the end of a follower's log sends the
+// later writes first, and the follower refuses those writes.
 void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool in_new_term) {
   cuts_after_ = [this, link, marks = std::move(marks),
                  in_new_term](const Tracer::Delivery& message) mutable {
@@ -332,7 +336,7 @@ void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool 
 
 void Elections::DropAfterWrites(const Link& link, int64_t count) {
   Watch watch(this);
-  bool shown = true;  // whether a recent message contained a write of the burst
+  bool shown = true;  // whether the link recently carried a write of the sender's last burst
   watch.on_send = [&](const Link& sent, std::string_view line) {
     shown = shown || (sent == link && IsOpen(link) && marks_.ShowsBurst(line, link.first));
   };

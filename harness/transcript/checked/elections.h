@@ -33,8 +33,8 @@ class Elections {
 
   // Returns the group with its leader first. An empty group stands for all nodes.
   absl::StatusOr<std::vector<std::string>> FindRoles(std::vector<std::string> group);
-  // Returns an error if a node that the first FindRoles found to be a follower seems to have
-  // started an election since then.
+  // Returns an error if one of the initial followers seems to have started an election since the
+  // first call of FindRoles.
   absl::Status CheckFirstRoles() const;
   void NoteLeader(const std::string& node) { leaders_.insert(node); }
   bool LeaderHasChanged() const { return leaders_.size() > 1; }
@@ -52,12 +52,12 @@ class Elections {
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
-  // Cuts the link as soon as it has delivered the first `count` writes of its sender's last burst.
-  // If the link's messages no longer contain writes of that burst, cuts the link after its next
-  // message.
+  // Cuts the link as soon as it has delivered the first `count` writes of the last burst (series of
+  // client writes) sent to the link's sender. If the sender stops sending those writes before that
+  // point, cuts the link after the next message.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
-  // Like DropAfterWrites, but counts only the writes that the sender delivers after it has won a
-  // new election. If `count` is 0, cuts the link before it delivers a write that the receiver
+  // Like DropAfterWrites, but counts only the writes delivered after the sender has won a new
+  // election. If `count` is 0, cuts the link before the receiver gets any write that the receiver
   // lacks.
   // REQUIRES: an AwaitLeader has succeeded.
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
@@ -77,8 +77,8 @@ class Elections {
   void LetThrough(const std::vector<cluster::Link>& links);
   std::vector<std::string> Favour(const std::string& node, const std::string& leader);
   void Cut(const cluster::Link& link);
-  // Arranges to cut the link once it has delivered the writes with these marks, in this order. If
-  // `marks` is empty, the link is cut after its next message.
+  // Arranges to cut the link once it has delivered the writes whose values are in `marks`, in that
+  // order. If `marks` is empty, the link is cut after its next message.
   void CutAfter(const cluster::Link& link, std::vector<std::string> marks, bool in_new_term);
   bool IsCut(const cluster::Link& link) const { return world_.faults().state().IsCut(link); }
   bool IsOpen(const cluster::Link& link) const;
@@ -95,7 +95,8 @@ class Elections {
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  // The idle links between the initial followers. A later message on one suggests an election.
+  // The links between followers that were idle when the first leader was found. A later message on
+  // such a link suggests an election.
   std::vector<cluster::Link> unused_links_;
   // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
   // is to be cut now. Reset to null after the cut.

@@ -32,9 +32,9 @@ std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) 
   return std::nullopt;
 }
 
-// A steady stream of messages to one peer is not enough, because a follower replies to every
-// heartbeat. The node must also have sent to all peers well after that stream began, because a
-// follower may have sent to all of them just before, as a candidate.
+// A leader sends a steady stream of messages to a peer, but so does a follower, which replies to
+// every heartbeat. So the node must also have sent messages to all its peers well after the stream
+// began. Earlier messages prove nothing, because a follower may have been a candidate just before.
 bool Heartbeats::Leads(const std::string& node, Duration interval) const {
   const Duration max_gap = {interval.us * 3 / 2 + Duration::Millis(10).us};
   return std::ranges::any_of(nodes_, [&](const std::string& peer) {

@@ -8,7 +8,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// The first time after the split at which each of these events happened to one candidate.
+// Tracks one candidate of a split vote. Each field is the first time that an event happened after
+// both candidates had sent their vote requests.
 struct Candidacy {
   Time asked = Time::Never();    // a message from the candidate reached a voter
   Time replied = Time::Never();  // a voter's reply reached the candidate
@@ -16,13 +17,15 @@ struct Candidacy {
   // The candidate sent a message to its rival, so it has either won or started another election.
   Time ended = Time::Never();
 
-  // Returns whether the candidacy lasted until the candidate heard from its rival or a voter, or
-  // until a reply was overdue. The last case is needed because a voter may refuse silently.
+  // Returns whether the candidate stayed in its election until it heard from its rival or a voter,
+  // or until a voter's reply was overdue. An overdue reply counts because a voter may refuse
+  // silently.
   bool AwaitedReply(Duration reaction) const {
     return ended >= met || ended >= replied || (ended >= asked && ended - asked >= reaction * 2);
   }
-  // Returns whether the candidate sent to its rival right after a voter's reply. That suggests a
-  // win, but by its timing alone, a first heartbeat looks the same as a new vote request.
+  // Returns whether the candidate sent a message to its rival right after a voter's reply. The
+  // message may be the winner's first heartbeat, but timing alone cannot distinguish it from a new
+  // vote request.
   bool MayHaveWon(Duration reaction) const {
     return ended < met && ended >= replied && ended - replied < reaction;
   }
@@ -63,8 +66,9 @@ absl::Status Split::Check(const workload::Trace& trace,
     has_loser = has_loser || !candidacy.MayHaveWon(reaction);
   }
   if (has_loser) return absl::OkStatus();
-  // Either a candidate started another election too early, or both won. Only a wrong answer could
-  // prove that both won, and there has been none. So report the step as not carried out.
+  // Both candidates look like winners. Either one of them really started another election, or both
+  // won. Only a wrong answer to a client could prove that both won, and there has been no wrong
+  // answer. So report the step as not carried out.
   return absl::DeadlineExceededError(
       Concat(one, " or ", other, " campaigned again before the vote was decided"));
 }

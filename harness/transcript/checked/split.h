@@ -18,11 +18,12 @@ struct Split {
   std::string one;
   std::string other;
   Time at;
-  Duration reaction;  // the time within which a node acts on a message
+  Duration reaction;  // the estimated time that a node needs to act on a message
   // False if one candidate has won, or has started an election, without the other doing the same.
   bool even = false;
 
-  // Returns DeadlineExceeded unless both candidates stayed in one term until the voters' decision.
+  // Returns DeadlineExceeded unless both candidates stayed in the same term until the voters
+  // decided.
   absl::Status Check(const workload::Trace& trace, const std::vector<std::string>& nodes) const;
 };
 

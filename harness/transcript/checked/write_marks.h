@@ -46,8 +46,8 @@ class WriteMarks {
 
   std::map<std::string, std::set<cluster::Link>> links_;    // the links that delivered each mark
   std::map<std::string, std::vector<std::string>> bursts_;  // each node's last burst
-  // For each link, the first acknowledged write that the receiver lacked at the sender's last
-  // burst.
+  // For each link, the oldest acknowledged write that the link's receiver lacked when the link's
+  // sender got its last burst of client writes.
   std::map<cluster::Link, std::string> first_missed_;
   std::set<cluster::Link> without_writes_;
   bool visible_ = false;

@@ -35,8 +35,8 @@ void CheckedSteps::Do(const AwaitLeader& await) {
   Require(checker().elections().AwaitLeader(play_.ValueOf(await.node)));
 }
 
-// A failure here does not skip the later steps, which may still work: the node may have stepped
-// down without falling silent, if it keeps repeating its vote requests as a candidate.
+// If no step-down is detected, the later steps are still played. The node may have stepped down
+// without falling silent, because a candidate may keep repeating its vote requests.
 void CheckedSteps::Do(const AwaitStepDown& await) {
   CarriedOut(checker().elections().AwaitStepDown(play_.ValueOf(await.node)));
 }
@@ -84,9 +84,9 @@ bool CheckedSteps::Skips(const ScriptLine& line) const {
   return skips_ && (read_back == nullptr || !read_back->nodes.empty());
 }
 
-// Before the first fault, checks that no election has begun since the roles were assigned. If one
-// has, this is reported, but the later steps are still played: the fault may hit a node in the
-// wrong role, and yet reveal a bug.
+// Before the first fault, checks that no election has begun since the `roles` step named the leader
+// and the followers. Such an election is reported, but the later steps are still played: a fault
+// that hits a node in the wrong role may still reveal a bug.
 void CheckedSteps::BeforeFault() {
   if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
   CarriedOut(checker_->elections().CheckFirstRoles());
@@ -102,8 +102,8 @@ void CheckedSteps::Judge() {
   if (checker_->trial().violated()) play_.Stop();
 }
 
-// Records the checker's verdict. A violation replaces any other mismatch, so that updating the
-// transcript cannot accept the wrong reply as expected.
+// Records the history checker's verdict. A consistency violation replaces any other mismatch.
+// Otherwise, updating the transcript could record a node's wrong reply as the expected reply.
 void CheckedSteps::Finish() {
   if (!play_.script().check || !play_.has_world()) return;
   const Time now = play_.world().Now();
@@ -122,9 +122,10 @@ void CheckedSteps::Finish() {
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
 
-// Returns false if `status` says that the step was not carried out. A checked transcript still
-// passes then, because the design of the nodes may not allow the step. It fails if it has further
-// expected lines, in strict mode, or if the error is not DeadlineExceeded.
+// Returns false if `status` says that the step was not carried out. A transcript with a `check`
+// directive normally passes despite such a step, because the design of the nodes may not allow the
+// step. The transcript does fail if expected lines follow, in strict mode, or if the error is not
+// DeadlineExceeded.
 bool CheckedSteps::CarriedOut(const absl::Status& status) {
   Judge();
   if (status.ok() || play_.stopped()) return true;

@@ -73,7 +73,7 @@ void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes)
   }
   const Time limit = play_.world().Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
   while (!play_.stopped() && is_open() && play_.world().Now() < limit) play_.TakeStep(limit);
-  if (options_.tolerant) TakeUnexpected();  // so that an update puts replies below their requests
+  if (options_.tolerant) TakeUnexpected();  // an updated file lists each reply below its request
 }
 
 void GoldenSteps::Send() {
@@ -84,8 +84,9 @@ void GoldenSteps::Send() {
   play_.Check(play_.world().Send(sent_.node, sent_.bytes));
 }
 
-// Sends the last request again if `arrival` answers it but does not match the expected `line`, and
-// the time set by `retry_ms` has not run out. Returns true in that case.
+// Sends the last request again if `arrival` is a reply to that request but does not match the
+// expected `line`, and the time set by `retry_ms` has not run out. Returns whether the request was
+// sent again.
 bool GoldenSteps::Retries(size_t line, const Arrival& arrival) {
   constexpr Duration kRetryInterval = Duration::Millis(50);
   if (!sent_.request || play_.world().Now() >= sent_.retry_until) return false;
@@ -150,8 +151,8 @@ std::optional<Arrival> GoldenSteps::Next() {
 }
 
 void GoldenSteps::Missing(size_t line) {
-  // When updating a transcript in real time, go on after a missing line, but wait only a tenth as
-  // long for each later line.
+  // When a transcript is being updated in real time, continue even if an expected message never
+  // arrives. But wait only a tenth as long for each later expected message.
   if (options_.tolerant && options_.real_clock) {
     wait_ = options_.wait / 10;
     return;
@@ -174,7 +175,7 @@ void GoldenSteps::TakeUnexpected() {
   }
 }
 
-// Records a mismatch. While a transcript is being updated, does nothing if the output can be
+// Records `arrival` as a mismatch, unless the transcript is being updated and `arrival` can be
 // written into the transcript as an expected line.
 void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
   const absl::StatusOr<Step> step = ParseStep(arrival.text, script_.run);

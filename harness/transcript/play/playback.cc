@@ -62,9 +62,9 @@ void Playback::Listen() {
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
   }
-  // If the transcript has no expected lines and the checker judges all its requests, no later line
-  // can match this output. Report it at once, because it may be a crash, and waiting for replies
-  // would then be pointless.
+  // Output is waiting to be compared. If the transcript has no expected lines and the history
+  // checker judges all requests, nothing can ever match that output. Report the output at once: it
+  // may come from a crash, after which waiting for replies would be pointless.
   if (script_.check && !script_.expects && !has_unchecked_request_ &&
       !conversation_.waiting().empty()) {
     Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());
@@ -106,8 +106,9 @@ std::string Playback::Filled(const std::string& bytes) {
   return "";
 }
 
-// Finds values for captures by trying each expected line against every message in its block. This
-// is needed after a mismatch, when lines may have been compared with the wrong messages.
+// Finds the values of captures (variables such as $L) by matching each expected line against every
+// message in the line's block. This is needed after a mismatch, when lines may have been compared
+// with the wrong messages.
 void Playback::LearnCaptures() {
   for (const Block& block : played_.blocks) {
     for (const Actual& actual : block.actual) {

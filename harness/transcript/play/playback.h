@@ -67,16 +67,17 @@ class Playback {
 
   // --- Captures ---
 
-  // Returns the value if `name` is a capture, otherwise `name`.
+  // If `name` is a capture (a variable such as $L), returns the capture's value. Otherwise returns
+  // `name`.
   std::string ValueOf(const std::string& name);
   std::vector<std::string> ValuesOf(std::vector<std::string> names);
   std::string Filled(const std::string& bytes);
 
   // --- Blocks ---
 
-  // Begins a new block. Call at each input or directive, because later output belongs below that
-  // line in the transcript. Earlier output that has not been compared yet is compared in the new
-  // block.
+  // Begins a new block: an input or directive, together with the output that follows it in the
+  // transcript. Call at each input or directive. Earlier output that has not been compared yet is
+  // compared in the new block.
   void Anchor();
   Block& block() { return played_.blocks.back(); }
 
@@ -86,8 +87,8 @@ class Playback {
   void Stop() { stopped_ = true; }
   // Returns status.ok(). An error means that the nodes cannot be run, and stops the replay.
   bool Check(const absl::Status& status);
-  // Stops the replay, and records the mismatch unless one is already recorded. The report shows the
-  // exchanges before position `number` as the mismatch's context.
+  // Stops the replay, and records the mismatch unless an earlier mismatch is recorded. As context,
+  // the report shows the messages before position `number` in the conversation.
   void Note(Mismatch mismatch, size_t number);
   void Note(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   // Stops because the current line cannot be carried out.

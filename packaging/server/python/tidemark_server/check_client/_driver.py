@@ -15,7 +15,7 @@ _ERRORS = (None, "failed", "unknown", "lost")
 
 
 class DriverError(Exception):
-    """The driver does not follow the protocol, so its client cannot be judged."""
+    """The driver does not follow the protocol, so the client library that it wraps cannot be judged."""
 
 
 class Driver:

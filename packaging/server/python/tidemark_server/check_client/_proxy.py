@@ -20,7 +20,7 @@ class Reply:
     status: int
     headers: dict[str, str]
     body: bytes
-    is_cut: bool = False  # the connection breaks in the middle of the body
+    is_cut: bool = False  # if true, the proxy closes the connection after sending half of the body
 
     @property
     def token(self) -> str:

@@ -233,7 +233,8 @@ def killed_leader(trial: Trial) -> None:
 
 
 def _expect_unknown(trial: Trial, later_reply: Reply) -> None:
-    """The write happens, but its reply is lost, and each retry gets `later_reply`."""
+    """Checks that the client reports an unknown outcome if a write takes effect, the write's reply is lost, and each
+    retry gets `later_reply`."""
     def fault(request: Request) -> Reply | None:
         if any(one.reply and one.reply.status == 200 for one in trial.naming(trial.key)):
             return later_reply
@@ -317,7 +318,8 @@ def forged_cookie(trial: Trial) -> None:
     for number, cookie in enumerate([_signed(token, "another secret"), token, f"{token}.", "none", "", "%ff.é"]):
         trial.value("verify", f"user{number}", cookie=cookie)
         trial.value("get", f"user{number}", key=trial.key)
-        # Check only the first request. Later ones may carry a valid token that the client got from a linearizable read.
+        # Check only the first request. Later requests may carry a valid token that the client got from a linearizable
+        # read.
         if sent := next((one.token for one in trial.requests if one.target.startswith("/v1/")), ""):
             raise Failure(f"with the cookie {cookie!r}, `get` carried the token {sent}")
         trial.requests.clear()

@@ -13,7 +13,7 @@ from ._proxy import Fault, Proxy, Reply, Request, send
 
 SECRET = "s3cret"
 TIMEOUT = 10  # the timeout of the client's calls, in seconds
-_START_SECONDS = 120  # the driver's command may compile the driver first
+_START_SECONDS = 120  # long, because a command such as `go run` compiles the driver first
 _GRACE_SECONDS = 20
 
 
