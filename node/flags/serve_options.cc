@@ -8,12 +8,12 @@
 namespace tidemark::flags {
 namespace {
 
-// Applying this many bytes takes a few milliseconds, far less than the shortest election timeout
-// (150 ms).
+// Limits the bytes of log entries that one event loop step applies. Applying this much takes a few
+// milliseconds, far less than the shortest election timeout (150 ms).
 constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
-// Even an idle node confirms that its data is up to date, four times in each such interval.
-// Otherwise it could not tell how stale its data is when a client fails over to it, and so could
-// not serve reads under stale_if_error_ms.
+// Even an idle node confirms that its data is up to date, four times per kAlwaysKeptFresh. Without
+// these checks, a node that a client fails over to would not know how stale its data is, and so
+// could not serve reads under stale_if_error_ms.
 constexpr Duration kAlwaysKeptFresh = Duration::Millis(4'000);
 constexpr Duration kDefaultMaxStaleness = Duration::Millis(1'000);
 
@@ -28,8 +28,8 @@ server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {
   options.raft.fast_reads = true;
   options.wait_from_reply = flags.follower_wait == nullptr || flags.follower_wait->count() == 0;
   options.keep_fresh = kAlwaysKeptFresh;
-  // Use the staleness bound as the interval if it is shorter. Otherwise, after an idle period, the
-  // first read with a session token would have to wait for the leader.
+  // Check freshness more often if `max_staleness` is below kAlwaysKeptFresh. Otherwise, after an
+  // idle period, the first read with a session token would have to wait for the leader.
   if (max_staleness > Duration()) options.keep_fresh = std::min(kAlwaysKeptFresh, max_staleness);
   options.applied_bytes_per_step = kAppliedBytesPerStep;
   return options;

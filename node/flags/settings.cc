@@ -33,8 +33,9 @@ std::string NameOf(const CLI::Option& option) {
 }
 
 // Whether writing the option's default into a config file has the same effect as omitting the
-// option. There are two exceptions. Any value of --follower-wait-ms replaces the usual wait with a
-// fixed timer, and any value of --change-history-bytes keeps the history from growing.
+// option. This holds for every option that has a default, except two: setting --follower-wait-ms
+// replaces the usual wait with a fixed timer, and setting --change-history-bytes keeps the history
+// from growing.
 bool DefaultCanBeSaved(const CLI::Option& option) {
   return !option.get_default_str().empty() && NameOf(option) != "follower-wait-ms" &&
          NameOf(option) != "change-history-bytes";

@@ -27,7 +27,7 @@ bool Continues(std::string_view duration, std::string_view next) {
   return last && first && *first < *last;
 }
 
-// Splits at white space, except before a unit.
+// Splits `text` at white space, but keeps a unit with its number: "1 s 2s" gives "1 s" and "2s".
 std::vector<std::string> NumbersWithUnits(std::string text) {
   std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
   std::vector<std::string> parts;
@@ -53,7 +53,7 @@ size_t LengthOfBracketedAddress(std::string_view text) {
 std::string ProtectBrackets(std::string_view list) {
   if (!list.starts_with('[') || !list.ends_with(']')) return std::string(list);
   if (LengthOfBracketedAddress(list) == 0) list = list.substr(1, list.size() - 2);
-  return Concat(list, ",");  // CLI11 drops the empty value after the comma
+  return Concat(list, ",");  // CLI11 ignores the empty value after this comma
 }
 
 std::vector<std::string> SplitDurations(std::string_view text) {

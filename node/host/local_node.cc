@@ -237,8 +237,9 @@ void LocalNode::BeginAfterRemoval(Time now) {
   ResetIncarnation(start_->Open(), now);
 }
 
-// Restarts the node after it has dropped its keys and then failed to load a received snapshot. Its
-// own snapshot and log are still on disk, so this is an ordinary start.
+// Restarts a node that dropped its keys to make room for a received snapshot, and then failed to
+// load that snapshot. The node's own snapshot and log are still on disk, so this is an ordinary
+// start.
 void LocalNode::BeginAfterFailedLoad(Time now) {
   server::Input stopping = server::Stopping{};
   host_->Step(now, absl::MakeSpan(&stopping, 1));

@@ -62,9 +62,9 @@ class LocalNode final : private Ports {
   // - With the new cluster's first snapshot, if the node wins a bootstrap with a restored backup.
   // - From its own disk, if the node dropped its keys and then failed to load a received snapshot.
   void Step(Time now, absl::Span<server::Input> inputs);
-  // Whether the next Step may restart the node, which stops the disk threads. A restart never
-  // happens in the step that detects a rollback or removal, or that drops the keys, because the
-  // node first waits for the disk.
+  // Whether the next Step may restart the node and thereby stop the disk threads. This is known in
+  // advance: after a step detects a rollback or removal, or drops the keys, the node waits for the
+  // disk before restarting.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
            !server().has_keys();

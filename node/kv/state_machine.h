@@ -124,8 +124,8 @@ class StateMachine : public Keyspace {
   bool copying() const { return copying_; }
 
   // Moves all keys into the returned object, which exists only to free them in its destructor.
-  // Afterwards this state can still be asked about its history, members and writers, but must not
-  // apply entries or be copied.
+  // Afterwards this state machine still answers queries about its history, members and writers, but
+  // must not apply entries or be copied.
   std::shared_ptr<StateMachine> TakeKeys();
 
  private:

@@ -56,7 +56,8 @@ void FinishProbe(const Parts* parts, Readiness wanted, protocol::Reply&& reply,
   } else if (const auto* const ok = std::get_if<protocol::RywReadOk>(&reply.body)) {
     http::SetStaleHeader(ok->bounds, exchange);
   }
-  // Look up the leader and the membership after the probe's read, so that they are up to date too.
+  // Look up the leader and the membership only after the probe's read has finished, so that both
+  // are at least as recent as that read.
   parts->core->Put([parts, wanted, failure, resume = exchange->Suspend()] {
     const server::Server& server = parts->node->server();
     resume(

@@ -11,8 +11,9 @@
 
 namespace tidemark::net {
 
-// Getting a thread's CPU time takes a system call, so one measurement serves as the start time of
-// all steps that begin within kPrecision. The result may therefore be too high by up to kPrecision.
+// Reading a thread's CPU time takes a system call, so one reading is reused as the start time of
+// all steps that begin within kPrecision after that reading. cpu_time() may therefore be too high
+// by up to kPrecision.
 class LongestStep {
  public:
   static constexpr Duration kPrecision = Duration::Millis(1);

@@ -12,8 +12,9 @@ constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 // them in batches and not after each write.
 constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
 constexpr uint64_t kDataBytesPerHistoryByte = 8;
-// The change history is resized only by at least kHistoryStepBytes, except to reach its minimum. It
-// shrinks by at most kMaxHistoryStepsDown such steps at a time, because freeing changes is slow.
+// The change history's limit changes by at least kHistoryStepBytes at a time, except to reach its
+// minimum. The limit falls by at most kMaxHistoryStepsDown such steps at a time, because freeing
+// the stored changes is slow.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
 // While a snapshot is being taken, overwritten values stay in memory. The memory reserved for them
@@ -56,9 +57,10 @@ uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse&
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
 
-// `best` assumes two copies of the state, so a single copy may use twice that memory. The copy must
-// fit both while the node runs (with fragmentation and old values) and while it is being loaded
-// (with temporary memory for sorting the keys).
+// `best` is the capacity of a node that needs memory for two copies of its state, so a node with a
+// single copy has 2 * `best` bytes for that copy. The copy must fit both while the node runs (with
+// fragmentation and old values) and while the copy is being loaded (with temporary memory for
+// sorting the keys).
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t counted = data_bytes + assumed;
@@ -97,9 +99,9 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
-  // A member that has not connected yet may run an older release, so assume that it needs memory
-  // for two copies of the data. The exception is data that is already well above the capacity for
-  // two copies: then an earlier leader must have known that all members load snapshots in place.
+  // A member that has not connected yet may run an older release, so assume that this member needs
+  // memory for two copies of the data. But if the data is already well above the capacity for two
+  // copies, an earlier leader must have known that every member needs only one copy.
   in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
   if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
@@ -145,8 +147,8 @@ std::optional<uint64_t> MemoryGuard::LimitForKeptReads(const Usage& usage) const
   return std::nullopt;
 }
 
-// For a retry, the outcome of a write matters more than the values that the transaction read. So
-// stored outcomes may use all of `room_`, and the stored read results get only what is left.
+// To answer retries, a node stores the outcomes of writes and the values that transactions read.
+// Outcomes matter more, so they may use all of `room_`. The read values get only what is left.
 uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   const uint64_t allowed = room_ + std::min(kOutcomeSlackBytes, best_ / 64);
   if (!usage.is_current || usage.surplus_outcome_bytes <= allowed) return 0;
@@ -154,9 +156,9 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
 }
 
 // The change history may grow beyond `least` by half of the room that is left after the write
-// outcomes and read results kept for retries. Small changes take several times the memory that is
-// counted for them. They still fit, because the room allows for two copies of the state, and only
-// one copy has a history.
+// outcomes and read results kept for retries. A history of small changes takes several times the
+// memory that is counted for it, but still fits: the room allows for two copies of the state, and
+// only one copy has a history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

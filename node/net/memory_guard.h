@@ -83,7 +83,7 @@ class MemoryGuard {
   const std::function<uint64_t()> find_capacity_;
   uint64_t best_;
   uint64_t capacity_;
-  bool in_place_ = false;  // capacity_ leaves no room for a second copy
+  bool in_place_ = false;  // whether capacity_ assumes a single copy of the data
   uint64_t lasting_outcome_bytes_ = 0;
   uint64_t room_ = 0;  // half of the memory that the data leaves free
   Time find_again_at_;

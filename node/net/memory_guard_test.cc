@@ -172,7 +172,7 @@ class ChangeHistoryMemory : public GuardedMemory {
 
   ChangeHistoryMemory() {
     capacity_ = 3'200 * kMiB;
-    NeedsLimit(0, /*limit=*/UINT64_MAX);  // finds the new capacity
+    NeedsLimit(0, /*limit=*/UINT64_MAX);  // makes the guard recompute its capacity
   }
 
   // Sets the data size, resizes the history until it is stable, and returns its size in MiB.

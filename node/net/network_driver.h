@@ -75,8 +75,8 @@ class NetworkDriver final : public Driver, private host::FrontEnd {
   void UpdateLinks();
   // Puts a request for a limit before the `inputs`, if the MemoryGuard wants one.
   void GuardMemory(Time now, std::vector<server::Input>* inputs);
-  // On a leader, prepends requests to `inputs` that drop about `bytes` of the clients' stored write
-  // outcomes. One call drops a limited number of outcomes, so it may free less.
+  // On a leader, prepends to `inputs` requests that drop about `bytes` of the clients' stored write
+  // outcomes. The number of outcomes per call is limited, so fewer bytes may be freed.
   void DropOutcomes(Time now, uint64_t bytes, std::vector<server::Input>* inputs);
   void LimitAnswered(const protocol::Reply& reply);
   // Tells the operator which nodes a bootstrap still lacks.

@@ -63,7 +63,7 @@ struct Model {
   }
 };
 
-// Receives a snapshot like a node that has no memory for a second state.
+// Receives a snapshot like a node that has no memory for a second copy of its state.
 absl::Status LoadInPlace(SnapshotStore* store, raft::LogPosition included,
                          const std::vector<kv::TermRun>& terms) {
   const NodeStorage sender = NewMemoryStorage(Incarnation(1));

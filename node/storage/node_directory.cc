@@ -166,9 +166,10 @@ std::vector<std::filesystem::path> DirectoriesAbove(const std::filesystem::path&
   return above;
 }
 
-// A node keeps its data in DATA_DIR/ID, and operators may put the id into --data-dir too many or
-// too few times. Returns the directories, other than `data_dir` itself, where the data would then
-// be. Tries the id both as typed and in the escaped form that directory names use.
+// A node keeps its data in DATA_DIR/ID, so an operator may wrongly add the id to --data-dir, or
+// leave out a path component that equals the id. Returns the directories, other than `data_dir`,
+// where the data would be after such a mistake. Tries the id both as typed and in the escaped form
+// that directory names use.
 std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId& node) {
   while (data_dir.size() > 1 && data_dir.ends_with('/')) data_dir.pop_back();
   const std::filesystem::path dir = data_dir;

@@ -116,8 +116,9 @@ simulation::Batch BatchFor(const Mutant& mutant, const Flags& flags) {
   const Workload usual = flags.control ? Workload::kDrawn : Workload::kRegisters;
   settings.workload = flags.store || mutant.store ? Workload::kStore : usual;
   if (mutant.replicas) settings.workload = Workload::kReplicas;
-  // Many mutants are caught only with the tiny limits of randomly drawn options, and each mutant's
-  // expected checks assume those limits. So only the control run may use the options of `serve`.
+  // The simulator's random options have tiny limits. Many mutants are caught only with those
+  // limits, and the checks expected to catch each mutant assume them. So only the control run,
+  // which has no mutant, may use the options of `serve`.
   if (!flags.control) settings.serve_options = false;
   settings.max_events = kMaxEvents;
   const bool calm = flags.calm || mutant.calm;

@@ -48,13 +48,13 @@ class PreferredLeader(Case):
         self.assertEqual(decided(first, type="transfer_leader", to="n1")["type"], "transfer_leader_ok")
         preferred.kill()
         self.start([preferred], *flags)
-        # Without the restart, the manual transfer to n1 would stay in effect for ten minutes.
+        # If n3 had not restarted, the manual transfer to n1 would stay in effect for ten minutes.
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
         # Check in n1's recording that `serve` passes the peer's boot id and three options to the core. A recording
-        # names each optional field that is present. The core needs the boot id to tell a restart from a broken
-        # connection, which must not undo the transfer.
+        # names each optional field that is present. The core needs the boot id to tell a peer's restart, which ends a
+        # manual leadership transfer, from a broken connection, which does not.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()

@@ -12,8 +12,8 @@
 namespace tidemark::simulation {
 namespace {
 
-// Selects the random stream that DrawServe uses. With this value, the seeds that are named in tests
-// and mutants keep their random options, and do not get the options of `serve`.
+// Selects the random stream that DrawServe uses. The value is chosen so that DrawServe leaves the
+// options unchanged for the seeds that tests and mutants name.
 constexpr uint64_t kServeStream = 134;
 
 // Copies the small size limits from `plan` into `options`. Simulated data is tiny, so with the

@@ -289,8 +289,8 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
   return true;
 }
 
-// Goes table by table, which is cache-friendly: the items of one table were loaded together, so
-// they are close together in memory.
+// Visits the items one hash table at a time, which is cache-friendly: the items of a table were
+// loaded together, so they are close together in memory.
 void Data::QueueLoaded(RunBoth run_both) {
   if (expiring_ == 0) return;
   // Items for the kNew queue fill `places` from the front, and items for kFixed from the back.

@@ -202,7 +202,8 @@ class Data {
   uint32_t epoch_ = 0;
   std::optional<Copy> copy_;
   std::vector<ItemList> garbage_;
-  // The memory of the old items that are kept for a copy in progress or wait in garbage_.
+  // The memory of replaced and deleted items that a snapshot in progress still needs, or that wait
+  // in garbage_ to be freed.
   uint64_t aside_bytes_ = 0;
   mutable std::shared_ptr<ValueRefs> refs_;  // may be null
 };

@@ -9,8 +9,8 @@ namespace {
 
 using Places = std::span<Deadlines::Place>;
 
-// Sorts `places`, which all have the same `number`, by key. A few bytes of each key are copied up
-// front, so that most comparisons need not read the items.
+// Sorts `places` by key. All of them must have the same `number`. A few bytes of each key are first
+// copied into an array, so that most comparisons need not read the items.
 void SortByKeys(Places places) {
   if (places.size() < 2) return;
   for (const Deadlines::Place& place : places) {
@@ -54,8 +54,8 @@ Places TakeIf(Places* places, const IsFirst& is_first) {
   return taken;
 }
 
-// A parallel quicksort. After `depth` levels of recursion it falls back to std::sort, which is O(n
-// log n) for any input.
+// A parallel quicksort. After `depth` levels of recursion it falls back to std::sort, which has no
+// quadratic worst case.
 void SortPlaces(Places places, int depth, RunBoth run_both) {
   constexpr size_t kWorthPartitioning = 32;
   constexpr size_t kPlacesWorthAThread = 16'384;

@@ -41,7 +41,7 @@ class Deadlines {
   // Returns the address of the queue's pointer to `item`, or null if `item` is not queued. The
   // result is valid until the queue changes.
   const Item** AddressOf(const Item& item);
-  // Replaces the contents of a queue with `places`, which is sorted in the process. This is several
+  // Replaces the contents of a queue with `places`, and sorts `places` as a side effect. Several
   // times faster than calling Add for each item.
   void Assign(ExpiryQueue which, std::span<Place> places, RunBoth run_both);
 

@@ -31,8 +31,9 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
   }
 }
 
-// Copies `original` the way a node loads its snapshot at startup. Most keys go through Queue(). A
-// few go through Add(), as keys do that span two blocks of a snapshot file.
+// Copies `original` the way a node loads its snapshot at startup. Most keys are loaded with
+// Queue(). A few are loaded with Add(), which a node uses for a key that spans two blocks of a
+// snapshot file.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
   original->BeginCopy();

@@ -64,9 +64,9 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// Returns how many MoveSome calls a write of `item_bytes` must make. In a large table, one call can
-// do more work than kBytesPerMove, because it moves at least one part. Each call is then assumed to
-// do as much work as the last one, so that writes do not make too many calls.
+// Writes help to defragment the pools. Returns how many MoveSome calls a write of `item_bytes` must
+// make. A call normally does kBytesPerMove of work, but a single part of a large table can exceed
+// that. So the estimate for a call is kBytesPerMove or the last call's work, whichever is larger.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

@@ -36,7 +36,7 @@ using protocol::WriterClosed;
 
 namespace {
 
-// The bytes counted per transaction operation. A constant, so that all builds count the same.
+// The bytes counted per transaction operation. Not a sizeof, which would differ between builds.
 constexpr size_t kOpBytes = 72;
 
 size_t TextBytes(const Done&) { return 0; }

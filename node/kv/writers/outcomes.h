@@ -15,8 +15,8 @@ namespace tidemark::kv {
 class KeptReads;
 class Slice;
 
-// The bytes counted for each stored write outcome, excluding its strings. This is a constant
-// because all nodes must count the same, and sizeof differs between standard libraries.
+// The bytes counted for each stored write outcome, excluding its strings. All nodes must arrive at
+// the same total, so this is a fixed number: sizeof differs between standard libraries.
 inline constexpr size_t kOutcomeBytes = 160;
 
 // Roughly the memory that `outcome` takes. The result decides which outcomes are dropped, so it

@@ -9,9 +9,10 @@
 namespace tidemark::kv {
 namespace {
 
-// The sequence number of the memory guard's empty transactions. It is higher than any that a client
-// can send. If the guard used the same number as a client's write, either the guard's transaction
-// would count as a retry and drop nothing, or the client's write would fail with seq_reused.
+// The sequence number of the empty transactions that the memory guard sends to drop a client's
+// stored outcomes. No client can send a number this high. If the guard used the same number as a
+// client's write, either the guard's transaction would count as a retry and drop nothing, or the
+// client's write would fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 
 }  // namespace

@@ -1,7 +1,7 @@
-// The cluster stores the outcome of each write for retries, until the client releases it by sending
-// `first_unanswered`. If a client never does, the memory guard sends `first_unanswered` on its
-// behalf, in an empty transaction under the client's id. Every release applies such a transaction
-// in the same way, so no new feature level is needed.
+// To answer retries, the cluster stores each write's outcome until the client confirms the answer
+// by sending `first_unanswered`. If a client never confirms and memory runs short, the memory guard
+// sends `first_unanswered` in an empty transaction under that client's id. All Tidemark versions
+// apply such a transaction in the same way, so no new feature level is needed.
 #ifndef TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 #define TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 

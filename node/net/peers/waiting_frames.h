@@ -73,9 +73,8 @@ class WaitingFrames {
     if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
-    // A queue gets no credit for being idle, so it resumes no earlier than the current virtual
-    // time. If all queues are empty, it resumes exactly then, because its past traffic delayed
-    // nobody.
+    // A queue gets no credit for being idle, so its turn is never before `now_`. If all queues are
+    // empty, the turn is reset to `now_`, because this queue's past traffic delayed no other queue.
     queue.turn = empty() ? now_ : std::max(queue.turn, now_);
     queue.bytes += bytes;
     queue.frames.push_back({id, bytes, std::move(frame)});

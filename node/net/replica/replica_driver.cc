@@ -14,7 +14,7 @@
 namespace tidemark::net {
 namespace {
 
-// How often the available memory is read again during a load, because a container can be resized.
+// How often a replica that is loading data rechecks its memory limit. A container can be resized.
 constexpr Duration kLimitCopiesInterval = Duration::Millis(1'000);
 
 // As states, so that the last lines of the log say whether the replica has an upstream and a copy.

@@ -249,8 +249,9 @@ void SnapshotDirectory::AbandonReceived() {
   file_system_->Remove(PathOf(kReceivingName)).IgnoreError();
 }
 
-// If the snapshot does not fit, the node will drop its current state in order to load it. So the
-// file is verified and synced here, while a failure still leaves that state intact.
+// If the received snapshot does not fit in memory beside the current state, the node will drop that
+// state to make room. So the file is verified and synced here, while a failure still leaves the
+// current state intact.
 absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
   if (receiving_->loader->FitsInto(spare_memory_)) return true;

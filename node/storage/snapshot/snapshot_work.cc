@@ -95,8 +95,8 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
   return absl::OkStatus();
 }
 
-// When the node decides to load, it has already dropped its state and is waiting for the result. So
-// even a full disk is reported to the node as a failed load.
+// A node that decides to load the received snapshot has already dropped its state, and is waiting
+// for the result. So even a full disk is reported to the node as a failed load.
 absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
                                  std::vector<server::Input>* news) {
   const bool is_stored = stored_ == decision.snapshot;

@@ -60,7 +60,7 @@ void Simulation::SendProbes() {
     const bool open = std::any_of(probes_.begin(), probes_.end(), [&](uint32_t ordinal) {
       const Attempt& probe = clients_.attempt(ordinal);
       // A snapshot load that began before the faults ended may still fail and restart its node. The
-      // restart loses the probe, so another must be sent.
+      // restart loses the probe request, so a new probe must be sent.
       const bool is_lost = plan_.short_of_memory && machines_[static_cast<size_t>(node)].up() &&
                            probe.boot_id != machines_[static_cast<size_t>(node)].boot_id;
       return probe.node == node && !probe.call->finished && !is_lost;

@@ -10,8 +10,8 @@
 
 namespace tidemark::simulation {
 
-// Unlike the real guard, this one also requests a limit while the cluster level is too
-// low for the command. The leader must refuse such a request.
+// Unlike the real memory guard, the simulated guard requests a limit even while the cluster's
+// feature level is too low for that command. The leader must refuse such a request.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
   Random random = Chance(settings_.seed, 135, ordinal);

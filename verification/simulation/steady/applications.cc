@@ -80,8 +80,9 @@ void Applications::Send(size_t application) {
 
   const bool is_bounded = one.option == Application::Option::kBounded;
   const bool is_linearizable = one.option == Application::Option::kLinearizable;
-  // A token needs half a round trip to reach the far region, just like its log entry. So a read
-  // with a token is required to see a write only if the write is at least that old.
+  // A write's token, like the write's log entry, takes half a round trip to reach the far region.
+  // So a read with a token is only required to see the writes acknowledged at least half a round
+  // trip ago.
   const Duration seen_ago = is_bounded        ? kBoundOfApplications
                             : is_linearizable ? Duration()
                                               : scenario_.round_trip / 2;

@@ -36,11 +36,11 @@ struct Application {
   int64_t keys = 1;  // a get reads one key, and the other queries read all keys
   int64_t value_bytes = 0;
   Duration interval;       // the average time between two reads
-  bool overloads = false;  // its answers would need more bandwidth than the link has to spare
+  bool overloads = false;  // whether the answers need more than the link's spare bandwidth
 
   int64_t answer_bytes() const;
-  // Whether the read option explicitly asks for an answer from the upstream. Such reads do not wait
-  // when forwarded reads have used up their share of the link.
+  // Whether the read option explicitly asks for an answer from the upstream. Such reads are
+  // forwarded without delay, even if forwarded reads have used up their share of the link.
   bool chooses_upstream() const;
   bool forbids_upstream() const { return option == Option::kWait || option == Option::kFail; }
 };
@@ -52,8 +52,8 @@ struct Mix {
     kSlowDisk,  // a follower lags because of its disk, although the link has spare bandwidth
   };
 
-  // Together, the applications need at most a fifth of the link's bandwidth, not counting one that
-  // has `overloads` set.
+  // Together, the applications need at most a fifth of the link's bandwidth, not counting an
+  // application that has `overloads` set.
   std::vector<Application> applications;
   int64_t writes_percent = 0;  // the share of the link's bandwidth that the writes use
   Backlog backlog = Backlog::kImport;

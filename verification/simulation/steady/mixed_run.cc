@@ -55,8 +55,8 @@ class MixedRunner {
     MakeBacklog();
     if (with_reads) BeginReads(/*overloading=*/true);
     backlog_.from = began_at_ = now();
-    // A load balancer would send no reads to a restarted follower until it knows its leader, so the
-    // reads of the first two round trips are not checked.
+    // A load balancer would send no reads to a restarted follower until the follower knows its
+    // leader. So the reads of the first two round trips are not checked.
     if (mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout == Layout::kFollower)
       backlog_.from = now() + scenario_.round_trip * 2;
     const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
@@ -171,8 +171,8 @@ class MixedRunner {
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return Expect(kIdle, number, backlog_, 99, Duration{idle.us + TimeFor(2 * kFrameBytes).us});
 
-    // Allow extra time if an answer is larger than a frame: it gets only half of the link's
-    // bandwidth, and other answers wait behind it.
+    // Allow extra time if an answer is larger than a frame. Such an answer gets only half of the
+    // link's bandwidth, and delays the answers behind it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
     // Also allow time for each sidecar. While a sidecar tries its fallback upstream, its feed of
     // changes crosses the link too, and TCP gives that feed as much bandwidth as an answer.
@@ -193,8 +193,8 @@ class MixedRunner {
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
       return Expect(kCheck, number, backlog_, 95, within);
     if (one.answer_bytes() > part * kTimeoutSeconds) return std::nullopt;
-    // Ignore the reads that began shortly before the catch-up ended. They may have been served
-    // locally afterwards, which would hide that none was forwarded.
+    // Ignore the reads that began shortly before the catch-up ended. Such reads may be served
+    // locally after the catch-up, and would let the check pass even if no read was ever forwarded.
     const Duration timeout{kTimeoutSeconds * kSecondUs};
     const Served served = Count(number, {backlog_.from, backlog_.to - timeout}, timeout);
     if (served.begun < 20 || served.in_time > 0) return std::nullopt;
@@ -272,7 +272,7 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
   if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
   if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
     // Repeat the run without reads, to get a baseline for the catch-up time. Also remove the
-    // fallback upstreams, so that the baseline does not include any delay that they cause.
+    // fallback upstreams, so that switching between upstreams cannot lengthen the baseline.
     Scenario plain = scenario;
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));

@@ -1,6 +1,6 @@
-// A run in which several different applications read from a follower or replica in the far region
-// while it catches up. For each application, the run checks the four properties listed under
-// "Sharing a link" in docs/internals/replicas.md.
+// A run in which several different applications read from a follower or replica that is catching up
+// in the far region. For each application, the run checks the four properties listed under "Sharing
+// a link" in docs/internals/replicas.md.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 

@@ -8,9 +8,9 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-// On a busy connection, this many bytes are already buffered, and a new frame has to wait behind
-// them. The kernel asks for more data when its buffer is down to half of its limit, and the process
-// then refills its own buffer.
+// On a busy connection, a new frame has to wait behind this many buffered bytes. The kernel asks
+// for more data when its socket buffer is down to half of kAheadInSystem, and the process then
+// refills its own buffer to kAheadInProcess.
 constexpr auto kAcceptedBytes =
     static_cast<int64_t>(net::kAheadInSystem / 2 + net::kAheadInProcess);
 

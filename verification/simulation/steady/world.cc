@@ -36,7 +36,7 @@ Regions::Listener World::ListenerFor(bool logs) {
   return listener;
 }
 
-// Each replica starts when its upstreams are ready, as an operator would start it.
+// Starts each replica only after its upstreams are ready, as an operator would.
 bool World::Start() {
   const auto await = [this](const auto& is_done) {
     while (!is_done() && seconds() < kLongestStartSeconds) PassSecond();
