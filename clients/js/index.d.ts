@@ -26,7 +26,10 @@ export interface ClientOptions {
   tls?: object;
   /** For a call with all its tries: 10,000 by default. */
   timeoutMs?: number;
-  /** Per address: 64 by default. Further calls wait. `changes`, mirrors and locks use separate connections. */
+  /**
+   * The connection limit per address, 64 by default. Calls beyond the limit wait. `changes`, mirrors and locks use
+   * separate connections.
+   */
   maxConnections?: number;
   /** The staleness bound of reads in a session. By default the node's, which is 1,000. */
   maxStalenessMs?: number;

@@ -76,7 +76,7 @@ type clientID struct {
 	Client uint64
 	Key    string
 	last   uint64
-	open   []uint64 // the writes that may still be retried, in ascending order
+	open   []uint64 // the sequence numbers of writes that may still be retried, in ascending order
 }
 
 // New checks the configuration. It does not connect yet.
@@ -224,8 +224,8 @@ func (c *Client) call(ctx context.Context, method, target string, body []byte, h
 	defer cancel()
 	session := SessionFrom(ctx)
 	tokens, doubts := session.state()
-	// The client cannot compare tokens from different terms. So it first makes linearizable reads to replace them with
-	// one token.
+	// The client cannot compare tokens from different terms. If the session holds several tokens, first make
+	// linearizable reads until a single token has replaced them all.
 	for ; len(tokens) > 1; tokens, doubts = session.state() {
 		r, err = c.retry(ctx, http.MethodGet, "/v1/key?key=&max_staleness_ms=0", nil, withToken(http.Header{}, tokens))
 		if !session.update(tokens, doubts, r, err) {
@@ -332,7 +332,7 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 		var p *Problem
 		var netErr *net.OpError
 		isProblem := errors.As(err, &p)
-		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // final for the whole call
+		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // a final result, so do not retry
 			if at != first {
 				c.mu.Lock()
 				c.home, c.movedAt = at, time.Now()
@@ -404,7 +404,7 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 type Session struct {
 	mu              sync.Mutex
 	tokens          []token // sorted by index; there are several only if calls overlapped a change of leader
-	doubts, settled int     // the number of writes with an unknown outcome, and how many of those precede the tokens
+	doubts, settled int     // the number of writes with an unknown outcome, and how many of those the tokens cover
 	lost            bool    // the cluster has refused a token
 	changed         bool    // a write or ErrLost has changed the session, so the cookie must be set
 }
@@ -442,7 +442,8 @@ func SessionFrom(ctx context.Context) *Session {
 	return new(Session)
 }
 
-// state returns the session's tokens. `doubts` is positive if a write with an unknown outcome may be newer than them.
+// state returns the session's tokens. `doubts` is positive if a write with an unknown outcome may be newer than the
+// tokens.
 func (s *Session) state() (tokens []token, doubts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -473,8 +474,8 @@ func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	return true
 }
 
-// add stores `got`, which replaces the token that the request carried (sent[0]). Of tokens with the same history, only
-// the newest is kept.
+// add stores `got`, which replaces the token that the request carried (sent[0]). If several tokens are from the same
+// term of the same cluster, only the newest is kept.
 func (s *Session) add(got token, sent []token) {
 	var kept []token
 	for _, held := range s.tokens {
@@ -580,7 +581,8 @@ func sessionOf(request *http.Request, secrets []string) *Session {
 	return session
 }
 
-// response holds back the headers and the first 4 KiB of the body, because the handler may write to Tidemark later.
+// response holds back the headers and the first 4 KiB of the body, so that the cookie can still be set if the handler
+// writes to Tidemark after it has begun the response.
 type response struct {
 	http.ResponseWriter
 	request                           *http.Request
@@ -654,7 +656,7 @@ func (r *response) setCookies() bool {
 			SameSite: http.SameSiteLaxMode, Secure: isHTTPS})
 	}
 	// An unfinished handler may still write to Tidemark, when it is too late to put the new token in a cookie. So set
-	// the cookie tidemark_pending, which makes the user's requests begin with a linearizable read until it expires.
+	// the short-lived cookie tidemark_pending, which makes the first read of each later request linearizable.
 	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
 	if r.isPending {
 		set("tidemark_pending", "1", 30)

@@ -3,13 +3,13 @@
 
 /**
  * How a try has ended:
- * - "served": with a success, or with an error decided by the Raft log, which is final for the whole call.
+ * - "served": with the call's final result: a success, or a definite error such as a missing key or failed condition.
  * - "again": retry at the same endpoint, for example with a new connection or a new access token.
  * - "broken": without an answer. "untrusted": the endpoint's certificate failed verification.
  * - "busy": with a temporary error, so another endpoint or a later try may succeed.
- * - "lacks": the endpoint no longer has the changes that were asked for.
+ * - "lacks": the endpoint has already compacted the change history that the call asked for.
  * - "denied": the endpoint refuses access. "refused": with any other error.
- * - "outside": access to these keys is refused; the endpoint may be a replica whose own token covers only a prefix.
+ * - "outside": access to these keys is refused; the endpoint may be a replica that can access only one key prefix.
  * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
  * The result of the whole call. A failed write may have taken effect only if the verdict is "unknown".
@@ -26,9 +26,10 @@
  * @property {boolean} [isUrgent] the request is rare and must not wait behind a queue, like a lock's renewal
  */
 
-const LONG_PATIENCE = 2.5; // this factor extends patienceMs to half of the call's timeout
-// After one endpoint refuses access, the call asks another (a witness) to confirm the refusal. It waits this long for a
-// witness that has served this kind of call before, because that witness may just be restarting.
+const LONG_PATIENCE = 2.5; // patienceMs is a fifth of the call's timeout, so this factor extends it to half
+// After one endpoint refuses access, the call asks another (a witness) to confirm the refusal. If the witness has
+// served the same kind of call before, the call waits this long for an answer, because the witness may just be
+// restarting.
 const AWAIT_WITNESS_MS = 5000;
 // Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
 const ERRORS_BEFORE_PAUSE = 5;
@@ -56,13 +57,17 @@ class Attempts {
   #asked = [];
   /** @type {number | undefined} */
   #again;
-  /** For each endpoint, the first try that got an error reply. @type {Map<number, Attempt> | undefined} */
+  /**
+   * For each endpoint, the first try that got a temporary error or was denied access.
+   * @type {Map<number, Attempt> | undefined}
+   */
   #suspects;
   /** The endpoints that have refused access. @type {Set<number> | undefined} */
   #denying;
   #deniedAt = Infinity;
   /**
-   * The endpoints found unreachable after access was refused. They are not asked to confirm the refusal.
+   * After one endpoint refuses access, the call asks others to confirm the refusal. These endpoints turned out to be
+   * unreachable, so they are not asked again.
    * @type {Set<number> | undefined}
    */
   #unreachable;
@@ -92,7 +97,8 @@ class Attempts {
   }
 
   /**
-   * Whether some endpoint may still have the requested changes, because it has not reported them as compacted.
+   * Whether some endpoint may still have the requested changes, because that endpoint has not reported them as
+   * compacted.
    * @param {number} now
    */
   mayFindChanges(now) {
@@ -134,8 +140,9 @@ class Attempts {
   begin(at, now) {
     const { kind, patienceMs, waitsMs, hasFallback, isUrgent } = this.#plan;
     if (hasFallback) {
-      // Wait longer before falling back if this endpoint has served this kind of call before, because the fallback is
-      // more expensive. Do not extend the wait elsewhere: the endpoint may be slow because it forwards the request.
+      // The fallback (such as single reads instead of a batch) is expensive, so wait longer for an endpoint that has
+      // served this kind of call before. Any other endpoint gets the normal wait, because it may be slow from having to
+      // forward the request.
       const stretch = this.#router.hasAccepted(at, kind) ? LONG_PATIENCE : 1;
       this.#fallBackAt = Math.min(this.#fallBackAt, now + stretch * patienceMs);
     }
@@ -192,17 +199,18 @@ class Attempts {
    */
   abandon(wasSent, now) {
     this.#mayHaveEffect ||= wasSent;
-    // Report the overdue tries to the router newest first. The current endpoint then comes last, so the client does
-    // not switch to another endpoint that is also overdue.
+    // The router switches endpoints as soon as it hears that the current endpoint has failed. So report the oldest try,
+    // which went to the current endpoint, last. Otherwise the router could pick another overdue endpoint.
     const overdue = this.open.splice(0).reverse().filter((one) => one.overdueAt <= now);
-    if (this.#plan.hasFallback) return []; // the fallback will show whether an endpoint is to blame
+    if (this.#plan.hasFallback) return []; // the caller's fallback requests will detect a failed endpoint
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
   }
 
   /**
-   * Returns when to stop waiting for the tries that were sent to confirm a refusal of access. Returns Infinity for a
-   * write, or if no try is in flight, or if a try in flight began before the refusal.
+   * After one endpoint refuses access, the call asks others to confirm the refusal. Returns when to stop waiting for
+   * their answers. Returns Infinity for a write, or if no try is in flight, or if a try in flight began before the
+   * refusal.
    */
   #witnessesUntil() {
     const { kind } = this.#plan;
@@ -213,7 +221,7 @@ class Attempts {
 
   /**
    * Whether the next try would be the call's first hedge (a parallel try beside a slow one). The router rate-limits
-   * only first hedges. Otherwise two hung endpoints would be enough to fail a call.
+   * only first hedges. If later hedges were limited too, two hung endpoints could make a call time out.
    */
   #isFirstHedge() {
     return this.open.length === 1 && !this.#hasFailure &&
@@ -236,8 +244,9 @@ class Attempts {
     if (outcome === "refused") this.#isRefused = true;
     if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      // A replica's own token may cover fewer keys than the client's. So ask a second endpoint about an "outside"
-      // refusal, even if this endpoint has accepted the client's token before.
+      // "outside" means that the keys are outside an access token's prefixes. That token may be the replica's own
+      // rather than the client's. So ask a second endpoint, even if this endpoint has accepted the client's token
+      // before.
       const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
       if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
@@ -254,8 +263,8 @@ class Attempts {
     if (!this.open.length && !this.#suspects && !this.#hasFailure) return [];
     const overtaken = this.open.filter((one) => one.began < winner.began && one.at !== winner.at);
     for (const one of overtaken) this.#blame(one, "slow", now);
-    // If the endpoint that served the call also returned an error earlier, the errors were cluster-wide, so no endpoint
-    // is blamed for them.
+    // If the endpoint that served the call also returned an error earlier, assume that the problem was cluster-wide,
+    // and blame no endpoint for its error.
     if (!this.#suspects?.has(winner.at)) this.#suspects?.forEach((one) => this.#blame(one, "error", now));
     if (this.#hasFailure) this.#router.rescued(winner.at, now);
     return overtaken.map(({ at }) => at);

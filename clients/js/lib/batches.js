@@ -2,7 +2,7 @@
 // Sends the reads of one turn of the event loop as batch reads, because most of a read's cost is that of HTTP.
 //
 // A batch is abandoned if it fails or takes too long. Each read that the batch did not answer is then sent alone if
-// there is time left, so that it gets its own result or error.
+// there is time left, so that each read gets its own result or error.
 
 const { unescape } = require("node:querystring");
 const { setImmediate } = require("node:timers");

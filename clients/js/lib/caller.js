@@ -32,7 +32,7 @@ const { Trust } = require("./trust.js");
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
  * @property {boolean} [hasFallback] give up after a failed or slow try, because the caller has a fallback
- * @property {number} [deadline] set if this request continues a call that began with another request
+ * @property {number} [deadline] the call's original deadline, if the call began with an earlier request
  * @property {boolean} [inBackground] the request does not keep the process alive
  * @property {boolean} [hasSoftBound] omit the staleness bound at a lazy replica, which lags on purpose to expose the
  *   application's mistakes
@@ -51,9 +51,9 @@ const { Trust } = require("./trust.js");
  * @property {string} key
  * @property {number} last
  * @property {Set<number>} open the sequence numbers of the writes in flight, in ascending order
- * @property {number} forgotten the cluster has discarded the results of all writes up to this one, and refuses late
- *   duplicates of them
- * @property {number} lastDeletion the last write whose result contains deleted values
+ * @property {number} forgotten the cluster has discarded the results of all writes up to this sequence number, and
+ *   refuses late duplicates of those writes
+ * @property {number} lastDeletion the sequence number of the last write whose result contains deleted values
  * @property {boolean} [isCleaning]
  */
 
@@ -106,8 +106,8 @@ function wrongPortIn(answer) {
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
- * Whether the endpoint refused the access token or the host name. Always false for a batch: it falls back to single
- * reads, and those detect the refusal.
+ * Whether the endpoint refused the access token or the host name. Always false for a batch read, because a failed batch
+ * is retried as single reads, which detect the refusal.
  * @param {Request} request @param {number} status
  */
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
@@ -367,7 +367,8 @@ class Caller {
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
-    // After a client id was refused, check the endpoint's cluster, which may have changed since the last probe.
+    // If a node has refused the client id, the address may now belong to another cluster. So check the endpoint's
+    // cluster before asking for a new id.
     const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
@@ -381,8 +382,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // The host name may now point to another cluster, so look it up again. Keep the connections, because an old cookie
-    // from any user can also cause this error.
+    // If the session token is from another cluster, the host name may point to a different cluster now, so look the
+    // name up again. Keep the connections, because any user's old cookie can cause the same error.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;

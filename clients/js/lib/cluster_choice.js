@@ -23,7 +23,9 @@ const FOUNDER_VOTES = 1_000_000;
 class ClusterChoice {
   /** @type {string | undefined} */
   cluster;
-  /** Until this is true, `cluster` follows the majority of the answers so far, and writes wait. */
+  /**
+   * Whether enough endpoints have answered to choose a cluster. Until then, `cluster` is provisional and writes wait.
+   */
   isAgreed = false;
   /** @type {Map<number, Voice>} */
   #voices = new Map();
@@ -41,14 +43,15 @@ class ClusterChoice {
   }
 
   /**
-   * Gives extra votes to the client's only endpoint so far, so that endpoints added later cannot outvote it.
+   * The client chooses its cluster by a vote among its endpoints. This gives extra votes to an endpoint that has been
+   * the only one so far, so that endpoints added later cannot outvote it.
    * @param {number} at
    */
   found(at) {
     if (!this.cluster) /** @type {Voice} */ (this.#voices.get(at)).votes = FOUNDER_VOTES;
   }
 
-  /** Returns the endpoint's cluster if it is not the chosen cluster. @param {number} at */
+  /** Returns the endpoint's cluster id if that id differs from the chosen cluster's. @param {number} at */
   foreign(at) {
     const cluster = this.#voices.get(at)?.cluster;
     return this.cluster && cluster !== this.cluster ? cluster : undefined;
@@ -83,7 +86,7 @@ class ClusterChoice {
     const votesOf = (counts) => voices.filter(counts).reduce((sum, voice) => sum + voice.votes, 0);
     /** @param {string | undefined} cluster */
     const votesFor = (cluster) => votesOf((voice) => voice.hasLeader && voice.cluster === cluster);
-    // All processes with the same list break a tie in the same way.
+    // Sort by position in the endpoint list, so that all clients with the same list break a tie in the same way.
     const led = sortedBy(voices.filter((voice) => voice.hasLeader), ({ rank, cluster = "" }) => [rank, cluster]);
     const [first, second] = sortedBy(new Set(led.map((voice) => voice.cluster)), (cluster) => [-votesFor(cluster)]);
     if (first && first !== this.cluster) [this.cluster, this.#leaderlessRounds] = [first, 0];

@@ -61,7 +61,10 @@ class Endpoint {
     return this.#idle.length > 0;
   }
 
-  /** Returns an endpoint of the same name, with connections of its own. @param {Endpoint["address"]} address */
+  /**
+   * Returns a copy of this endpoint that uses `address` and has its own connections.
+   * @param {Endpoint["address"]} address
+   */
   twin(address) {
     const { resolver } = this;
     return Object.assign(new Endpoint(this.name, this.#maxConnections, this.#trust), { resolver, address });

@@ -8,7 +8,7 @@ const [MAX_BACKOFF_MS, FORGIVE_AFTER_MS] = [32_000, 60_000];
 /**
  * The result of a probe.
  * @typedef {object} Answer
- * @property {"ready" | "stale" | "unready" | "silent"} health "stale": ready only because of stale-if-error
+ * @property {"ready" | "stale" | "unready" | "silent"} health "stale" means that the node can serve only stale reads
  * @property {number} ms the round trip, or Infinity if there was no answer
  * @property {string} [cluster]
  * @property {boolean} [hasLeader]
@@ -47,8 +47,8 @@ class Evidence {
   forwardsUntil = -Infinity;
   failing = new Backoff(2000);
   /**
-   * A latency penalty for delays that reads have shown but probes do not. It is added to the probes' round trips until
-   * the `handicapped` period ends.
+   * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The penalty
+   * is added to the probes' round trips until the `handicapped` period ends.
    */
   handicapMs = 0;
   handicapped = new Backoff(16_000);

@@ -11,9 +11,15 @@ class Findings {
   problem;
   /** Whether the most recently finished try may have been applied. */
   mayHaveEffect = true;
-  /** An error that ends the whole request, whichever try received it. @type {TidemarkError | undefined} */
+  /**
+   * A definite error, such as a missing key or failed condition, that is the request's final result.
+   * @type {TidemarkError | undefined}
+   */
   outcome;
-  /** An error that applies to one try only. @type {TidemarkError | undefined} */
+  /**
+   * An error that rejected one try. Another try of the same request may still have been applied.
+   * @type {TidemarkError | undefined}
+   */
   refusal;
   /** A refusal of access. @type {TidemarkError | undefined} */
   denial;

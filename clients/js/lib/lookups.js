@@ -13,9 +13,9 @@ let running = 0;
 const waiting = new Set();
 
 /**
- * Starts a queued lookup early if a direct DNS query for its name succeeds, so that it does not wait behind a hung
- * lookup. The direct query is not subject to Node.js's limit on lookups. It cannot replace the lookup, because it
- * ignores /etc/hosts and search domains.
+ * Starts a queued lookup early if a direct DNS query for its name succeeds, so that the lookup does not wait behind a
+ * hung one. The direct query is not subject to Node.js's limit on lookups. But the query cannot replace the lookup,
+ * because a direct query ignores /etc/hosts and search domains.
  * @param {string} host @param {() => void} start
  */
 async function startIfAnswered(host, start) {

@@ -20,7 +20,7 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @typedef {import("../index.js").Entry | undefined} Marker
  */
 
-const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker whose only purpose is to abort a concurrent session copy
+const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker key that only has to stop a session from being copied right now
 const BATCH_SIZE = 1000;
 
 /** @param {Data} one @param {Data} other */
@@ -28,8 +28,8 @@ const differOnlyByRenewal = (one, other) =>
   areEqual({ ...one, cookie: null }, { ...other, cookie: null }) && areAlike(one.cookie, other.cookie);
 
 /**
- * Recomputes the cookie's expiry date. connect-redis renews only the TTL of the Redis key, so the stored date may have
- * passed long ago.
+ * Recomputes the cookie's expiry date. When connect-redis renews a session, it updates only the TTL of the Redis key,
+ * so the date stored in a live session may have passed long ago.
  * @param {Data} data
  */
 function renewed(data) {
@@ -83,7 +83,8 @@ function movingKeys(db, keys, move) {
   /** @param {string} sid @param {Data} data @param {Marker} marker @param {Marker} cleared */
   function copy(sid, data, marker, cleared) {
     const [key, markerKey] = [keys.keyOf(sid), markerKeyOf(sid)];
-    // The write uses a separate Tidemark session, so that a mere page view does not set the token cookie.
+    // Write with a new Session object instead of the user's. Otherwise a page view that only copies the web session
+    // would count as a write by the user and set the cookie that holds the session token.
     return keys.writeWith(data, keys.expiryOf(data), (value, ttlMs) => db.txn([
       ["if_index", markerKey, marker?.modIndex ?? 0], ["if_index", clearedKey, cleared?.modIndex ?? 0],
       ["w", key, value], ["set_ttl", key, ttlMs], ["w", markerKey, true],
@@ -114,8 +115,8 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Changes the marker's version, so that any concurrent attempt to copy the session fails. Returns false if the
-   * session was already copied or has ended.
+   * Makes any concurrent attempt to copy the session to Tidemark fail, by changing the version of its marker key.
+   * Returns false if the session was already copied or has ended.
    * @param {string} sid @param {Marker} marker @param {Session} session
    */
   async function stopCopies(sid, marker, session) {
@@ -127,16 +128,16 @@ function movingKeys(db, keys, move) {
   }
 
   /**
-   * Saves a session in the old store. Throws ConditionFailed if the session was copied or has ended meanwhile. The
-   * caller then merges its changes in Tidemark.
+   * Saves a session in the old store. Throws ConditionFailed if the session has meanwhile ended or been copied to
+   * Tidemark. The caller then merges the request's changes into the copy, if there is one.
    * @param {string} sid @param {Data} data @param {Marker} marker
    * @param {Session | undefined} session undefined if the save only renews the expiry date
    */
   async function saveOld(sid, data, marker, session) {
     await old("set", sid, copyOf(data));
     if (session ? await stopCopies(sid, marker, session) : !(await markerOf(sid))?.value) return inOldStore(data);
-    // If the session has ended, this save has recreated it. Delete it again, or servers that use only the old store
-    // would still find it.
+    // If the session ended meanwhile, the `set` above has recreated it in the old store. Delete it again, or servers
+    // that use only the old store would still find the session.
     if (!(await keys.fetch(sid, linearizable()))) await old("destroy", sid);
     throw new ConditionFailed("the session has left the old store");
   }
@@ -159,7 +160,8 @@ function movingKeys(db, keys, move) {
 
   /** @param {string} sid @param {Session} session */
   async function remove(sid, session) {
-    // If the old store has the session, the marker never expires, because that store's expiry time is unknown.
+    // The marker key tells servers to ignore this session in the old store. If the old store has the session, the
+    // marker gets no TTL, because it is unknown when the old copy would expire.
     const isInOldStore = await loadOld(sid).then(Boolean, () => true);
     try {
       await db.put(markerKeyOf(sid), true, { session, ttlMs: isInOldStore ? undefined : IN_FLIGHT_MS });

@@ -3,7 +3,8 @@
 //
 // An endpoint is "watched" while the client keeps a probe connection to it. Watched endpoints are probed in every
 // round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are then watched,
-// it stops watching the least useful one. The "home" is the endpoint that currently receives the client's calls.
+// the client stops watching the least useful one. The "home" is the endpoint that currently receives the client's
+// calls.
 
 const { Backoff, MARGIN_MS, sortedBy } = require("./evidence.js");
 
@@ -34,7 +35,11 @@ class ProbePlan {
     for (const table of [this.watched, this.#probedAt, this.#renewals]) table.delete(one);
   }
 
-  /** Whether a "ready" answer from this endpoint would leave the plan unchanged. @param {Evidence} one */
+  /**
+   * Whether a "ready" answer from this endpoint would change nothing: the endpoint is already probed in every round,
+   * and no reconnect is planned.
+   * @param {Evidence} one
+   */
   isSteady(one) {
     return this.watched.has(one) && !this.#renewals.has(one);
   }
@@ -90,8 +95,8 @@ class ProbePlan {
   }
 
   /**
-   * Picks the unwatched endpoint to probe next, normally the least recently probed. Every second pick prefers an
-   * endpoint that could be better than the current one.
+   * Picks which of the endpoints without a probe connection to probe next, normally the least recently probed. Every
+   * second pick prefers an endpoint that could be better than the endpoint in use (`home`).
    * @param {Evidence[]} others @param {Evidence} home
    */
   #visit(others, home) {

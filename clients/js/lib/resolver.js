@@ -1,5 +1,5 @@
 "use strict";
-// The addresses of a host name.
+// Resolves a host name, and caches and refreshes its addresses.
 
 const { isIP } = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -16,11 +16,11 @@ class Resolver {
   /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
   dueAt = Infinity;
   askedAt = -Infinity;
-  /** Is called after each lookup. */
+  /** Called after each lookup. */
   onEnd = () => {};
   #host;
   #family;
-  /** The addresses of the other family. @type {Address[]} */
+  /** The host's addresses of the IP family (IPv4 or IPv6) that `addresses` does not use. @type {Address[]} */
   #fallbacks = [];
   /** @type {{ended: Promise<void>, start: () => void} | undefined} */
   #pending;
@@ -45,7 +45,7 @@ class Resolver {
   }
 
   /**
-   * Whether the client has been idle for so long that the addresses may belong to another service.
+   * Whether the client has been idle for so long that the cached addresses may now belong to another service.
    * @param {number} now
    */
   isOutdated(now) {
@@ -79,7 +79,8 @@ class Resolver {
    * Returns the addresses to try: `own` (by default the host's first address), and then the addresses of the other IP
    * family as fallbacks.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
-   * @param {number} failures rotates the fallbacks, because the first one may accept connections and then hang
+   * @param {number} failures the number of failures so far. Each failure moves a different fallback address to the
+   *   front, because an address may accept connections and then hang.
    */
   async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
@@ -88,7 +89,7 @@ class Resolver {
     return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place + failures) % all.length])];
   }
 
-  /** All callers share the lookup that is under way. The promise never rejects. @param {boolean} isUrgent */
+  /** Starts a DNS lookup, or joins the lookup in progress. The promise never rejects. @param {boolean} isUrgent */
   lookUp(isUrgent) {
     const began = this.askedAt = performance.now();
     this.dueAt = began + LOOK_UP_EVERY_MS;

@@ -53,7 +53,8 @@ class Router {
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
   /**
-   * How long each of the latest sampled reads waited at the node. A wait below LONG_WAIT_MS clears the list.
+   * How long each of the latest sampled reads waited at the node. Any wait shorter than LONG_WAIT_MS clears the list,
+   * so the list holds only consecutive long waits.
    * @type {number[]}
    */
   #waits = [];
@@ -71,12 +72,12 @@ class Router {
     this.#isNearest = isNearest;
     this.#random = random;
     this.#plan = new ProbePlan(isNearest);
-    /** Whether the first endpoint has been chosen. Until then, calls wait for probes. */
+    /** Whether the client has made its initial choice of endpoint. Until then, calls wait for probes. */
     this.isSettled = !isNearest;
     for (let rank = 0; rank < count; ++rank) this.add(rank);
   }
 
-  /** Whether the choice of cluster is made. Until then, writes wait for probes. */
+  /** Whether the client has decided which cluster to use. Until it has, writes wait for probe results. */
   get isAgreed() {
     return !this.#probesAll || this.#clusters.isAgreed;
   }
@@ -95,7 +96,8 @@ class Router {
   }
 
   /**
-   * Adds an endpoint for a new address of the configured host at position `rank`. Returns its id; ids are never reused.
+   * Adds an endpoint for a new address of the configured host at position `rank`. Returns the endpoint's id. Ids are
+   * never reused.
    * @param {number} rank
    */
   add(rank) {
@@ -115,13 +117,14 @@ class Router {
     if (at === this.home || this.foreign(this.home)) this.#leave(now);
   }
 
-  /** Returns the endpoint's cluster if it is not the client's cluster. @param {number} at */
+  /** Returns the endpoint's cluster id if that id differs from the id of the client's cluster. @param {number} at */
   foreign(at) {
     return this.#clusters.foreign(at);
   }
 
   /**
-   * Whether the nodes seem overloaded. A slow try may then be waiting in a long queue, and extra tries would add to it.
+   * Whether the nodes seem overloaded. If so, a slow try may just be waiting in a long queue, and extra tries would
+   * make that queue longer.
    * @param {number} now
    */
   isOverloaded(now) {
@@ -183,8 +186,8 @@ class Router {
     this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
     if (this.#probesAll) {
       this.#clusters.round();
-      // Postpone the periodic random switch after a write. The next read may depend on the write, and the current
-      // endpoint is likely to have it first.
+      // To spread load, the client periodically switches to a random nearby endpoint. Postpone the switch after a
+      // write: the next read may need that write, and the current endpoint is likely to apply the write first.
       const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
       if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#home.isReady) {
         this.#planDraw(now);
@@ -200,7 +203,8 @@ class Router {
    */
   probed(at, answer, now) {
     const one = this.#all.get(at);
-    // Ignore a probe that was sent before its address was removed, or before the client failed back.
+    // Ignore the result if, since the probe was sent, the address was removed or the client has switched back to this
+    // endpoint or to one listed earlier.
     if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
     one.probed(answer, now);
     if (this.#isNearest) {
@@ -210,7 +214,8 @@ class Router {
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
     } else if (one.isUsable(now)) {
       this.#move(one, "returned", now);
-      // Forget the failures of this and later endpoints. They are no longer probed, so nothing else would clear them.
+      // From now on, only endpoints listed before this one are probed. Clear the recorded failures of all the others,
+      // because no probe will do so.
       for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
     }
     return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
@@ -227,7 +232,7 @@ class Router {
     this.reason = "nearest";
   }
 
-  /** Makes the choice of cluster final, because the first write has waited long enough for probes. */
+  /** Accepts the cluster chosen so far. Called when the first write has waited long enough for probe results. */
   agree() {
     this.#clusters.isAgreed = true;
   }
@@ -253,7 +258,10 @@ class Router {
     if (one && !this.#home.isReady && !this.foreign(at)) this.#move(one, "failed", now);
   }
 
-  /** The endpoint has accepted the access token for this kind of call. @param {number} at @param {string} kind */
+  /**
+   * Records that the endpoint has accepted the access token for this kind of call.
+   * @param {number} at @param {string} kind
+   */
   accepted(at, kind) {
     const kinds = this.#all.get(at)?.accepted;
     if (!kinds || kinds.has(kind)) return;
@@ -279,7 +287,10 @@ class Router {
     return isRevoked || now < (this.#deniedTwiceAt.get(kind) ?? -Infinity) + REMEMBER_DENIAL_MS;
   }
 
-  /** Returns the endpoints to ask after a refusal of access, best first. @param {string} kind @param {number} now */
+  /**
+   * Returns the endpoints that could confirm another endpoint's refusal of access, best first.
+   * @param {string} kind @param {number} now
+   */
   witnesses(kind, now) {
     const alive = this.#own().filter((one) => one.accepted.has(kind) || now >= one.silentAt + SKIP_SILENT_MS);
     return sortedBy(alive, (one) => [!one.accepted.has(kind), one.deniedAt, one.isReplica, !one.isReady, one.rank])
@@ -365,8 +376,9 @@ class Router {
     } else if (!this.#hasBetter(now)) {
       this.#chance = FIRST_CHANCE;
     } else {
-      // All clients see the same queue, so each leaves only with some probability, or they would overload the next node
-      // together. The queue's growth rate estimates the fraction of clients that has to leave.
+      // The current node is slower than another, probably because requests queue there. If all its clients left at
+      // once, they would overload the next node, so each client leaves only with some probability. The queue's growth
+      // rate estimates the fraction of clients that has to leave.
       const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
       const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
       this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
@@ -378,8 +390,9 @@ class Router {
   }
 
   /**
-   * Returns the equally near endpoints that are faster than the current one, but only shortly after a periodic random
-   * switch. Many clients may have picked the same node, and should leave it before its queue grows long.
+   * To spread load, clients periodically switch to a random endpoint, and too many may pick the same node. So for
+   * TRIAL_MS after such a switch, this returns the endpoints that are as near as the current one but answer faster. At
+   * other times it returns an empty list.
    * @param {number} now
    */
   #betterThanDraw(now) {

@@ -44,7 +44,7 @@ function answerOf({ status, headers }, isNearest, ms) {
 class Routing {
   /** One endpoint for each address, keyed by the id that the router assigned. @type {Map<number, Endpoint>} */
   endpoints;
-  /** When the next probe or DNS lookup is due. From then on, a call must run `prepare` or `look`. */
+  /** When the next probe or DNS lookup is due. A call made after this time must run `prepare` or `look`. */
   lookAt = -Infinity;
   #entries;
   #isNearest;
@@ -55,16 +55,20 @@ class Routing {
   #probes = new Map();
   /**
    * The name of the node that answered each endpoint's probe. Release 0.7 does not mark forwarded reads, so a read
-   * counts as forwarded if a different node served it.
+   * counts as forwarded if the node that served it is not the node named here.
    * @type {Map<number, string | undefined>}
    */
   #nodes = new Map();
   /**
-   * For each endpoint that belongs to another cluster, the cluster id in the last warning.
+   * For each endpoint that belongs to another cluster, the cluster id that the client last warned about, so that the
+   * warning is not repeated.
    * @type {Map<number, string>}
    */
   #warned = new Map();
-  /** One callback for each waiting call. It resumes the call if the wait is over. @type {Set<() => void>} */
+  /**
+   * One callback for each call that waits for probes or DNS. The callback resumes the call if its wait is over.
+   * @type {Set<() => void>}
+   */
   #waiting = new Set();
   #heldUntil = -Infinity;
 
@@ -230,7 +234,7 @@ class Routing {
     this.#notify();
   }
 
-  /** Closes idle connections to all endpoints but the current one, so that they do not accumulate over time. */
+  /** Closes idle connections to all endpoints but the current one, so that connections do not accumulate. */
   #closeSpare() {
     for (const [at, endpoint] of this.endpoints) if (at !== this.router.home) endpoint.close();
   }
@@ -245,8 +249,8 @@ class Routing {
         resolve(undefined);
       };
       const look = () => isOver() && finish();
-      // If the event loop was blocked, the timer fires before pending answers are read. Use setImmediate so that they
-      // are read first.
+      // If the event loop was blocked, the timer fires before pending answers are read. setImmediate lets Node.js read
+      // those answers before the wait ends.
       const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
@@ -310,8 +314,8 @@ class Routing {
       this.#forProbes.get(needless)?.close();
     }
     if (!this.router.isSettled && answer.health === "ready") {
-      // DNS lookups run one at a time, so wait longer while any is pending. Otherwise too many clients would choose the
-      // first name in the list.
+      // Wait briefly for other probes before choosing an endpoint. DNS lookups run one at a time, so wait longer if a
+      // lookup is pending. Otherwise too many clients would choose the first host in the list.
       const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
       setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
     }

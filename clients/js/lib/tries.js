@@ -49,7 +49,7 @@ class Tries {
     const at = this.#attempts.choose(now);
     if (at === undefined) return undefined;
     if (!this.#routing.endpoints.has(at)) return void this.#attempts.skip(at, now);
-    // The earlier try at this endpoint may hang only because of its connection, so use a new connection.
+    // If an earlier try at this endpoint is still unanswered, its connection may be dead, so use a new connection.
     if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]);
     return at;
   }
@@ -61,8 +61,8 @@ class Tries {
    */
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
-    // If this call already has a slow try at the endpoint, give that try half of the timeout. A new try would have to
-    // cancel it, which helps only if its connection is dead.
+    // If this call already has a slow try at the endpoint, let that try run for half of the timeout. Waiting for a slot
+    // cancels the slow try, which helps only if the slow try's connection is dead.
     const slow = this.#attempts.open.find((one) => one.at === at);
     if (slow && now < slow.began + timeoutMs / 2) {
       return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));

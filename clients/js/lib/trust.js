@@ -35,8 +35,8 @@ class Trust {
   }
 
   /**
-   * Reloads the CA file after a certificate has failed verification under the TLS options `refusing`. Returns whether
-   * there are now different options to retry with.
+   * Reloads the CA file after a node's certificate has failed verification. `refusing` holds the TLS options of the
+   * failed connection. Returns whether the current options differ from `refusing`, so that a retry may succeed.
    * @param {object | undefined} refusing
    */
   renew(refusing) {

@@ -59,13 +59,13 @@ async function world(t, count) {
     for (let i = 0; !condition(); ++i, state.skippedMs += stepMs) {
       assert.ok(i < 5000, `never: ${condition}`);
       await db.get("k");
-      await sleep(2); // so that probes end before the clock jumps
+      await sleep(2); // let the probes finish before the test advances the clock
     }
   };
   return state;
 }
 
-test("the nearest route finds the ready address among those of a DNS name", async (t) => {
+test("with the nearest route, a client picks the ready node among a DNS name's addresses", async (t) => {
   const { nodes: [unready, ready], client, readsUntil, name } = await world(t, 2);
   unready.answer = (request) => (request.url === "/readyz" ? BUSY : served(request));
   const db = client("nearest");
@@ -158,7 +158,7 @@ test("the client connects over IPv4 if the host's IPv6 address is unreachable", 
   assert.deepEqual([db.route.reason, working.seen.length], ["first", 1]);
 });
 
-test("the client tries the next IPv4 address if IPv6 fails and the first hangs", async (t) => {
+test("the client tries a third address if the IPv6 address fails and the first IPv4 address hangs", async (t) => {
   const all = await world(t, 2);
   const [hung, working] = all.nodes;
   [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
@@ -198,7 +198,7 @@ test("no write goes to another cluster, even if that cluster was down at first",
   assert.match(mock.calls[0].arguments[0], /not using kv\.test:\d+ at 127\.87\.0\.1, .* another cluster \(b{8}/);
 });
 
-test("a read goes to the next endpoint if the first has no access to the key's prefix", async (t) => {
+test("a read goes to the next endpoint if the first endpoint has no access to the key's prefix", async (t) => {
   const all = await world(t, 2);
   const [narrow, wide] = all.nodes;
   all.found = [narrow];
@@ -215,7 +215,7 @@ test("calls succeed despite an endpoint that refuses the host name", async (t) =
   await client("ordered").put("k", 1);
 });
 
-test("a queued dns.lookup starts early if a call needs it or DNS is responding", async (t) => {
+test("a queued dns.lookup starts early if a call is waiting for it or a direct DNS query succeeds", async (t) => {
   const [begun, asked, ends] = [[], new Queue(), []];
   t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));
   t.mock.method(dns.promises.Resolver.prototype, "resolve4", async (host) => assert.equal(host, "answered"));

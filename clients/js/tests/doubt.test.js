@@ -12,7 +12,8 @@ const { bare, problem, times } = require("./support.js");
 const TIMEOUT_MS = 1000;
 const WRITTEN = { status: 200, headers: { etag: '"2"' }, body: '{"commit_index": 2}' };
 const broken = (details) => ({ error: new Error("made up"), sent: false, wasKept: false, ...details });
-// The ways an exchange can end, each with whether the write may have been applied. The first two never answer.
+// The ways a fake HTTP exchange can end. Each entry says whether the write may have been applied. In the first two
+// cases, no answer ever arrives.
 const ENDS = [
   [undefined, true], [undefined, true], [WRITTEN, true], [broken({ sent: true }), true],
   [broken({ sent: true, wasKept: true }), true], [bare(502), true], [bare(403), true], [bare(400), true],

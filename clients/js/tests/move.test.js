@@ -15,7 +15,7 @@ const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
-// The web servers are numbered: 0 uses only Redis, 1 and 2 run those migration steps, and 3 uses only Tidemark.
+// The web servers are numbered: 0 uses only Redis, 1 and 2 run migration steps 1 and 2, and 3 uses only Tidemark.
 const DAY = 86_400_000;
 const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
 let server, redis;
@@ -90,7 +90,7 @@ async function fleet(t, { ofRedis = {}, ofSession = {} } = {}) {
   return { ...given, hooks, stores, login };
 }
 
-/** Runs `scenario` repeatedly. Each run interrupts the request at a different point, before or after a Redis call. */
+/** Runs `scenario` repeatedly. Each run interrupts a web request at a different point, before or after a Redis call. */
 async function atEachMoment(hooks, scenario) {
   for (let moment = 0, isReached = true; isReached; ++moment) {
     isReached = false;
@@ -140,7 +140,7 @@ test("sessions and logouts survive every stage of a rolling migration, including
 for (const [slow, url, fast] of [
   [2, "/me", 1], [2, "/me", 2], [2, "/set?a=1", 1], [1, "/set?a=1", 1], [1, "/set?a=1", 2],
 ]) {
-  test(`${url} on a server at migration step ${slow} does not undo a logout on one at step ${fast}`, async (t) => {
+  test(`${url} on a server at migration step ${slow} does not undo a logout on a server at step ${fast}`, async (t) => {
     const { hooks, login } = await fleet(t);
     await atEachMoment(hooks, async (overlap) => {
       const ada = await login(0);
