@@ -84,9 +84,9 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
          LastHeartbeat();
 }
 
-// Returns how far the log may be dropped from memory. The leader keeps the entries that follow a
-// snapshot while it takes that snapshot for a peer, or while a peer loads it. Both take time in
-// proportion to the size of the state, and the peer reports no progress meanwhile.
+// Returns the highest index that may be dropped from memory. The leader keeps the entries after a
+// snapshot while taking the snapshot for a peer, or while a peer loads the snapshot. Taking and
+// loading are slow for a large state, and the peer reports no progress meanwhile.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;
@@ -101,8 +101,8 @@ Index Raft::HeldForSnapshots() const {
   return held;
 }
 
-// A peer may delay its acknowledgement of a snapshot's last piece until it has loaded the snapshot.
-// So the peer counts as loading once only the last piece is unacknowledged.
+// A peer may delay acknowledging a snapshot's last piece until the snapshot is loaded. So a peer
+// counts as loading as soon as it has acknowledged every piece but the last.
 bool Raft::IsLoading(const Progress& peer) const {
   const SnapshotTransfer* transfer = peer.transfer();
   return transfer != nullptr &&

@@ -52,8 +52,8 @@ struct Options {
   std::vector<NodeId> learners;
   // A joining node may become a voter once it has kept up with the leader for this many heartbeats.
   uint32_t heartbeats_to_catch_up = 10;
-  // Whether a member that returns without its data replaces its former incarnation, and the minimum
-  // time between two such replacements for the same node name.
+  // Whether a member that returns with an empty disk is readmitted in place of its old membership,
+  // and the minimum time between two such readmissions of the same node name.
   bool readmit = true;
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest feature level that this node supports. Only tests override the default.
@@ -76,8 +76,8 @@ struct Retention {
   // the last `resident_bytes` of the log. They must stay on disk.
   Index applied;
   uint64_t resident_bytes = 0;
-  // Up to this many bytes of entries are kept for a peer that lacks them, even if it is
-  // unresponsive.
+  // The leader keeps up to this many bytes of entries for a peer that lacks them, even if the peer
+  // is unresponsive.
   uint64_t absent_bytes = 0;
   // Entries up to this index are kept only for responsive peers.
   Index outdated;

@@ -104,8 +104,8 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
-  // `is_ahead` is used once and then cleared, because the next page of the feed may move the local
-  // copy past the position of `better`.
+  // Each report that `better` is ahead of the local copy counts only once, because the next page of
+  // the current feed may move the local copy past `better`.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -125,9 +125,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   }
 }
 
-// `hub` is an upstream replica. If the fallback upstream had a separate network link, the local
-// copy would soon overtake a lagging hub. If the hub stays ahead, both feeds probably share one
-// link, so the fallback does not help.
+// `hub` is a preferred upstream replica that this replica has left for a fallback upstream. If the
+// fallback had a separate network link, the local copy would soon overtake the lagging hub. So if
+// the hub stays ahead, both feeds probably share one link, and the fallback does not help.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
@@ -151,10 +151,10 @@ void Failback::BeginTrial(Candidate* better) {
 
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
-  // If `better` has compacted the changes that we need, reload from it in two cases. First, if the
-  // local copy keeps falling behind, because it will need a reload anyway. Second, if `better` is a
-  // replica that is ahead: that takes traffic off the slow link, and `better` serves the reads
-  // during the load.
+  // If `better` has compacted the changes that this replica needs, switching to `better` requires a
+  // full reload. The reload is worthwhile in two cases. First, the local copy keeps falling behind,
+  // and so will need a reload anyway. Second, `better` is a replica that is ahead: switching takes
+  // traffic off the slow link, and `better` serves the reads during the reload.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.
@@ -204,8 +204,8 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const protocol::LogIndex index =
       ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
-  // Compare the positions only right after a page has arrived. While the local copy waits for a
-  // large page, even a much slower upstream would get ahead of it.
+  // The candidate upstream counts as ahead only if the local copy has just received a page. While
+  // the local copy waits for a large page, even a much slower upstream would get ahead.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {

@@ -27,7 +27,8 @@ class Failback {
   // The first upstream before the feeder that reaches a leader, if the feeder's link is too slow.
   Candidate* FindPreferred();
   void ReturnTo(Candidate* preferred);
-  // `is_preferred` means that `better` comes before the current feed's upstream in the list.
+  // `is_preferred` means that `better` is listed before the current upstream in the configured list
+  // of upstreams.
   void Observe(Candidate* better, bool is_preferred);
   // Whether the upstream replica `hub` is advancing and is not behind the local copy, while the
   // copy lags because the link to the fallback upstream is too slow.

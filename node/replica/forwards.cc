@@ -39,8 +39,8 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// Whether the answer may be large. A poll that may wait at the upstream has no size estimate
-// (`cost`), and LinkShare does not limit its page, so it counts as large.
+// Whether the answer to `open` may be large. A long poll bypasses LinkShare, so it has neither a
+// size estimate (`cost`) nor a limit on its page. Such a poll always counts as large.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
@@ -151,9 +151,9 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // Two kinds of poll must not wait at the upstream. A poll without a start position must get one
-  // at once, or a retry at another upstream would start later and miss changes. A poll that
-  // LinkShare has admitted would occupy part of a window while it waits.
+  // Two kinds of poll must not wait for changes at the upstream. A poll without a start position
+  // needs a position at once, or a retry at another upstream would start later and miss changes. A
+  // poll that LinkShare has admitted would, by waiting, use up the limit on bytes in flight.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -197,9 +197,10 @@ void Forwards::LoseAllReads() {
   share_.LoseAll();
 }
 
-// Swaps the roles of the connections for small and large reads, and sends the small reads again.
-// Otherwise they would wait behind reads that resemble `surprise` and may be just as large. Does
-// nothing if the connection for large reads already has at least as many large reads.
+// `surprise` is a read that got a large answer on the connection for small reads. Similar reads on
+// that connection may be just as large, and would delay the small reads. So this swaps the roles of
+// the connections for small and large reads, and resends the small reads. Does nothing if the
+// connection for large reads already has at least as many large reads.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;

@@ -34,8 +34,8 @@ class Forwards {
   void Handle(UpstreamReply&& input);
   void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
-  // If reads are now routed over another connection, tells LinkShare to stop waiting for the
-  // answers in flight.
+  // Checks whether reads are now routed over a different connection. If so, tells LinkShare to stop
+  // waiting for the answers on the old connection.
   void CheckConnection();
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
   void Expire(Time until, const std::string& problem);

@@ -128,8 +128,9 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first answer on a feed may have queued behind pages. So if the upstream has answered a
-  // status request, start from the idle round trip, which includes that request's measurement.
+  // The first freshness answer after subscribing may have queued behind pages of data, which
+  // inflates `sample`. If the upstream has already answered a status request, that round trip was
+  // measured too, so start from `idle_round_trip` instead.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);

@@ -15,17 +15,19 @@ namespace tidemark::replica {
 class Lag {
  public:
   struct Sample {
-    std::optional<Duration> age;      // of the copy, if that is known
-    std::optional<uint64_t> entries;  // that the upstream has beyond the copy, if that is known
+    std::optional<Duration> age;      // how stale the replica's copy is, if known
+    std::optional<uint64_t> entries;  // how many entries the copy is behind the upstream, if known
     bool upstream_lags = false;       // the upstream's own data is too old
     bool is_fallback = false;         // the upstream is not the first choice
-    bool outpaces_writes = false;     // the feed brings clearly more bytes than the usual writes
+    bool outpaces_writes = false;     // the feed's byte rate is well above the usual write rate
   };
 
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
   explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
 
-  // A feed is judged sooner if its upstream was slow before, or if the feed may fill a hub's link.
+  // Returns the Lag to use for the next subscription. The new feed gets less time to catch up if
+  // its upstream was slow before, or is a fallback. A fallback's feed may take bandwidth that the
+  // preferred upstream needs.
   Lag ForNextFeed(bool was_slow, bool is_fallback) const {
     Lag next(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
     if (was_slow && is_fresh()) next.seconds_ = 0;
@@ -71,26 +73,29 @@ class Lag {
   static constexpr size_t kSeconds = 10;
   static constexpr size_t kSecondsForImport = 30;
   static constexpr size_t kSecondsForFallback = 3;
-  static constexpr size_t kSecondsForProvenFallback = 6;  // once its lag has shrunk or ended
+  // The time limit for a fallback upstream that has already reduced or ended the copy's lag.
+  static constexpr size_t kSecondsForProvenFallback = 6;
 
-  // By how many percent the lag must shrink each second. The minimum is 1, because a feed that only
-  // just fits into its link would stay behind for many minutes. A fallback's feed may be what keeps
-  // the hub from catching up, so a fallback must gain 3 % or 150 ms a second, whichever is less.
+  // Returns the percentage by which the lag must shrink each second. Unless the upstream itself
+  // lags, the minimum is 1%, because a feed that barely fits its link would stay behind for many
+  // minutes. A fallback's feed may take bandwidth that the preferred upstream needs to catch up. So
+  // on a fallback the lag must also shrink by 3% or about 150 ms a second, whichever is less.
   static int64_t PercentToGain(const Sample& now) {
     if (now.upstream_lags) return 0;
     if (!now.is_fallback || !now.age) return 1;
     return std::clamp<int64_t>(15'000 / (now.age->ToMillis() + 1), 1, 3);
   }
 
-  // A hub that receives a large import gets older for a while, but sends data faster than the usual
-  // rate of writes. That excuses the lag only for a limited time, because the rate of writes may
-  // have risen permanently.
+  // Whether a bulk import may explain the lag. During an import, an upstream replica falls behind
+  // for a while, but sends data faster than the usual write rate. Such lag is tolerated only for a
+  // limited time, because the write rate may have risen permanently.
   bool MayBeImport(const Sample& now) const {
     return now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport;
   }
 
-  // The age falls only when a whole backlog has arrived, so the entries count too. A single
-  // large entry may take any time.
+  // Whether the copy is catching up fast enough. The copy's age falls only when a whole backlog has
+  // arrived, so a drop in the number of missing entries also counts as progress. A single missing
+  // entry is always tolerated, because a large entry may take arbitrarily long to arrive.
   bool Gains(const Sample& now) const {
     const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
@@ -106,7 +111,8 @@ class Lag {
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
-  size_t behind_seconds_ = 0;  // at any upstream, since the copy last kept up
+  // The seconds of lag since KeepsUp() was last true, summed over all upstreams.
+  size_t behind_seconds_ = 0;
 };
 
 }  // namespace tidemark::replica

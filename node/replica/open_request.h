@@ -39,7 +39,7 @@ struct OpenRequest {
   uint64_t later_write = 0;   // its number among the LaterWrites, if it is one
   bool was_forwarded = false;
   bool copy_may_catch_up = false;               // the local copy may yet serve the forwarded read
-  uint32_t repeats = 0;                         // how often it has come back without an answer
+  uint32_t repeats = 0;                         // how often the request has been retried
   std::optional<server::LinkShare::Cost> cost;  // set once LinkShare has admitted the request
   std::optional<protocol::Explanation> explanation;
   std::unique_ptr<Poll> poll;  // if it asks for changes

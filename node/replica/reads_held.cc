@@ -30,18 +30,18 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 
 }  // namespace
 
-// Reads are exempt from the bandwidth share if this replica receives no feed yet and forwards to
-// another replica (for example, a hub that is still loading). There is no feed here for the reads
-// to delay, and the other replica limits reads on its own link.
+// Whether this replica leaves the throttling of forwarded reads to its upstream. It does so while
+// it receives no feed and forwards to another replica (for example, one that is still loading). The
+// reads cannot delay a feed here, and the upstream replica throttles reads on its own link.
 bool Reads::UpstreamLimitsReads() const {
   const Upstream* const route = upstreams_.route();
   return !subscription_.receives() && route != nullptr && route->status() &&
          route->status()->role == protocol::Role::kReplica;
 }
 
-// Probes and two kinds of poll bypass LinkShare. A poll without a start position needs one
-// promptly, and that answer is short. A poll that waits at the upstream for a change would occupy
-// part of a window for seconds.
+// Probes and two kinds of poll bypass LinkShare. A poll without a start position needs a position
+// promptly, and gets a short answer. A poll that waits at the upstream for a change would use up
+// LinkShare's limit on bytes in flight for seconds.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
@@ -88,7 +88,8 @@ void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
 }
 
 void Reads::ReleaseHeld() {
-  // The exemption also applies to reads that are already waiting.
+  // When the upstream takes over the throttling, reconsider the reads that are already waiting
+  // here.
   const bool limited_before = std::exchange(upstream_limited_reads_, UpstreamLimitsReads());
   if (upstream_limited_reads_ && !limited_before) DecideAll();
   forwards_.CheckConnection();

@@ -195,9 +195,9 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// Drops the old copy if the two copies no longer fit in memory together. Until then it is kept,
-// because it can serve reads during an outage. The estimate assumes the worst fragmentation for the
-// old copy, and none for the freshly loaded copy.
+// Drops the old copy if the old and the new copy no longer fit in memory together. The old copy is
+// kept as long as possible, because it can serve reads during an outage. The memory estimate
+// assumes the worst fragmentation for the old copy, and none for the new copy.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -247,8 +247,8 @@ void Subscription::Take(const protocol::Error& error) {
   const bool has_ended = error.reason == Reason::kTimedOut || error.reason == Reason::kCancelled;
   Upstreams::Then then = has_ended ? Upstreams::Then::kRetry : Upstreams::Then::kNext;
   if (compacted) then = Upstreams::Then::kNextAfterPause;
-  // If all other upstreams have slow links, reloading from this one is better than fetching the
-  // changes or a new copy from one of them.
+  // The current upstream may have compacted the changes that this replica needs. If all other
+  // upstreams have slow links, a full reload from the current upstream is better than switching.
   if (compacted && upstreams_.OnlyOthersAreSlow()) {
     must_load_ = true;
     then = Upstreams::Then::kSameAfterPause;

@@ -66,8 +66,8 @@ class Subscription {
   bool receives() const { return credits_.received() > 0; }
   // Whether the replica is subscribed to changes for the copy that it serves, and is not loading.
   bool follows() const { return feed_ != 0 && !loads(); }
-  // Whether a page has advanced the copy within the last quarter of the time since subscribing.
-  // Only then does the copy's position reflect the speed of the feed.
+  // Whether a page of changes has advanced the copy recently: within the last quarter of the time
+  // since subscribing. Otherwise the copy's position understates the speed of the feed.
   bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
@@ -89,7 +89,7 @@ class Subscription {
   void Take(const protocol::Error& error);
   void FinishLoad();
   void MakeRoomForLoad();
-  // Does not affect a load in progress.
+  // Drops the copy that serves reads. A new copy that is being loaded is not affected.
   void DropServedCopy(const std::string& why);
   bool IsFirstPageOverdue() const;
   void SendCredits();
@@ -127,8 +127,8 @@ class Subscription {
   // Seconds spent waiting for the first page that have not been reported to `lag_` yet.
   size_t seconds_without_page_ = 0;
   Time progress_at_;
-  Time advanced_at_;          // the position
-  bool gains_keys_ = false;   // since the last sample
+  Time advanced_at_;          // when a page last advanced the copy's position
+  bool gains_keys_ = false;   // whether a load has received keys since the last SampleLag
   int64_t recent_bytes_ = 0;  // a decaying sum of the feed's bytes
   Lag lag_;
 };

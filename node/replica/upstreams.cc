@@ -23,9 +23,9 @@ constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
 constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
-// The extra backoff for a slow upstream while another upstream reaches a leader but cannot send a
-// feed yet, such as a replica that is loading. That replica serves reads meanwhile, and each
-// attempt to use the slow upstream would delay its load.
+// The extra backoff before a slow upstream is tried again. It applies while another upstream can
+// reach a leader but cannot send a feed yet, such as a replica that is loading. The loading replica
+// serves reads meanwhile, and each attempt to use the slow upstream would delay the load.
 constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
 constexpr Duration kLongestBackoff = Duration::Millis(240'000);
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);

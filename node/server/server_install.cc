@@ -9,8 +9,8 @@
 
 namespace tidemark::server {
 
-// Drops only the keys. The rest of the state stays as it was at applied(), and is still used to
-// check sessions, writes and membership.
+// To make room for the snapshot, the node drops only its keys. The rest of the state stays as it
+// was at applied(), and is still used to check sessions, writes and membership.
 void Server::Handle(SnapshotStored& stored) {
   // The same snapshot was received twice, and the disk has already been told to load it.
   if (loading_ == stored.snapshot) return;

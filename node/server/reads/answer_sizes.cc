@@ -47,7 +47,8 @@ std::string_view FirstWord(std::string_view key) {
   return key.substr(0, end);
 }
 
-// Returns the query's two hashes, and the default size to assume if nothing else is known.
+// Returns a Guess with the hash of the query, the hash of its family of similar queries, and a
+// default size for the answer.
 AnswerSizes::Guess FirstGuess(const Query& query) {
   const auto of = [&](int64_t bytes, uint64_t options, std::string_view key,
                       std::string_view more = {}) {
@@ -101,8 +102,8 @@ std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
     }
     return found > 0 ? Bytes(bytes * std::ssize(batch->keys) / found) : Bytes();
   };
-  // A scan may match any number of keys beyond the sample. So the sample is used only if it covers
-  // the whole scan, or already exceeds the default guess.
+  // Only the first keys of a scan are sampled, and any number of keys may follow. So the sample is
+  // used only if it covers the whole scan, or already exceeds the default guess.
   const auto of_scan = [&](const protocol::Scan* scan) {
     if (scan->keys_only || scan->count_only || !store.has_versions()) return Bytes();
     const auto items = data.Select(*scan, std::min<size_t>(scan->limit, kSampledKeys));
@@ -145,7 +146,7 @@ AnswerSizes::Guess AnswerSizes::GuessFor(const Query& query, const StoreView& st
   const std::optional<int64_t> here = SizeIn(store, query);
   if (here) guess.bytes = kBytesAroundKnownValue + *here;
   // For a scan, the local size is only a lower bound, because the upstream may have many more keys
-  // in the range. So the answers to similar queries count too.
+  // in the range. So a scan's guess also uses the sizes of the answers to similar queries.
   if (!here || std::holds_alternative<const protocol::Scan*>(query)) {
     guess.is_blind = usual == 0;
     guess.awaits_similar = guess.is_blind && family != nullptr;

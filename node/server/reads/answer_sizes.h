@@ -30,7 +30,7 @@ class AnswerSizes {
     uint64_t family = 0;
     int64_t keys = 1;  // the number of keys, if the query is a batch read
     bool may_be_large = false;
-    // Whether there is no basis for the size, either in earlier answers or in the local data.
+    // True if neither earlier answers nor the local data give a basis for guessing the size.
     bool is_blind = false;
     bool awaits_similar = false;  // is_blind, and a similar query is waiting for its answer
   };

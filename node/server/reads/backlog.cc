@@ -11,8 +11,8 @@ namespace {
 // route.
 constexpr int64_t kTimePerRise = 1'000;
 constexpr Duration kJitter = Duration::Millis(50);
-// How long a sign of a backlog stays valid. It must outlast one large frame, which can take seconds
-// on a slow link.
+// After a backlog is observed, the link counts as congested for this long. The time must exceed the
+// transfer time of one large frame, which can be seconds on a slow link.
 constexpr Duration kEvidenceHoldsFor = Duration::Millis(3'000);
 constexpr Duration kBetweenMarks = Duration::Millis(1'000);
 constexpr size_t kMaxMarks = 1'024;
@@ -40,7 +40,8 @@ void Backlog::NoteQueue(Time now, bool has_queued) {
 void Backlog::NoteUpstream(Time now, Time asked_at, protocol::LogIndex index) {
   // An index of zero means that the upstream does not know the latest index.
   if (index == 0 && reached_ > 0) return;
-  // Drop the marks beyond `index`: a new upstream may be further behind, or have another history.
+  // Forget the recorded upstream indexes above `index`, because a new upstream may be further
+  // behind or have a different history.
   while (!marks_.empty() && marks_.back().index > index) marks_.pop_back();
   if (asked_at < next_mark_ || marks_.size() == kMaxMarks) return;
   next_mark_ = asked_at + kBetweenMarks;
@@ -66,10 +67,10 @@ void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, 
   overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
 }
 
-// Takes a sample of the write rate, from the bytes between the last mark reached and the next mark.
-// The sample is skipped if those bytes took much longer to arrive than to write, because such a
-// burst (an import, say) is not the steady write rate. Using the median of the samples filters out
-// those taken at the start and the end of a burst.
+// A mark records the upstream's log index at one time. This samples the write rate from the bytes
+// of the entries between two consecutive marks. The sample is skipped if the entries took much
+// longer to arrive than to write, because such a burst (an import, say) is not the steady write
+// rate. Taking the median filters out the samples from the start and the end of a burst.
 void Backlog::PassFirstMark(Time now) {
   const Time at = marks_.front().at;
   marks_.pop_front();
@@ -90,8 +91,8 @@ int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
   if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
   const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
-  // Reserve bytes for the writes of at most the last kEvidenceHoldsFor. Older writes count as
-  // backlog.
+  // Received bytes are first attributed to the ongoing writes, and only the rest is spare. Writes
+  // older than kEvidenceHoldsFor count as backlog, not as ongoing writes.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
   const int64_t paid = std::min(owed_to_writes_, bytes);

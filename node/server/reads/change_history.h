@@ -43,7 +43,7 @@ class ChangeHistory {
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
   // Empties the history; call BeginAfter next. Returns a pointer to `state` that also owns the
-  // removed changes. Freeing them is slow, and this way they are freed together with the state.
+  // removed changes. Freeing the changes is slow, so it is put off until the state is freed.
   // REQUIRES: the changes belong to `state`.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {

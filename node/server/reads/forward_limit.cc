@@ -8,8 +8,9 @@
 namespace tidemark::server {
 namespace {
 
-// The retry of a forwarded read is delayed by one election timeout per this many bytes in flight.
-// Otherwise the leader would build a large page again while it is still sending the first copy.
+// The retry of a forwarded read is delayed by one election timeout for every kBytesPerRetryInterval
+// bytes in flight. Otherwise the leader would build a large page again while still sending the
+// first copy.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
 // Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
@@ -20,9 +21,9 @@ class SharedLinkLimit final : public ForwardLimit {
   Turn Forward(const Read& read) override {
     const Options& options = node_.options();
     const Duration waited = node_.now() - std::min(read.first_forwarded, node_.now());
-    // Do not ask again while the first answer may still be queued on the link, because a second
-    // answer would only lengthen the queue. This applies only with keep_fresh, whose regular probes
-    // detect when the link is idle.
+    // Do not resend the read while its first answer may still be queued on the link, because a
+    // second answer would only lengthen the queue. This check needs the keep_fresh option, whose
+    // regular probes detect when the link is idle.
     if (options.keep_fresh && share_.MayBeQueued(read.number))
       return {Turn::Action::kAwaitAnswer, node_.NextRetry()};
     uint64_t max_changes = UINT64_MAX;
@@ -35,8 +36,8 @@ class SharedLinkLimit final : public ForwardLimit {
       share_.Sent(read.number, cost);
       max_changes = cost.max_changes;
     }
-    // The delay before a retry also doubles with each try, because an answer may be much larger
-    // than its estimate.
+    // An answer may be much larger than estimated. So the retry delay is at least the time already
+    // waited (up to `longest`), which roughly doubles the delay with each try.
     const Duration for_bytes =
         options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
     const Duration longest{options.request_timeout.us / 3};
@@ -72,8 +73,8 @@ class SharedLinkLimit final : public ForwardLimit {
                           /*link_limits=*/node_.raft().durable_index() >= from);
   }
   void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
-  // Resets the idle round trips only if the leader is a different node. If the same leader returns
-  // after a stall, its replies are still queued, so new measurements would be too high.
+  // Resets the estimates of the idle round trip only if the leader is a different node. If the same
+  // leader returns after a stall, its replies are still queued, so new estimates would be too high.
   void LeaderChanged() override {
     share_.LoseAll();
     if (node_.leader().empty() || node_.leader() == measured_leader_) return;
@@ -92,8 +93,8 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// A node that serves on stdin (applied_bytes_per_step is zero) keeps the old limit: it has no
-// network link to share, and golden transcripts depend on its timing.
+// A node that serves on stdin (applied_bytes_per_step is zero) uses the limiter of release 0.7.
+// Such a node has no network link to share, and golden transcripts depend on its timing.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
   if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
     return std::make_unique<SharedLinkLimit>(node);

@@ -10,24 +10,26 @@ namespace {
 
 // The upper bounds of the size classes, in bytes. The last class has no upper bound.
 constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, kLargestSmallAnswer, 256 << 10};
-// A separate size class for reads of unknown size. During a backlog, such a read goes here and
-// counts as large if a similar read is still waiting for its answer. Otherwise a whole burst of
-// large values would be requested before the first answer reveals their size.
+// A separate size class for reads of unknown size. During a backlog, such a read is put in this
+// class and counts as large if a similar read is still unanswered. Otherwise a whole burst of large
+// values would be requested before the first answer reveals their size.
 constexpr int kUnknownSize = -1;
 constexpr int64_t kWindowPerUnknown = 256 << 10;
-// How much of the window a count-only scan occupies. Its answer is short, but costs the upstream as
-// much time as a page of keys.
+// The bytes that a count-only scan counts against its flow's window. The answer is short, but costs
+// the upstream as much time as a page of keys.
 constexpr int64_t kWindowPerCount = 16 << 10;
-// A poll for changes occupies at least this much of the window.
+// A poll for changes counts at least this many bytes against its flow's window.
 constexpr int64_t kWindowPerPoll = 4 << 10;
 // The size class for polls that start before this node's applied index. Catching up will not help
-// this node to serve them, so they stop waiting for their flow's debt as soon as the backlog ends.
+// this node to serve such polls, so they are throttled only until the backlog ends, without the
+// extra delay of kDebtsOutlastBacklog.
 constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
 
 constexpr int64_t kSmallestWindow = 256 << 10;
-// The first window is small, because its reads are forwarded before a backlog can be noticed.
+// A flow's initial window is small, because the first reads are forwarded before a backlog can be
+// noticed.
 constexpr int64_t kFirstWindow = kSmallestWindow;
 constexpr int64_t kLargestWindow = 8 << 20;
 // A window grows only while its answers take at most this much longer than the idle round trip.
@@ -35,19 +37,20 @@ constexpr Duration kTargetDelay = Duration::Millis(500);
 // On an idle link, a request that is unanswered for this long is waiting at the upstream or was
 // lost, so it stops counting against the window.
 constexpr Duration kOverdueAfter = Duration::Millis(1'000);
-// On a busy link, a request stops counting only after its whole flow has had no answer for this
-// long.
+// A request also stops counting against the window if it is this old, and no request in its flow
+// has been answered for this long. This applies even on a busy link, unless an answer is arriving.
 constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
 // Answers to forwarded reads get a third of the bandwidth that the writes leave free. The node
 // catches up with the other two thirds, which takes 50% longer than without reads.
 constexpr double kShareOfSpare = 1.0 / 3;
-// If the writes leave less than this fraction of the link free, the share shrinks quadratically.
-// Catching up is slow already then, and the full share would serve only a few waiting reads anyway.
+// If the writes leave less than this fraction of the link free, the reads' share of the bandwidth
+// shrinks quadratically. On such a busy link, catching up is already slow, and the full share would
+// serve only a few of the waiting reads anyway.
 constexpr double kSpareForFullShare = 0.6;
-// The free fraction is an average that starts with this many free bytes, so that the first page of
-// a backlog cannot decide the share alone.
+// The free fraction of the link is estimated from the bytes received recently. The estimate starts
+// as if this many spare bytes had arrived, so that the first page of a backlog cannot dominate it.
 constexpr int64_t kAssumedSpareBytes = 256 << 10;
 // Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
@@ -55,16 +58,17 @@ constexpr int64_t kEarnedPerMs = 4;
 // To allow bursts, a flow's debt may reach this many bytes plus one second of the reads' bandwidth.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
-// Debts stay in force for this long after a backlog, because the local data will soon be able to
-// serve the waiting reads. Forwarding them all at once would cause the next backlog.
+// Reads stay throttled for this long after a backlog ends, because the local data will soon be able
+// to serve the waiting reads. Forwarding all of them at once would cause the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
-// Debts are kept for this long, so that a backlog that returns soon does not allow another burst.
+// A flow's debt is remembered for this long after a backlog ends. Otherwise each new backlog would
+// allow another burst of reads.
 constexpr Duration kDebtsForgottenAfter = Duration::Millis(20'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
 constexpr double kKeptPerPeriod = 0.75;  // the decay of recent_bytes_ and recent_spare_
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-// All polls get the same size class. A watcher's pages vary in size, so the watcher would otherwise
+// Polls are not classified by size. A watcher's pages vary in size, so one watcher would otherwise
 // get the bandwidth of several flows.
 int SizeClassOf(RequestClass kind, int64_t bytes) {
   if (kind == RequestClass::kChanges) return 0;
@@ -113,8 +117,9 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   return cost;
 }
 
-// Asks for only one change, because the page starts at this node's index, which may be far behind.
-// The client's next poll has a position, so it goes through Admit and fetches the rest.
+// A poll without a start position bypasses Admit, and its page starts at this node's index, which
+// may be far behind. So the poll asks for only one change. The client's next poll has a position,
+// goes through Admit, and fetches the remaining changes.
 LinkShare::Cost LinkShare::CostOfPosition(const Query& query, Cause cause) const {
   Cost cost = CostOf(query, cause);
   cost.bytes = kWindowPerPoll;
@@ -229,8 +234,8 @@ void LinkShare::Expired(uint64_t request) {
   if (!backlog_.exists(now())) Lost(request);
 }
 
-// The abandoned answers may still use the link, so during a backlog they are added to the debt.
-// Otherwise switching between two upstreams would get around the limit.
+// Abandoned answers may still use the link, so during a backlog their bytes are added to their
+// flow's debt. Otherwise switching between two upstreams would get around the bandwidth limit.
 void LinkShare::LoseAll() {
   for (auto& [id, flow] : flows_) {
     if (id.cause == Cause::kLag && backlog_.exists(now())) flow.debt += flow.in_flight;
@@ -258,8 +263,9 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
   backlog_.EntriesArrived(now(), bytes, index, link_limits);
 }
 
-// Pays off debts with the reads' share of the `bytes` just received. The share first covers the
-// reads that never wait for debts (`bypassed_`), but at least a quarter goes to the other reads.
+// Forwarded reads are entitled to a share of the `bytes` just received, and this share pays off
+// their debts. The debt of unthrottled reads (`bypassed_`) is paid first, but at least a quarter of
+// the share is left for the throttled (kLag) reads.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
   const int64_t spare = backlog_.TakeSpare(now(), bytes);

@@ -51,14 +51,15 @@ class LinkShare {
   // Removes the read from the waiting reads, if it is among them.
   void Cancel(uint64_t read);
 
-  // A request counts against its window until it is answered, even if the read is served locally in
-  // the meantime.
+  // A request counts against its flow's window until it is answered, lost or overdue. Serving the
+  // read locally in the meantime does not release the request.
   void Sent(uint64_t request, const Cost& cost);
   void Answered(uint64_t request, const AnswerSize& size);
   // Lost() stops waiting for the answer to one request. LoseAll() does so for all requests.
   void Lost(uint64_t request);
   void LoseAll();
-  // The request has timed out. Its answer is still expected if the link has a backlog.
+  // Call this when a request times out. If the link has a backlog, the answer is still expected.
+  // Otherwise the request counts as lost.
   void Expired(uint64_t request);
   // Call this when part of an answer has arrived, but not all of it.
   void AnswerIsArriving() { arriving_at_ = now(); }
@@ -121,7 +122,8 @@ class LinkShare {
   // The flow and arrival time of each waiting read.
   std::map<uint64_t, std::pair<FlowId, Time>> waiting_;
   std::map<uint64_t, Flight> flights_;  // the unanswered requests, by request number
-  // The combined debt of the flows that are exempt from waiting for debts (all causes but kLag).
+  // The combined debt, in bytes, of reads forwarded for a cause other than kLag. Debt never delays
+  // these reads, but paying off their debt leaves less bandwidth for the kLag reads.
   int64_t bypassed_ = 0;
 
   Time advanced_at_;

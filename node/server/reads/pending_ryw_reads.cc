@@ -86,10 +86,10 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
          !is_forwarded && !node_.leader().empty();
 }
 
-// If the leader is responding, there is no outage, and its answer is only delayed by a backlog on
-// the link. If only the leader's pings arrive, the answer may be behind a large frame, but the
-// connection may also have stalled. In that case the read waits for only half of the request
-// timeout, which leaves the client time to try another node.
+// A read should not fail as stale while the leader is responding, because the answer is only
+// delayed by a backlog on the link. If only the leader's pings arrive, the answer may be queued
+// behind a large frame, or the connection may have stalled. So with pings alone, the read waits for
+// only half of the request timeout, which leaves the client time to try another node.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
   const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&

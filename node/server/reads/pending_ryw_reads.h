@@ -51,8 +51,8 @@ class PendingRywReads {
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
   void LogChanged();
-  // The node has dropped its keys to load a snapshot, so every waiting read now needs at least the
-  // index NodeView::least_need().
+  // Call this when the node has dropped its keys to load a snapshot. Every waiting read must now
+  // wait until at least the index NodeView::least_need() is applied.
   void KeysDropped();
   // Answers the reads whose index is applied now.
   void Advanced();

@@ -24,12 +24,14 @@ class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
 
   uint64_t Below(uint64_t bound) { return cluster_.random().Next() % bound; }
   NodeId AnyNode() { return Concat("n", 1 + Below(3)); }
-  // Each sequence number increments its own key, so a write that is applied twice shows as a 2.
+  // The write with sequence number `seq` increments a key of its own, so applying the write twice
+  // would leave the value 2.
   protocol::WriteRequest AddOne(uint64_t seq) const {
     return {protocol::Txn{{{protocol::TxnOp::Kind::kAdd, Concat(seq), "1"}}}, client_.Id(seq)};
   }
   void Send(uint64_t seq) { seqs_[cluster_.Send(AnyNode(), AddOne(seq))] = seq; }
-  // Drops outcomes based on the state of `node`. That state may be stale, like a former leader's.
+  // Drops stored write outcomes, choosing them from the state of `node`. That state may be stale,
+  // as on a former leader.
   void DropAt(const NodeId& node) {
     const kv::WriterSet& clients = cluster_.node(node).machine().writers().clients();
     for (const protocol::WriteId& id : kv::IdsThatDropSurplus(clients, 1 + Below(300))) {

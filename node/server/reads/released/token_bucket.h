@@ -17,7 +17,8 @@ namespace tidemark::server {
 class TokenBucket {
  public:
   // Resets the bucket only if the leader is a different node. If the same leader returns after a
-  // stall, its replies are still queued, so a new idle round trip would be too high.
+  // stall, its replies are still queued, so a new estimate of the idle round trip would be too
+  // high.
   void LeaderChanged(const NodeId& leader) {
     if (leader.empty() || leader == leader_) return;
     *this = {};
@@ -41,8 +42,8 @@ class TokenBucket {
     refilled_at_ = now;
   }
   void EntriesArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes) / kEntryBytesPerToken); }
-  // Answers may use half of the link during a snapshot transfer, which finishes even if slowed
-  // down.
+  // During a snapshot transfer, answers to forwarded reads may use half of the link. A snapshot has
+  // a fixed size, so the transfer finishes even at half speed.
   void SnapshotArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes)); }
   bool is_full() const { return is_full_; }
 
