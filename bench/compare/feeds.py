@@ -63,7 +63,7 @@ def measure_link(settings: Settings) -> list[Row]:
 
     with Fleet(settings) as fleet, contextlib.closing(SlowLinks()) as links:
         for write in range(2 * writes):
-            # Random, so that compression does not shorten the values.
+            # The values are random, so that they do not compress well.
             values = [secrets.token_urlsafe(VALUE_BYTES * 3 // 4) for _ in range(VALUES_PER_WRITE)]
             fleet.ask(fleet.order[0], type="txn", txn=[["w", f"k{write % 2}/{write}/{i}", one] for i, one in enumerate(values)])
         fleet.settle()

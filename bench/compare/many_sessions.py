@@ -21,7 +21,7 @@ GUARD_BYTES, GUARD_BYTES_PER_KEY = 256 << 20, 700
 
 
 class Cluster(TidemarkWithHttp):
-    """Starts with one voter. The others join from a snapshot, which is much faster than replicating each write."""
+    """Starts with one voter. Other nodes join from a snapshot, which is much faster than replicating each write."""
 
     def __init__(self, settings: Settings, keys: int) -> None:
         super().__init__(settings, size=1)
@@ -44,7 +44,7 @@ class Cluster(TidemarkWithHttp):
         return float(found[1])
 
     def catch_up(self) -> None:
-        """Waits for all nodes to catch up with the leader. Does so twice, because writes continue during the wait."""
+        """Waits twice for all nodes to catch up with the leader, because writes continue during the first wait."""
         def have(index: int) -> bool:
             return all(self.status(node).applied >= index for node in self.processes)
 
@@ -77,7 +77,7 @@ class Cluster(TidemarkWithHttp):
                                                 "batch": 500, "write_port": self.ports[LEADER]} | flags)
 
     def take_snapshot(self, node: int) -> None:
-        """Uses a long timeout, because a repeated request would have to wait for a newer snapshot."""
+        """Requests a backup to force a snapshot. The timeout is long, because a retry would need a newer snapshot."""
         self.until(lambda: self.ask(node, TIMEOUT_S, type="backup")["type"] == "backup_ok", "a snapshot", TIMEOUT_S)
 
     def add_voter(self) -> None:
@@ -102,7 +102,7 @@ def grow(cluster: Cluster) -> None:
 
 
 def miss_a_snapshot(cluster: Cluster) -> float:
-    """Keeps a follower down while the leader takes a snapshot. Returns the mean seconds per overwritten key."""
+    """Overwrites keys and takes a snapshot while a follower is down. Returns the mean seconds to overwrite a key."""
     keys = cluster.keys // 10  # more writes than the leader's log keeps for a member that is down
     with cluster.phase("a follower is down, and a tenth is overwritten") as phase:
         cluster.kill(RESTARTED)

@@ -47,7 +47,7 @@ def generate(store: Store, flags: Json) -> Json:
 
 @contextlib.contextmanager
 def generating(store: Store, flags: Json) -> Iterator[Json]:
-    """Runs the generator during a `with` statement. Afterwards the yielded dictionary holds its result."""
+    """Runs the generator during a `with` statement. Afterwards the yielded dict holds the generator's result."""
     result: Json = {}
     command = generator_command(store, flags | {"ms": DAY_MS, "until_eof": 1})
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,

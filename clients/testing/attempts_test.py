@@ -104,7 +104,7 @@ def play(world, script):
 
 
 def random_write(world, draw):
-    """Runs a write whose tries end at random. Returns its result, and the results that would be correct."""
+    """Runs a write whose tries get random outcomes. Returns the write's result, and the acceptable results."""
     world("call", "write", 10_000)
     waiting, ends = [], []
     while True:
@@ -122,7 +122,10 @@ def random_write(world, draw):
 
 
 def overloaded(world):
-    """Starts three calls together under overload. Returns the ms until each asks a second endpoint, or None."""
+    """Starts three calls together while the nodes seem overloaded.
+
+    Returns, for each call, the ms until the call asks a second endpoint, or None if it asks none within 9 s.
+    """
     world.begin("nearest", 1, 1)
     world("random", 99)
     world.answers[0] = 600

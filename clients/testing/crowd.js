@@ -151,7 +151,7 @@ class World {
     if (began >= this.measuredFrom && began < this.measuredFrom + MEASURED) this.times.push(ms);
   }
 
-  /** Returns a description of the disturbance, and sets when the measurement begins. */
+  /** Schedules a random fault or new nodes, and the start of the measurement. Returns the event's description. */
   disturb() {
     const { events, nodes, random } = this;
     const kind = ["hiccup", "hiccup", "down", "hung", "unready", "added"][Math.floor(random() * 6)];

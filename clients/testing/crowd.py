@@ -151,7 +151,7 @@ class World:
             self.times.append(seconds)
 
     def disturb(self):
-        """Returns a description of the disturbance, and sets when the measurement begins."""
+        """Schedules a random fault or new nodes, and the start of the measurement. Returns the event's description."""
         def change(_, node, state, late):
             node.state, node.late = state, late
 

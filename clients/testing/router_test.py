@@ -139,7 +139,7 @@ def back_off(world):
             if quiet_rounds:
                 world.probes(quiet_rounds)
             world.fail_at(0)
-            world.fail_at(0)  # another call that was under way
+            world.fail_at(0)  # a concurrent call fails too, which must not lengthen the backoff
             away.append(world.rounds_until(0))
         world.assertEqual(away, [least, 2, 4, 8, 16, 16, least])
 
@@ -312,7 +312,7 @@ def addresses(world):
     world("remove", 1)
     world.is_at(0, "unready")
     world.assertEqual((world("order"), world.probes()), ([0, 2], [0, 2]))
-    world.fail_at(1)  # a try that was under way
+    world.fail_at(1)  # a try that began before endpoint 1 was removed now fails
     world.assertEqual(world("probed", 1, "ready", 1, "-"), [1])
     world("remove", 0)
     world.assertEqual((world.home, world.probes()), (2, []))
@@ -447,7 +447,7 @@ class Rules(unittest.TestCase):
             ask = started(self.enterContext(contextlib.ExitStack()), words)
             for name, rule in RULES.items():
                 if language == "c++" and rule is lazy:
-                    continue  # the line protocol does not say that a replica is lazy
+                    continue  # the C++ client uses the line protocol, whose replies do not identify lazy replicas
                 with self.subTest((name, language)):
                     rule(World(ask, language))
 

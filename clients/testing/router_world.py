@@ -1,8 +1,8 @@
 """Simulates the endpoints around a client's Router and Attempts classes, on a virtual clock.
 
 In each language, a program `router_user` wraps these two classes. It reads lines of the form `NOW_MS VERB ARGUMENTS`.
-It answers each line with the endpoint in use and the reason for using it, followed by the verb's result. Below, AT is
-an endpoint's number, and TRUTH is 0 or 1.
+The program answers each line with the current endpoint, the reason why that endpoint was chosen, and the verb's result.
+Below, AT is an endpoint's number, and TRUTH is 0 or 1.
 
     new ordered|nearest COUNT    random PERCENT    settle    agree    wrote    lazy AT    stale AT    rescued AT
     add RANK -> AT               remove AT         due -> AT...       order -> AT...
@@ -13,8 +13,8 @@ an endpoint's number, and TRUTH is 0 or 1.
 An ANSWER is `ready|stale|unready|silent MS CLUSTER|-`, followed by any of `leader`, `replica` and `closed`.
 The following verbs drive Attempts. All calls use the same router, and a try counts as sent as soon as it begins.
 
-    call read|write TIMEOUT_MS   next -> AT, if one is to be asked now             new_token
-    ended AT served|unsent|cut|busy|unknown|lacks|denied|outside|refused      (the oldest open try at that endpoint)
+    call read|write TIMEOUT_MS   next -> AT, if an endpoint is to be asked now     new_token
+    ended AT served|unsent|cut|busy|unknown|lacks|denied|outside|refused      (ends the oldest open try at AT)
     verdict -> open|served|unknown|refused|lacks|unavailable          (also abandons the open tries if the call failed)
 """
 
@@ -37,7 +37,7 @@ def programs(name):
 
 
 def started(stack, words, **options):
-    """Returns a function that sends a line to the program, and returns its answer."""
+    """Starts the command `words`. Returns a function that sends the process a line and returns the answer."""
     child = stack.enter_context(subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                                  **options))
     stack.callback(child.kill)
@@ -87,7 +87,7 @@ class World(unittest.TestCase):
         self.connected -= {at} if words[0] == "silent" or "closed" in words else set()
 
     def probes(self, rounds=1):
-        """Runs this many rounds of probes. Returns the endpoints that were probed in the last round."""
+        """Runs `rounds` rounds of probes. Returns the endpoints that were probed in the last round."""
         for _ in range(rounds):
             self.now += ROUND_MS
             for at in (due := self("due")):

@@ -33,11 +33,11 @@ struct Plan {
   uint64_t keys = 10'000;
   uint64_t bytes = 128;
   uint64_t items = 0;  // if any, a value is a JSON object with them and with its `bytes` of text
-  // If not 0, the values resemble web sessions, and their sizes range from `bytes` to this.
+  // If not 0, the values resemble web sessions, and are from `bytes` to `session_bytes` long.
   uint64_t session_bytes = 0;
   uint64_t ttl_ms = 0;     // the TTL of each written key, or 0 for no expiry; see also kExpire
   uint64_t batch = 1;      // keys per request, for kFill and kExpire
-  uint64_t reads = 1;      // after each write of kSession
+  uint64_t reads = 1;      // reads after each write, for kSession
   uint64_t rate = 0;       // writes per second, for kWrite and kSession; 0 means no limit
   uint64_t first_key = 0;  // the lowest key number, for kWrite, kFill and kExpire
   int until_eof = 0;       // if not 0, Run also stops when stdin is closed

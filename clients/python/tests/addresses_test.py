@@ -22,7 +22,7 @@ def calls(proxy):
 
 
 def naming(cluster):
-    """Returns a proxy handler that answers probes as a ready node of this cluster, and forwards other requests."""
+    """Returns a proxy handler that answers probes as a ready node of `cluster`, and forwards other requests."""
     ready = 200, {"Tidemark-Cluster": cluster * 8, "Tidemark-Leader": "n1"}, b"{}"
     return lambda request: ready if request.path == "/readyz" else request.forward()
 
@@ -143,7 +143,7 @@ class Names(Case):
         db.get(self.key)
         self.assertEqual((db.route, len(working.seen)), ((NAME, "first"), 1))
 
-    def test_the_client_tries_the_next_ipv4_address_if_ipv6_fails_and_the_first_hangs(self):
+    def test_the_client_tries_a_third_address_if_the_ipv6_address_fails_and_the_first_ipv4_address_hangs(self):
         hung, working = sorted((self.proxy(), self.proxy()), key=lambda one: one.server_address)
         never = self.gate()
         hung.meddle = lambda _: never.wait() and CUT

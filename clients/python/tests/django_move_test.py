@@ -78,7 +78,7 @@ class User:
 
 @contextlib.contextmanager
 def around_redis(hook):
-    """Calls `hook` before and after each call to the old store."""
+    """Calls `hook` before and after each call to the old session store, Redis."""
     def wrapped(method):
         def call(*arguments, **named):
             hook()
@@ -103,7 +103,7 @@ class Move(Case):
     def overlaps(self, slow, fast):
         """Runs the request `fast` in the middle of the request `slow`, and yields the user afterwards.
 
-        Repeats this with a new user for each point just before or after one of `slow`'s calls to Redis.
+        Repeats with a new user for each possible timing of `fast`: just before or after each Redis call of `slow`.
         """
         for moment in itertools.count():
             ada, calls = User(0), itertools.count()
@@ -128,13 +128,13 @@ class Move(Case):
                     ended.append(user)
                     user, data = users[at] = User(pick(servers), f"user{at}"), {"user": f"user{at}"}
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
-            # Skip this visit for half of the users until all servers copy sessions (step 2).
+            # Half of the users skip this visit until all servers copy sessions to Tidemark (migration step 2).
             for user, data in users[10:] if min(servers) < 2 else users:
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
             for user in ended[-20:]:
                 self.assertEqual(user.seen_at(pick(servers)), {})
 
-    def test_no_request_undoes_a_logout(self):
+    def test_a_concurrent_request_does_not_undo_a_logout(self):
         for slow, at in itertools.product([(2, "/me"), (2, "/set?a=1"), (1, "/set?a=1")], (1, 2)):
             for order in (slow, (at, "/logout")), ((at, "/logout"), slow):
                 for ada in self.overlaps(*order):
@@ -214,7 +214,7 @@ class Move(Case):
                 self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
         self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
 
-    def test_the_settings_of_the_manual_work_and_wrong_settings_are_refused(self):
+    def test_the_documented_settings_work_and_invalid_settings_are_refused(self):
         ada, names = User(0), {"MIDDLEWARE": [SESSIONS]}
         page = (pathlib.Path(__file__).absolute().parents[3] / "docs/redis.md").read_text()
         exec(re.search(r"```python\n(.*?)```", page, re.DOTALL)[1], {}, names)  # noqa: S102

@@ -20,7 +20,7 @@ from tidemark._steps import Wait
 
 TIMEOUT = 0.1
 WRITTEN = 200, {"ETag": '"2"'}, b'{"commit_index": 2}'
-# The ways an exchange can end, each with whether the write may have been applied. None means no answer.
+# Pairs of (how an HTTP exchange ends, whether the write may have been applied). None means that no answer arrives.
 ENDS = [(WRITTEN, True), (None, True), (None, True), ("cut", True), ("cut kept", True), (bare(502), True),
         (bare(403), True), (bare(404), True), (problem(504, 13, effect="unknown"), True),
         ("unreachable", False), ("unreachable", False), ("untrusted", False), (problem(503, 11), False),

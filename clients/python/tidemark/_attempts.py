@@ -9,22 +9,22 @@ from ._router import Router
 
 Kind = Literal["read", "write", "open"]  # "open" requests a client id for writes, and is always safe to repeat
 Outcome = Literal[
-    "served",  # a success, or an error decided by the Raft log; either is the final result of the call
+    "served",  # the call's final result: a success, or a definite error such as a missing key or failed condition
     "again",  # retry at the same endpoint, for example with a new connection or a new access token
     "broken",  # the try got no answer
     "untrusted",  # the endpoint's certificate was refused
     "busy",  # a temporary error, so another endpoint or a later try may succeed
-    "lacks",  # the endpoint no longer has the changes that were asked for
+    "lacks",  # the endpoint has compacted its history, and no longer has the requested changes
     "denied",  # the endpoint refuses access
-    "outside",  # access to these keys is refused; the endpoint may be a replica whose own token covers only a prefix
+    "outside",  # the keys are outside the prefixes allowed by the client's access token, or by a replica's own token
     "refused",  # any other error
 ]
 # The result of the whole call. Of the failures, only "unknown" means that a write may have taken effect.
 Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
 _OVERLOAD_STRETCH = 2.5
-# After access is refused, the call asks another endpoint to confirm the refusal. If that endpoint has served this kind
-# of call before, the call waits this many seconds for it, because it may just be restarting.
+# After one endpoint refuses access, the call asks a second endpoint to confirm the refusal. If the second endpoint has
+# served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
 _AWAIT_WITNESS = 5
 _ERRORS_BEFORE_PAUSE = 5  # without pauses, trying many endpoints would multiply the load on a struggling cluster
 
@@ -37,13 +37,14 @@ class Attempt:
 
 
 class Attempts:
-    # Class-level defaults cost nothing in the many calls that never set these fields.
+    # These defaults are on the class to keep `__init__` cheap, because most calls never change most of the fields.
     next_at = -math.inf  # when the next endpoint is asked
     latest: Attempt | None = None
     _is_over = _is_served = _is_refused = _may_have_effect = _has_failure = False
     _pauses = _errors = 0
     _again: int | None = None
-    _suspects: tuple[Attempt, ...] = ()  # for each endpoint, the first try that got an error reply
+    # For each endpoint, the first try that got a temporary error or was denied access.
+    _suspects: tuple[Attempt, ...] = ()
     _denying: frozenset[int] = frozenset()  # the endpoints that have refused access
     _denied_at = math.inf
     _unreachable: frozenset[int] = frozenset()  # the endpoints that could not be reached since access was refused
@@ -52,7 +53,7 @@ class Attempts:
 
     def __init__(self, router: Router, kind: Kind, deadline: float, patience: float, waits: float,
                  random: Callable[[], float], is_urgent: bool = False) -> None:
-        """`waits` is how long a node may hold the request, as in a long poll.
+        """`waits` is how many seconds a node may deliberately delay its answer, as in a long poll.
 
         If a try has no answer after `waits` plus `patience` seconds, the next endpoint is asked as well. `is_urgent` is
         for rare requests that must not wait behind a queue, such as a lock's renewal.
@@ -61,7 +62,7 @@ class Attempts:
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
         self._patience = self._first_patience = patience
         self.open: list[Attempt] = []  # the oldest first
-        self._asked: list[int] = []  # the endpoints asked in the current pass through the list
+        self._asked: list[int] = []  # the endpoints asked in the current pass through the endpoint list
 
     @property
     def verdict(self) -> Verdict:
@@ -73,14 +74,14 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether exactly one try is in flight and none has failed. If so, a success cannot change the route."""
+        """Whether exactly one try is in flight and none has failed. If so, a success causes no endpoint switch."""
         return len(self.open) == 1 and not self._suspects and not self._has_failure
 
     def is_over(self, now: float) -> bool:
         return self._is_over or now >= self._deadline
 
     def may_find_changes(self, now: float) -> bool:
-        """Whether some endpoint may still have the requested changes, because it has not reported them as compacted."""
+        """Whether any endpoint has not yet answered that the requested changes were compacted away."""
         return not self._lacking.issuperset(self._router.order(now))
 
     def choose(self, now: float) -> int | None:
@@ -119,7 +120,7 @@ class Attempts:
         return self.latest
 
     def skip(self, at: int, until: float) -> None:
-        """Skips the endpoint in this pass through the list, and delays the next try until `until`."""
+        """Skips endpoint `at` in this pass through the endpoint list, and delays the next try until `until`."""
         self._asked.append(at)
         self._again, self.next_at = None, until
 
@@ -132,7 +133,8 @@ class Attempts:
         self._may_have_effect |= may_have_effect
         self._note(one, outcome, now)
         if self._is_refused:
-            # Wait for earlier tries (for a write, all tries), because a slow endpoint may be about to serve the call.
+            # Before reporting the refusal, wait for the open tries that began earlier, because a slow endpoint may be
+            # about to serve the call. A write waits for all of its open tries.
             self._is_over = not any(self._kind == "write" or other.began < one.began for other in self.open)
             self.next_at = self._witnesses_until()
         elif outcome == "again":
@@ -159,7 +161,7 @@ class Attempts:
     def _witnesses_until(self) -> float:
         """Returns when to stop waiting for other endpoints to confirm a refusal of access.
 
-        The time is infinite for a write, if no try is open, or if an open try began before the refusal.
+        Returns infinity in three cases: the call is a write, no try is open, or an open try began before the refusal.
         """
         if self._kind == "write" or not self.open or self.open[0].began < self._denied_at:
             return math.inf
@@ -169,7 +171,8 @@ class Attempts:
     def _is_first_hedge(self) -> bool:
         """Whether the next try would be the call's first hedged request: a second try beside a slow one.
 
-        The router rate-limits only the first hedge. Otherwise a call could fail just because two endpoints hang.
+        Under overload, the router rate-limits first hedges. Later hedges are not limited, so that a call does not fail
+        just because two endpoints hang.
         """
         return (len(self.open) == 1 and not self._has_failure
                 and all(one.began <= self.open[0].began for one in self._suspects))
@@ -190,8 +193,9 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # Ask a second endpoint about an "outside" refusal, even if this endpoint has accepted the client's token
-            # before. It may be a replica whose own token covers fewer keys than the client's.
+            # "outside" means that the keys are outside the allowed prefixes. The refusing endpoint may be a replica
+            # whose own access token covers fewer keys than the client's token. So ask a second endpoint, even if the
+            # refusing endpoint has accepted the client's token before.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
@@ -228,7 +232,8 @@ class Attempts:
     def _pause(self, outcome: Outcome, retry_after: float, now: float) -> float:
         """Returns how many seconds to pause before the next try.
 
-        The pause is not shortened to fit the deadline, because a last-moment try could only leave the outcome unknown.
+        The pause is not shortened to fit the deadline, because a try sent at the last moment would probably time out
+        and leave a write's outcome unknown.
         """
         candidates = self._candidates(now)
         if all(at in self._asked for at in candidates):

@@ -66,7 +66,7 @@ class Request:
     is_urgent: bool = False  # and must not wait for a free connection
     has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
     opens: bool = False  # whether the request asks for a client id for writes
-    reopens: bool = False  # whether it asks for a new client id because the previous id was rejected
+    reopens: bool = False  # whether the request asks for a new client id because the previous id was rejected
     writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:
@@ -107,8 +107,8 @@ class _Findings:
 
     why = "the time was over"
     problem: dict[str, Any] | None = None
-    outcome: Error | None = None  # an error that ends the whole request, whichever try received it
-    refusal: Error | None = None  # an error that applies to one try only
+    outcome: Error | None = None  # a definite error that is the call's final result, such as a failed condition
+    refusal: Error | None = None  # an error that rejected one try; another try may still have had an effect
     denial: Error | None = None  # a refusal of access
     compacted: Compacted | None = None
     lacks_key_route: Endpoint | None = None  # the endpoint that has just answered 404 for /v1/key
@@ -390,7 +390,8 @@ class Caller:
         headers = self._access.header | headers | (request.condition or {})
         attempts = Attempts(router, kind, deadline, patience, request.waits, random.random, request.is_urgent)
         found, tries = _Findings(), Tries(routing, attempts, request.writes)
-        # A long poll takes no permit. Otherwise idle watchers would starve all other requests.
+        # Permits limit the concurrent requests to an endpoint. A long poll takes no permit, because idle watchers
+        # would otherwise starve all other requests.
         needs_permit = not request.waits and not request.is_urgent
         try:
             while not attempts.is_over(now):
@@ -434,8 +435,8 @@ class Caller:
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
-            # An endpoint that rejected the client id may have joined another cluster since its last probe, so check its
-            # cluster before asking for a new id.
+            # If the client id for writes was rejected, the endpoint may have joined another cluster since its last
+            # probe. So check the endpoint's cluster before asking for a new id.
             if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, deadline, exchange)
             return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
@@ -453,7 +454,7 @@ class Caller:
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
             elif found.problem and found.problem.get("reason") == "token_other_cluster":
-                routing.hurry(ended.endpoint)  # keep the connections: the cause may be just a user's old cookie
+                routing.hurry(ended.endpoint)  # redo the DNS lookup, but keep connections: the token may just be old
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)

@@ -6,7 +6,7 @@ import dataclasses
 from ._evidence import Answer
 
 _GONE_AFTER_PROBES = 2
-# Choose again if the chosen cluster has no leader for more than this many probe rounds (about 30 s of activity).
+# The client chooses a cluster again if its cluster has no leader for more than this many probe rounds (about 30 s).
 # Rounds are counted instead of time, because an idle client sends no probes.
 _LEADERLESS_ROUNDS = 15
 _FOUNDER_VOTES = 1_000_000
@@ -26,7 +26,8 @@ class _Voice:
 class ClusterChoice:
     def __init__(self) -> None:
         self.cluster: str | None = None
-        # Until this is true, `cluster` follows the majority of the answers so far, and writes wait.
+        # Whether the choice of cluster is made. Until then, writes wait, and `cluster` is the one with the most votes
+        # so far. Each endpoint votes for the cluster that it reports in its answers to probes.
         self.is_agreed = False
         self._voices: dict[int, _Voice] = {}
         self._leaderless_rounds = 0
@@ -39,12 +40,15 @@ class ClusterChoice:
         self._decide()
 
     def found(self, at: int) -> None:
-        """Gives extra votes to the client's only endpoint so far, so that endpoints added later cannot outvote it."""
+        """Gives extra votes to endpoint `at`, so far the client's only endpoint, unless a cluster is already chosen.
+
+        Endpoints vote on which cluster to use, and endpoints added later must not outvote the one already in use.
+        """
         if not self.cluster:
             self._voices[at].votes = _FOUNDER_VOTES
 
     def foreign(self, at: int) -> str | None:
-        """Returns the endpoint's cluster if it is not the chosen cluster."""
+        """Returns the endpoint's cluster id if that id differs from the chosen cluster's, and otherwise None."""
         voice = self._voices.get(at)
         return voice.cluster if voice and self.cluster and voice.cluster != self.cluster else None
 

@@ -8,7 +8,7 @@ MARGIN = 0.015  # endpoints whose round trips differ by at most this many second
 STALE_HANDICAP = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
 _MAX_BACKOFF, _FORGIVE_AFTER = 32, 60
 
-Health = Literal["ready", "stale", "unready", "silent"]  # "stale": ready only because stale-if-error allows old data
+Health = Literal["ready", "stale", "unready", "silent"]  # "stale": ready, but serving old data under stale-if-error
 
 
 class Answer(NamedTuple):
@@ -40,7 +40,7 @@ class Evidence:
     at: int
     rank: int  # the position of the endpoint's host in the configured list
     lot: float  # a fixed random tie-breaker, so that different clients probe different endpoints
-    # `older` and `newer` are the round trips of the last two probes; infinite if the endpoint was not ready.
+    # `older` and `newer` are the round trips of the last two probes. A value is infinite if the endpoint was not ready.
     older: float
     newer: float
     is_probed: bool = False
@@ -52,8 +52,8 @@ class Evidence:
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # A latency penalty for delays that reads have shown but probes do not. It is added to the probes' round trips until
-    # the `handicapped` period ends.
+    # A latency penalty for an endpoint whose reads were delayed or stale, which probes may not reveal. The penalty is
+    # added to the probes' round trips until the `handicapped` period ends.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
     # The kinds of call for which this endpoint has accepted the access token.

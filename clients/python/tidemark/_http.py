@@ -201,7 +201,7 @@ def _take_kept(idle: collections.deque[tuple[float, _Connection]]) -> _Connectio
 
 
 class Endpoint:
-    """One address of a node or a load balancer, with the connections that this process keeps to it."""
+    """One address of a node or a load balancer, with this process's connections to that address."""
 
     def __init__(self, text: str, has_tls: bool, trust: Trust, max_connections: int) -> None:
         is_url = "://" in text
@@ -291,7 +291,7 @@ class Endpoint:
                     pass
             return (yield from self._connect_trusting(last, deadline))
         except (TimeoutError, GeneratorExit):
-            self._turn = first + 1  # start with the next address next time, since a whole IP family may be unreachable
+            self._turn = first + 1  # next time, start at the next address, as all of IPv4 or IPv6 may be unreachable
             raise
 
     def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:
@@ -318,6 +318,6 @@ class Endpoint:
             if isinstance(connection, _TlsConnection):
                 yield from connection.handshake()
         except BaseException:
-            sock.close()  # the error's traceback would keep the socket open
+            sock.close()  # otherwise the error's traceback would keep the socket open
             raise
         return connection

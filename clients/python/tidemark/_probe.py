@@ -39,7 +39,7 @@ def node_of(response: Response) -> str | None:
 def _seconds_since_input(sock: socket.socket) -> float:
     """Returns how long ago the socket last received data, or 0 if that is unknown. Only Linux reports this time.
 
-    No thread waits for a probe, so its answer may be read long after it arrived.
+    No thread is dedicated to probes, so the client may read a probe's answer long after the answer arrived.
     """
     with contextlib.suppress(OSError, struct.error):
         if sys.platform == "linux":

@@ -1,8 +1,8 @@
 """Decides which endpoints to probe, so that the cost of probing is bounded however many endpoints there are.
 
 An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints are probed in every
-round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are then watched, it
-stops watching the least useful one.
+round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are watched after
+a visit, the client stops watching the least useful endpoint.
 """
 
 import math
@@ -30,7 +30,7 @@ class ProbePlan:
         self._renewals.pop(one, None)
 
     def is_steady(self, one: Evidence) -> bool:
-        """Whether the endpoint is watched and has no reconnect planned, so that a "ready" answer changes nothing."""
+        """Whether the endpoint has an open probe connection, and no reconnect is planned."""
         return one in self.watched and one not in self._renewals
 
     def round(self, candidates: list[Evidence], home: Evidence, now: float) -> list[Evidence]:
@@ -52,7 +52,7 @@ class ProbePlan:
 
     def probed(self, one: Evidence, answer: Answer, home: Evidence, is_usable: Callable[[Evidence], bool],
                now: float) -> list[Evidence]:
-        """Returns the endpoints whose connections are to be closed."""
+        """Records a probe's result. Returns the endpoints whose probe connections the caller should close."""
         if answer.health == "silent" or answer.is_closed:
             self.watched.discard(one)
         else:
@@ -80,7 +80,10 @@ class ProbePlan:
         return renewal is not None
 
     def _visit(self, others: list[Evidence], home: Evidence) -> Evidence:
-        """Picks an unwatched endpoint to probe. Every second pick favours endpoints that could beat the current one."""
+        """Picks an endpoint to probe from `others`, which have no open probe connection.
+
+        With the route "nearest", alternate picks prefer endpoints that may be faster than the current endpoint.
+        """
         self._visits += 1
         if self._visits % 2 and self._is_nearest:
             limit = home.best - MARGIN

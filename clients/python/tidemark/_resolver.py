@@ -33,7 +33,7 @@ class Resolver:
         return self._pending.get().get(self._host)
 
     def is_outdated(self, now: float) -> bool:
-        """Whether the client has been idle for so long that the addresses may belong to another service by now."""
+        """Whether the DNS lookup is long overdue, as in an idle client, so the addresses may have been reassigned."""
         return now >= self.due_at + _LOOK_UP_EVERY
 
     def hurry(self) -> None:
@@ -45,7 +45,7 @@ class Resolver:
         """Returns the addresses to try: `address` (by default the host's first), then those of the other IP family."""
         addresses, fallbacks = self.addresses, self._fallbacks
         place = addresses.index(address) if address in addresses else 0
-        # Rotate the fallback addresses after each failure, because one of them may accept connections and then hang.
+        # Rotate the fallback addresses after each failure, so that an address that hangs is not always tried first.
         first = (place + failures) % max(len(fallbacks), 1)
         return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
 
@@ -63,7 +63,7 @@ class Resolver:
     def confirm(self, address: Address | None, now: float, deadline: float) -> Steps[None]:
         """Checks that the name still resolves to `address`, before a call opens a new connection.
 
-        The node may be gone, and another cluster may have its address by now. Waits only briefly for the lookup.
+        The node may be gone, and its address may now belong to another cluster. Waits only briefly for the DNS lookup.
         """
         if self.is_literal or not self.addresses:
             return

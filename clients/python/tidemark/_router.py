@@ -43,7 +43,8 @@ class Router:
         self._is_lazy = False
         self._chance = _FIRST_CHANCE  # probability of leaving the current endpoint at the next probe that finds it slow
         self._has_fled = False  # whether the client left its previous endpoint because that endpoint was slow
-        # How long to stay at a nearby endpoint after switching to it because the link to a farther one was congested.
+        # If the link to a far endpoint is congested, the client switches to a nearer endpoint even though that endpoint
+        # lags. This backoff sets how long the client stays there.
         self._staying = Backoff(2)
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
         # How long each of the latest sampled reads waited at the node. A wait below _LONG_WAIT clears the list.
@@ -64,7 +65,7 @@ class Router:
         return self._probes_all and self._clusters.cluster is not None
 
     def add(self, rank: int) -> int:
-        """Adds an endpoint for a new address of the configured host at position `rank`. Returns its unique id."""
+        """Adds an endpoint for a new address of the configured host at position `rank`. Returns the endpoint's id."""
         if self._is_nearest and self.is_settled and len(self._all) == 1:
             self._clusters.found(self.home)
         at, time = next(self._ids), math.inf if self._is_nearest else 0
@@ -75,7 +76,7 @@ class Router:
         return at
 
     def remove(self, at: int, now: float) -> None:
-        """Removes the endpoint, which must not be the only one."""
+        """Removes endpoint `at`. At least one other endpoint must remain."""
         self._plan.remove(self._all.pop(at))
         self._clusters.remove(at)
         self._probes_all &= len(self._all) > 1
@@ -83,7 +84,7 @@ class Router:
             self._leave(now)
 
     def foreign(self, at: int) -> str | None:
-        """Returns the endpoint's cluster if it is not the client's cluster."""
+        """Returns the endpoint's cluster id if that id differs from the client's cluster id, and otherwise None."""
         return self._clusters.foreign(at)
 
     def order(self, now: float) -> list[int]:
@@ -96,7 +97,7 @@ class Router:
         return [one.at for one in sorted(self._own(), key=key)]
 
     def is_overloaded(self, now: float) -> bool:
-        """Whether the nodes seem overloaded. A slow try may then be in a long queue, which retries would worsen."""
+        """Whether the nodes seem overloaded. If so, a slow try may just be queued, and retries would add load."""
         return now < self._overloaded_until and self._probes_all
 
     def found_queue(self, now: float) -> None:
@@ -104,7 +105,7 @@ class Router:
         self._overloaded_until = now + _OVERLOAD_LASTS
 
     def silent_after(self, now: float) -> float:
-        """How long to wait for a probe that is sent now."""
+        """Returns how many seconds to wait for the answer to a probe that is sent now."""
         return _SILENT_AFTER_IN_OVERLOAD if self.is_overloaded(now) else _SILENT_AFTER
 
     def allow_hedge(self, at: int, now: float) -> bool:
@@ -137,8 +138,8 @@ class Router:
         self.probes_at = now + _PROBE_EVERY if candidates else math.inf
         if self._probes_all:
             self._clusters.round()
-            # Postpone the periodic random switch after a write. The next read may depend on the write, and the current
-            # endpoint is likely to have it first.
+            # To spread load, the client periodically switches to a random nearby endpoint. Postpone the switch after a
+            # write: the next read may depend on the write, and the current endpoint is likely to have the write first.
             is_quiet = now >= min(self.wrote_at + _QUIET_AFTER_WRITE, self._draw_at + _DRAW_EVERY)
             if now >= self._draw_at and is_quiet and self._is_free(now) and home.is_ready:
                 self._plan_draw(now)
@@ -245,7 +246,10 @@ class Router:
             self._handicap(STALE_HANDICAP, now)
 
     def sampled(self, at: int, seconds: float, waited: float, is_forwarded: bool, now: float) -> None:
-        """Records a session read that got fresh data after `seconds`. The node held it for `waited` of that time."""
+        """Records the latency of a session read that returned fresh data.
+
+        `seconds` is the total latency. `waited` is the part that the read spent waiting at the node.
+        """
         if at != self.home or now < self.sample_at:
             return
         home, self.sample_at = self._all[at], now + _SAMPLE_EVERY
@@ -308,8 +312,8 @@ class Router:
         elif not self._has_better(home, now):
             self._chance = _FIRST_CHANCE
         else:
-            # All clients see the same queue, so each leaves only with some probability. The faster the queue grows, the
-            # larger the share of clients that has to leave.
+            # The current endpoint is slow, probably because requests queue there. All of its clients notice this, so
+            # each client leaves only with some probability. The faster the queue grows, the higher the probability.
             growth = max(home.newer - home.older, 0) if home.is_ready else 0
             chance = self._chance + growth / (growth + _PROBE_EVERY)
             self._chance = min(self._chance * _CHANCE_GROWTH, 1)
@@ -319,10 +323,10 @@ class Router:
                 self._has_fled = True
 
     def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
-        """Returns the equally near endpoints that are faster than the current one.
+        """Returns the endpoints that are at least as near as the current endpoint, and now answer faster.
 
-        Applies only shortly after a periodic random switch. Many clients may have picked the same node, and should
-        leave it before its queue grows long.
+        The list is empty unless the client has just made its periodic switch to a random endpoint. Many clients may
+        have picked the same node, and should leave that node before its queue grows long.
         """
         if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
             return []
@@ -377,7 +381,7 @@ class Router:
             self._move(min(self._own(), key=lambda one: one.unloaded if self._is_nearest else one.rank), "unready", now)
 
     def _choose(self, reason: Reason, among: list[Evidence], now: float) -> None:
-        """Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty."""
+        """Switches to one of the best endpoints in `among`, chosen at random. Does nothing if `among` is empty."""
         if not among:
             return
         distances = [one.best if self._is_nearest else one.rank for one in among]

@@ -30,7 +30,7 @@ class Route(NamedTuple):
 
 class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """`entries` has one template for each configured host. Each address of a host gets a copy as its endpoint."""
+        """`entries` has one Endpoint for each configured host. That Endpoint is copied for each address of the host."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
@@ -73,13 +73,13 @@ class Routing:
             endpoint.close()
 
     def _close_spare(self) -> None:
-        """Closes idle connections to all endpoints but the current one, so that they do not accumulate over time."""
+        """Closes idle connections to all endpoints but the current one, so that connections do not accumulate."""
         for at, endpoint in self.endpoints.copy().items():
             if at != self.router.home:
                 endpoint.close()
 
     def awaits_lookup(self, silent: Endpoint, patience: float) -> bool:
-        """Whether to delay the next try for a DNS lookup, because the endpoint that does not answer may have moved."""
+        """Whether the next try should wait for a DNS lookup, as the unresponsive endpoint may have a new address."""
         resolver, now = silent.resolver, self.clock()
         resolver.hurry()
         if now >= resolver.due_at:
@@ -104,7 +104,7 @@ class Routing:
         for address in addresses:
             if address not in known:
                 self.endpoints[self.router.add(rank)] = entry.twin(address)
-        # Remove the current endpoint last, so that the client switches endpoints only once.
+        # Remove the endpoints whose addresses are gone. The current endpoint is last, so the client switches only once.
         for at in sorted(known.values(), key=lambda at: at == self.router.home):
             if self.endpoints[at].address not in addresses:
                 self.router.remove(at, self.clock())
@@ -116,7 +116,7 @@ class Routing:
     def renew(self, at: int, writes: bool) -> None:
         """Closes a failed endpoint's idle connections, and schedules an early DNS lookup.
 
-        A new connection may reach a healthy node behind a load balancer, and the name may have new addresses.
+        A new connection may reach a healthy node behind a load balancer, and the host name may have new addresses.
         """
         if endpoint := self.endpoints.get(at):
             endpoint.failures[writes] += 1
@@ -202,7 +202,7 @@ class Routing:
     def watch(self) -> bool:
         """Collects the answers to probes, and starts the probes and DNS lookups that are due.
 
-        Returns False if another call is already doing this. After True, the caller must call `unwatch`.
+        Returns False if another call is already handling the probes. If the result is True, call `unwatch` later.
         """
         if not self._watcher.acquire(blocking=False):
             return False

@@ -60,18 +60,18 @@ class Tries:
         Returns whether the call got a connection permit in time, or None if it should choose an endpoint again.
         """
         routing, now = self._routing, self._routing.clock()
-        # If this call already has a slow try at the endpoint, give that try half of the timeout. A new try would have
-        # to cancel it, which helps only if its connection is dead.
+        # If this call already has a slow try at the endpoint, let the slow try run for half of the timeout. Waiting for
+        # a free connection cancels the slow try, which helps only if the slow try's connection is dead.
         slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
         if slow and now < slow.began + timeout / 2:
             self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
             return None
-        self.give_up()  # the call's open tries hold permits, so release those first
+        self.give_up()  # cancel the call's open tries first, because they hold connection permits
         self.stop_watching()
         failures, was_home = endpoint.failures[self._writes], routing.router.home == at
         if not (yield from endpoint.permits.acquire(deadline)):
             return False
-        # If the endpoint failed during the wait, choose another one. Otherwise each waiting call would time out there.
+        # If the endpoint failed during the wait, choose another endpoint, or each waiting call would time out there.
         has_failed = failures != endpoint.failures[self._writes] and len(routing.endpoints) > 1
         is_left = (was_home and routing.router.home != at) or routing.router.foreign(at)
         if (now := routing.clock()) < deadline and not has_failed and not is_left:
@@ -117,7 +117,7 @@ class Tries:
         if not one.endpoint.address:
             routing.follow_names()
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
-            routing.look_at = min(routing.look_at, now)  # make the next call use the result of this DNS lookup
+            routing.look_at = min(routing.look_at, now)  # so the next call sees the DNS lookup begun during this try
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return
@@ -127,7 +127,7 @@ class Tries:
             routing.renew(at, self._writes)
 
     def give_up(self) -> None:
-        """Ends all tries."""
+        """Cancels all tries that are still in flight."""
         was_sent = False
         for one in self.open:
             one.task.expire()

@@ -20,9 +20,9 @@ class Trust:
         return self._context
 
     def renew(self, refusing: ssl.SSLContext) -> bool:
-        """Reloads the CA file after the context `refusing` has rejected a certificate.
+        """Reloads the CA file after the SSL context `refusing` has rejected a certificate.
 
-        Returns whether there is now a different context to retry with.
+        Returns whether there is now a different SSL context to retry with.
         """
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
             if (content := self._read()) and content != self._content:
@@ -30,4 +30,5 @@ class Trust:
         return self._context is not refusing
 
     def _read(self) -> bytes | None:
-        return self._file.read_bytes() if self._file and self._file.is_file() else None  # a pipe can be read only once
+        # Read only a regular file, because a pipe can be read only once.
+        return self._file.read_bytes() if self._file and self._file.is_file() else None

@@ -139,7 +139,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             self._update_old(self.session_key, data)
 
     def _write_old(self, session_key: str, data: dict[str, Any], must_create: bool = False) -> None:
-        self._can_be_stored(data)  # warns while there is still time to change the serializer
+        self._can_be_stored(data)  # called only for its warning, so the serializer can be changed before step 2
         old = self._old(session_key)
         old.clear()
         old.update(data)
@@ -159,8 +159,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             if self._stop_copies(session_key, marker, is_changed=bool(changes) or before is None):
                 return
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
-            # The session has ended, but the save above may have recreated it in the old store. Delete it there, so that
-            # servers which use only the old store do not see it.
+            # The session has ended, but the save above may have recreated the session in the old store. Delete that
+            # copy, so that servers which use only the old store do not find the session.
             self._old().delete(session_key)
             raise base.UpdateError
         if before is None:
