@@ -90,7 +90,11 @@ void Raft::HandleInstallReply(Time now, const Header& header, const InstallReply
   if (peer == nullptr || peer->is_sent_rollback()) return;
   SnapshotTransfer* transfer = peer->transfer();
   if (transfer == nullptr || !transfer->Concerns(reply)) return;
-  transfer->Answered(reply);
+  InstallReply answer = reply;
+  // Older releases detect a lost piece only in the answer to their latest probe.
+  if (options_.behavior < Behavior::kRelease08 && answer.echo.probe < transfer->last_probe())
+    answer.echo.probe = 0;
+  transfer->Answered(answer);
   peer->SnapshotWritten(now);
 }
 

@@ -31,7 +31,7 @@ enum class Behavior : uint8_t {
   kRelease07,
   // LinkShare limits forwarded reads. A read with a staleness bound does not fail as stale while
   // the leader is reachable and only its entries are late. A leader keeps its log for a peer that
-  // is loading a snapshot.
+  // is loading a snapshot. The answer to any probe can show that a piece of a snapshot was lost.
   kRelease08,
   kNewest = kRelease08,
 };

@@ -144,6 +144,23 @@ TEST_F(SnapshotLeader, ResendsLostChunksAfterAHeartbeat) {
   EXPECT_EQ(Reads(), (Offsets{20, 30, 40, 50}));
 }
 
+TEST_F(SnapshotLeader, ResendsLostChunksWhenTheRoundTripIsLongerThanAHeartbeat) {
+  Answer(0, 0);
+  Read();
+  Heartbeat();
+  const uint64_t after_four_chunks = probe();
+  Answer(10, 10, after_four_chunks - 1);
+  Read();
+  Heartbeat();
+  const uint64_t after_five_chunks = probe();
+  Heartbeat();
+  Answer(40, 10, after_four_chunks);
+  EXPECT_EQ(Reads(), Offsets{}) << "the fifth chunk may be under way";
+  Answer(40, 10, after_five_chunks);
+  Answer(40, 40, after_five_chunks);
+  EXPECT_EQ(Reads(), (Offsets{40, 50, 60, 70}));
+}
+
 TEST_F(SnapshotLeader, DoesNotResendOnALateReply) {
   Answer(0, 0);
   Read();

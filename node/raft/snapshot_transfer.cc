@@ -14,8 +14,10 @@ bool SnapshotTransfer::Concerns(const InstallReply& reply) const {
 uint64_t SnapshotTransfer::Probe() {
   probe_due_ = false;
   // What is being read will be sent after this message.
-  probed_ = reads_.empty() ? next_ : *std::min_element(reads_.begin(), reads_.end());
-  return ++last_probe_;
+  const uint64_t sent = reads_.empty() ? next_ : *std::min_element(reads_.begin(), reads_.end());
+  ++last_probe_;
+  if (probed_.empty() || sent > probed_.back().second) probed_.emplace_back(last_probe_, sent);
+  return last_probe_;
 }
 
 void SnapshotTransfer::Answered(const InstallReply& reply) {
@@ -23,7 +25,10 @@ void SnapshotTransfer::Answered(const InstallReply& reply) {
   if (reply.offset > snapshot_.bytes || reply.written > reply.offset) return;
   // Only what was sent before a probe that has arrived can be lost, and only once per probe: what
   // was sent after it may still be on its way.
-  const bool lost = reply.echo.probe >= last_probe_ && reply.offset < probed_;
+  const auto has_arrived = [&](const auto& probe) { return probe.first <= reply.echo.probe; };
+  while (probed_.size() > 1 && has_arrived(probed_[1])) probed_.erase(probed_.begin());
+  const uint64_t expected = !probed_.empty() && has_arrived(probed_[0]) ? probed_[0].second : 0;
+  const bool lost = reply.offset < expected;
   if (!position_known_ || lost || reply.offset > next_) {
     one_at_a_time_ = lost;
     ContinueFrom(reply.offset);
@@ -36,7 +41,7 @@ void SnapshotTransfer::Answered(const InstallReply& reply) {
 void SnapshotTransfer::ContinueFrom(uint64_t offset) {
   position_known_ = true;
   next_ = offset;
-  probed_ = 0;
+  probed_.clear();
   reads_.clear();
 }
 

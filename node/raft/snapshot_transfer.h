@@ -58,8 +58,9 @@ class SnapshotTransfer {
   uint64_t next_ = 0;            // the offset of the next read
   uint64_t written_ = 0;
   std::vector<uint64_t> reads_;  // the offsets of unanswered reads
-  // Everything before `probed_` was sent before the last probe.
-  uint64_t probed_ = 0;
+  // For each probe that followed new pieces, in order: the probe's number, and how many bytes of
+  // the file were sent before the probe. A round trip may span many probes.
+  std::vector<std::pair<uint64_t, uint64_t>> probed_;
   uint64_t last_probe_ = 0;
   uint64_t sent_bytes_ = 0;
 };

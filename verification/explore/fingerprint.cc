@@ -233,7 +233,8 @@ void raft::StateView::Add(const SnapshotTransfer& transfer) const {
       .Add(uint64_t{one_at_a_time})
       .Add(next)
       .Add(written);
-  digest->Add(reads).Add(probed).Add(last_probe);
+  digest->Add(reads).Add(last_probe).Add(uint64_t{probed.size()});
+  for (const auto& [probe, sent] : probed) digest->Add(probe).Add(sent);
 }
 
 void raft::StateView::Add(const ReceiverWatch& receiver_watch) const {
