@@ -81,6 +81,8 @@ Candidate* Failback::FindPreferred() {
   for (Candidate& candidate : upstreams_.all()) {
     if (&candidate == upstreams_.feeder()) break;
     if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQuestions)) continue;
+    // Such a candidate reaches the leader only through this replica, and has no newer data.
+    if (candidate.probation.is_downstream) continue;
     candidate.CheckLeader(kAnswerHoldsFor);
     if (upstreams_.ReachesLeader(candidate)) return &candidate;
   }
@@ -201,14 +203,16 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const Time now = port_.now();
   const auto* const ok = std::get_if<protocol::FreshnessOk>(&answer);
   probation->question = 0;
+  probation->is_downstream = ok != nullptr && freshness_.IsCycle(*ok);
   const protocol::LogIndex index =
-      ok != nullptr && !freshness_.IsCycle(*ok) ? ok->position.index : 0;
+      ok != nullptr && !probation->is_downstream ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
   // The candidate upstream counts as ahead only if the local copy has just received a page. While
   // the local copy waits for a large page, even a much slower upstream would get ahead.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
-  if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() || freshness_.IsCycle(*ok)) {
+  if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() ||
+      probation->is_downstream) {
     probation->renewed_until = Time();
     ++probation->bad_answers;
     return;

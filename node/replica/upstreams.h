@@ -33,7 +33,8 @@ struct Probation {
   protocol::LogIndex first_index = 0;  // the log index in the candidate's first answer
   // Whether the index in the latest answer is above `first_index`, and not behind the local copy.
   bool is_ahead = false;
-  bool outruns = false;  // the trial began because Failback::Outruns was true
+  bool is_downstream = false;  // by its latest answer, the candidate is fed by this replica
+  bool outruns = false;        // the trial began because Failback::Outruns was true
 };
 
 struct Candidate : Upstream {

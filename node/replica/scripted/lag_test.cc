@@ -198,6 +198,14 @@ TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
   }
 }
 
+TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatTheReplicaItselfFeeds) {
+  FallBackInVain();
+  scripts_["a"].freshness.chain = {64, "r"};
+  EXPECT_EQ(SecondsUntil("a", 60), 60);
+  scripts_["a"].freshness.chain = {};
+  EXPECT_LE(SecondsUntil("a"), 5);
+}
+
 TEST_F(LaggingFeed, StaysAtASlowFallbackIfTheHubReachesNoLeader) {
   FallBackInVain();
   CutOff("a");
