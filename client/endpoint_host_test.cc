@@ -199,7 +199,7 @@ TEST_F(HostTest, ALongIdleClientKeepsItsConnectionIfDnsIsUnchanged) {
   EXPECT_EQ(NodeGets(), kRequest);
 }
 
-TEST_F(HostTest, TheClientLeavesANodeRemovedFromDnsWhenItsClientIdIsRejected) {
+TEST_F(HostTest, ARejectedClientIdTriggersADnsLookupBeforeTheNextRequest) {
   context_.max_hold = Duration::Millis(60'000);
   ConnectToFirstAndStay();
   NodeSays(kForgotten);

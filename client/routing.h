@@ -95,7 +95,9 @@ class Routing {
   bool awaits_lookup_;
   bool has_found_ready_ = false;
   Time settle_at_ = Time::Never();  // only while a call is held
-  Time agree_at_ = Time::Never();   // the deadline for choosing a cluster, while writes wait
+  // When the router must stop waiting for probes and choose a cluster. Never() unless a call, such
+  // as a write, is waiting for that choice.
+  Time agree_at_ = Time::Never();
   bool may_warn_ = false;
 };
 

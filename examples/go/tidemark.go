@@ -402,11 +402,13 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 // Session holds what one user has written and seen. Goroutines may share it. Its zero value has no token, so its
 // first read is linearizable.
 type Session struct {
-	mu              sync.Mutex
-	tokens          []token // sorted by index; there are several only if calls overlapped a change of leader
-	doubts, settled int     // the number of writes with an unknown outcome, and how many of those the tokens cover
-	lost            bool    // the cluster has refused a token
-	changed         bool    // a write or ErrLost has changed the session, so the cookie must be set
+	mu     sync.Mutex
+	tokens []token // sorted by index; there are several only if calls overlapped a change of leader
+	// `doubts` is the number of writes with an unknown outcome. `settled` is how many of these writes are known to be
+	// no newer than the session's tokens.
+	doubts, settled int
+	lost            bool // the cluster has refused a token
+	changed         bool // a write or ErrLost has changed the session, so the cookie must be set
 }
 
 // A token's history field is its text without the index: the cluster, the term and the term's random stamp. Two indexes

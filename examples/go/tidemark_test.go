@@ -77,7 +77,7 @@ func TestDeleteTellsWhetherTheKeyExisted(t *testing.T) {
 	fails(t, err, ErrNotFound)
 }
 
-func TestTxnReturnsEachResultOrHasNoEffect(t *testing.T) {
+func TestTxnIsAtomicAndReturnsOneResultPerOp(t *testing.T) {
 	db, key := connect(t), t.Name()
 	must(db.Put(background, key, 5, time.Hour))
 	_, err := db.Txn(background, Op{"add", key, 1}, Op{"if_index", key, 0})

@@ -3,12 +3,16 @@
 
     harness/run/raft_mistakes.py [--timeout SECONDS] [--combinations N,N...] [--quick] FOLDER [NAME...]
 
-Each mistake is planted in the example itself (combination 0) and in six variants of it. Each variant combines traits:
-harmless design choices of other Rafts, such as pre-vote. The scenarios that are meant to find the mistake are played
-first, one at a time. A full `harness run` follows only if none of them finds it.
-The exit status is 1 if a mistake is missed, or if a correct node does not pass with `--strict`.
+Combination 0 is the example itself. Combinations 1 to 6 add traits to the example: harmless design choices of other
+Rafts, such as pre-vote. By default, a mistake is planted in every combination, with two exceptions. A mistake listed in
+ONLY_IN_EXAMPLE is planted only in combination 0. A combination is skipped if its traits make the mistake harmless, as
+listed in HARMLESS_WITH.
 
-Run it at the top of the tree. FOLDER gets each node, and the results of its run.
+The script first plays the scenarios that are meant to find the mistake, one at a time. A full `harness run` follows
+only if no scenario finds the mistake. The exit status is 1 if a mistake is missed, or if a correct node does not pass
+with `--strict`.
+
+Run this script from the repository's root. The generated node programs and their test results are written to FOLDER.
 """
 import argparse
 import concurrent.futures

@@ -155,10 +155,11 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   return usage.surplus_outcome_bytes - room_ / 2;
 }
 
-// The change history may grow beyond `least` by half of the room that is left after the write
-// outcomes and read results kept for retries. A history of small changes takes several times the
-// memory that is counted for it, but still fits: the room allows for two copies of the state, and
-// only one copy has a history.
+// The target size of the change history is 1/8 of the data, and at least `least`. Above `least`,
+// the history may use half of what remains of `room_` after subtracting the results stored for
+// retries. Small changes use several times their counted size. There is a margin for this, because
+// `room_` is only half of the free memory. Unless snapshots are loaded in place, the other half
+// allows for a second copy of the state, and that copy has no history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

@@ -52,9 +52,10 @@ class PreferredLeader(Case):
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
-        # Check in n1's recording that `serve` passes the peer's boot id and three options to the core. A recording
-        # names each optional field that is present. The core needs the boot id to tell a peer's restart, which ends a
-        # manual leadership transfer, from a broken connection, which does not.
+        # Check that `serve` passes the peer's boot id and three options to the core. These fields are optional, so
+        # their names appear in n1's recording only if they were passed. The boot id shows whether a peer has restarted
+        # or only reconnected. This matters because a restart ends a manual leadership transfer, and a reconnection does
+        # not.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()

@@ -95,8 +95,8 @@ class ProbePlan {
   }
 
   /**
-   * Picks which of the endpoints without a probe connection to probe next, normally the least recently probed. Every
-   * second pick prefers an endpoint that could be better than the endpoint in use (`home`).
+   * Picks the next endpoint to probe from `others`, which have no probe connection. Normally this is the least recently
+   * probed endpoint. Every second call prefers endpoints that might be better than `home`, the endpoint in use.
    * @param {Evidence[]} others @param {Evidence} home
    */
   #visit(others, home) {

@@ -166,7 +166,7 @@ test("the client tries a third address if the IPv6 address fails and the first I
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
 
-test("a client with many endpoints keeps at most five probe connections", async (t) => {
+test("a client is left with at most five probe connections after probing every endpoint", async (t) => {
   const { nodes, client, readsUntil } = await world(t, 20);
   const probing = () => nodes.reduce((sum, node) => sum + node.open - Math.sign(node.calls), 0);
   await readsUntil(client("nearest"), () => nodes.every((node) => node.seen.length) && probing() <= 5, 10);

@@ -116,7 +116,7 @@ TEST_F(ThrottledReads, ReplicaStartsThrottlingWhenReplicationTrafficDelaysAFresh
   EXPECT_EQ(AnswerForwarded(), 13);
 }
 
-TEST_F(ThrottledReads, ALoadingReplicaKeepsForwardingReadsAfterOneLargeReply) {
+TEST_F(ThrottledReads, OneLargeReplyDoesNotStopForwardingDuringTheInitialSync) {
   const protocol::FeedOk empty{.after = 10, .position = At(10), .header = header_};
   scripts_["a"].replies[kSubscribe] = empty;
   Start();

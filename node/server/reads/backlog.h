@@ -34,8 +34,8 @@ class Backlog {
   // Records that the entries up to `index` have arrived. `link_limits` means that the link is the
   // bottleneck, rather than something on this node such as a slow disk.
   void EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, bool link_limits);
-  // Returns how many of the `bytes` just received are spare, that is, more than the link needs to
-  // carry to keep up with the ongoing writes.
+  // Takes the number of bytes just received, and subtracts the bytes needed to keep up with the
+  // cluster's ongoing writes. Returns the remaining, spare bytes.
   int64_t TakeSpare(Time now, int64_t bytes);
 
   // The rate of the cluster's writes in bytes per second, or zero until it has been measured.

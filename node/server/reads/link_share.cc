@@ -202,15 +202,16 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
     bypassed_ = std::min(bypassed_ + bytes, kLargestBypassedDebt + MaxDebt());
     return;
   }
-  // If the answer is larger than expected, add the debt to the flow for the answer's actual size
-  // class. Otherwise the debt would delay the small reads in the original flow.
+  // Each size class has its own flow. Charge an unexpectedly large answer to the flow that matches
+  // the answer's real size, so that these bytes do not delay the small reads in the original flow.
   charged.size_class = std::max(charged.size_class, SizeClassOf(charged.kind, bytes));
   flows_[charged].debt += bytes;
 }
 
-// A full window doubles with each round trip until its answers begin to queue. On an idle link, an
-// answer's latency is compared with the flow's lowest latency, so that a slow upstream is not
-// mistaken for a queue.
+// While a flow fills its window, the window doubles with each round trip. The window shrinks when
+// an answer takes over kTargetDelay longer than usual, which suggests a queue. The usual time is
+// the link's idle round trip if the link was busy. If the link was idle, the usual time is the
+// flow's lowest latency, so that a slow upstream node does not shrink the window.
 void LinkShare::AdjustWindow(const Flight& flight) {
   Flow& flow = flows_.at(flight.cost.flow);
   const Duration took = now() - flight.sent_at;
