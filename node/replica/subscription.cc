@@ -279,6 +279,11 @@ void Subscription::Advance() {
   if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.feeder()))
     reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
+    // An upstream that sends no page is no better than a slow one, so avoid both equally. A stale
+    // hub is exempt, because the hub sends its first page only after reaching the copy's position.
+    const bool sends_nothing = feed_ != 0 && !receives() && !too_old_;
+    if (sends_nothing && std::ranges::any_of(upstreams_.all(), &Candidate::slow))
+      upstreams_.MarkFeederAsSlow();
     const char* const why =
         probe_ != 0 ? "does not answer"
                     : "does not answer, or has no contact with a majority of the cluster";

@@ -290,6 +290,18 @@ TEST_F(LaggingFeed, TestsASlowLinkWithTheRealFeedAndLeavesItAtTheFirstStaleSampl
   EXPECT_EQ(statistics().loads, 1);
 }
 
+TEST_F(LaggingFeed, ReplicaReturnsToASlowUpstreamIfTheOtherUpstreamSendsNoData) {
+  Start();
+  rates_["a"] = 5;
+  scripts_["b"].ignores = {kSubscribe};
+  Write(14);
+  Answer(Last(kSubscribe), Unavailable(Reason::kCompacted));
+  ASSERT_EQ(Last(kSubscribe).upstream, "b");
+  Mark();
+  Advance(5'000);
+  EXPECT_NE(Times(kSubscribe, "a"), "") << Log();
+}
+
 TEST_F(LaggingFeed, StillUsesASlowLinkIfNoOtherIsLeft) {
   Start();
   rates_["a"] = 5;
