@@ -201,7 +201,8 @@ TEST_F(LaggingFeed, StaysAtAHubThatCatchesUpInLargeSteps) {
 TEST_F(LaggingFeed, ReplicaDoesNotReturnToAnUpstreamThatTheReplicaItselfFeeds) {
   FallBackInVain();
   scripts_["a"].freshness.chain = {64, "r"};
-  EXPECT_EQ(SecondsUntil("a", 60), 60);
+  Write(60);
+  EXPECT_FALSE(Has(Log(), "the upstream b")) << Log();
   scripts_["a"].freshness.chain = {};
   EXPECT_LE(SecondsUntil("a"), 5);
 }
