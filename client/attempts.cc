@@ -54,9 +54,10 @@ void Attempts::Add(size_t endpoint, Time now) {
 Time Attempts::EndOfShare(size_t sharers, Time now) const {
   const Time from = std::max(now, plan_.quiet_until);
   Duration share{(plan_.deadline - from).us / static_cast<int64_t>(sharers)};
-  // A call waits for each endpoint for a share of its timeout before it also tries the next
-  // endpoint. Make that share at least a fifth. With many endpoints, equal shares would be so short
-  // that a small delay would send the request to every endpoint.
+  // The remaining time is divided among the endpoints. When an endpoint has used up its share
+  // without answering, the call also tries the next endpoint. With many endpoints, the shares would
+  // be so short that a small delay would send the request to all of them. So a routed call raises
+  // the share to at least a fifth of its timeout.
   if (router_ != nullptr) share = std::max(share, FifthOfTimeout());
   return from + std::min(plan_.attempt_timeout, share);
 }
@@ -90,7 +91,9 @@ Time Attempts::NextTime() const {
   const bool awaits_witnesses = follows_router_ && denial_ && !plan_.is_write && !asked_.empty() &&
                                 asked_.front().at >= denied_at_;
   if (awaits_witnesses && (held_refusal_ || candidates_.empty())) {
-    return std::min(next_turn_, plan_.deadline);  // FollowRouter sets when this wait ends
+    // Access was denied, and the read is waiting for other endpoints to confirm the denial.
+    // FollowRouter has stored the end of that wait in `next_turn_`.
+    return std::min(next_turn_, plan_.deadline);
   }
   if (held_refusal_) return plan_.deadline;
   Time next = Time::Never();

@@ -34,9 +34,8 @@ struct AttemptsPlan {
   // When the deadline was set, if that was before the call's start. The reported time counts from
   // here, so that a call that times out reports no less than its timeout.
   Time made_at = Time::Never();
-  // If true, the router decides which endpoints to try, and is told which ones fail. Also, if one
-  // endpoint refuses the request, the call keeps waiting for earlier attempts that may still
-  // succeed.
+  // If true, the router decides which endpoints to try, and learns which ones fail. In addition, a
+  // refusal from one endpoint does not end the call while an earlier attempt may still succeed.
   bool is_routed = false;
   // If an endpoint no longer has the changes that the request asks for, the others are tried for so
   // long. Zero: each is tried once.
@@ -81,8 +80,8 @@ struct AttemptsResult {
 
 class Attempts {
  public:
-  // REQUIRES: the plan names at least one endpoint, and none twice. A routed plan needs a `router`,
-  // which chooses the endpoints to try after the first one.
+  // REQUIRES: the plan names at least one endpoint, and no endpoint twice. `router` is non-null
+  // exactly if `plan.is_routed` is set. The router chooses every endpoint after the first.
   Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
   // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new.
@@ -135,7 +134,8 @@ class Attempts {
 
   // The following functions need a router, and are defined in attempts_routing.cc.
   void FollowRouter(Time now);
-  // Returns whether another attempt may start now, and sets `next_turn_` in either case.
+  // Returns whether another attempt may start now. Always sets `next_turn_` to the time at which
+  // the call should consider a further attempt.
   bool TakeRoutedTurn(Time now);
   Duration FifthOfTimeout() const;
   Time OverdueAt(const Asked& asked) const;
@@ -167,8 +167,9 @@ class Attempts {
   // answer.
   std::optional<Reply> denial_;
   Time denied_at_;  // when access was first denied
-  // A reply that refused a write while another attempt of the write might still take effect. This
-  // reply becomes the call's result if the other attempts turn out to have had no effect.
+  // Set if one endpoint refuses a write while another attempt of the same write may still be
+  // applied. The refusal becomes the call's result if all other attempts turn out to have had no
+  // effect.
   std::optional<Reply> refusal_;
   // The endpoints that returned an error, each with the start time of its first failed attempt.
   std::map<size_t, Time> suspects_;

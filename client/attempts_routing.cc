@@ -36,8 +36,8 @@ void Attempts::FollowRouter(Time now) {
   const bool has_asked = candidates_.empty() || candidates_.front().failures > 0;
   follows_router_ |= has_asked && (asked_.empty() || now >= NextTurn());
   if (!follows_router_) return;
-  // When an endpoint denies access, the call asks other endpoints ("witnesses") for a second
-  // opinion. If the witnesses do not answer in time, a read stops waiting and reports the denial.
+  // When an endpoint denies access, the call asks other endpoints ("witnesses") in case they allow
+  // it. If the witnesses do not answer in time, a read stops waiting and reports the denial.
   const auto limit_wait_for_witnesses = [&] {
     if (!denial_ || plan_.is_write || asked_.empty() || asked_.front().at < denied_at_) return;
     if (!held_refusal_ && !candidates_.empty()) return;
@@ -75,9 +75,9 @@ void Attempts::FollowRouter(Time now) {
 // Limits parallel attempts (hedges) while nodes are overloaded, because each extra attempt makes
 // their queues longer.
 bool Attempts::TakeRoutedTurn(Time now) {
-  // A hedge is an extra attempt that starts while an earlier attempt is still unanswered. Only a
-  // call's first hedge needs the router's permission. If every hedge needed permission, a call that
-  // meets two hanging endpoints would time out before reaching a third.
+  // A hedge is an extra attempt that starts while an earlier attempt is still unanswered. The
+  // router limits only the first hedge of each call. If it limited later hedges too, a call whose
+  // first two endpoints hang would time out before trying a third.
   const auto is_earlier = [this](const auto& one) { return one.second <= asked_.front().at; };
   const bool is_first_hedge =
       asked_.size() == 1 && !has_blamed_ && std::ranges::all_of(suspects_, is_earlier);
@@ -93,7 +93,8 @@ bool Attempts::TakeRoutedTurn(Time now) {
   return true;
 }
 
-// An error counts against an endpoint only if another endpoint then serves the call.
+// Tells the router what a reply shows about the endpoints. An endpoint's error is not reported at
+// once, but only if a different endpoint later serves the call.
 void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (IsFailureOfNode(reply) || IsDenial(reply)) suspects_.emplace(endpoint, asked.at);
@@ -104,8 +105,8 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
     if (open.at >= asked.at) continue;
     Blame(open.candidate.endpoint, open.at, Router::Failure::kSlow, now);
   }
-  // If the endpoint that served the call had itself returned an error earlier, the problem probably
-  // affected the whole cluster. In that case, blame no endpoint for its errors.
+  // If the endpoint that served the call had also returned an error earlier, the whole cluster
+  // probably had a problem. In that case, do not report any of the errors to the router.
   if (suspects_.contains(endpoint)) suspects_.clear();
   for (const auto& [suspect, asked_at] : suspects_) {
     Blame(suspect, asked_at, Router::Failure::kError, now);
@@ -115,9 +116,9 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
 
 // Reports a failed connection to the router.
 //
-// Normally a call gives up once two endpoints have denied access. A token that is rejected while
-// connecting is an exception: several nodes may have an outdated tokens file, so the call goes on
-// to the remaining endpoints.
+// A connection can fail because the node rejects the access token. The call then goes on to the
+// remaining endpoints, because several nodes may have an outdated tokens file. This differs from
+// "access denied" replies to a request, where the call gives up after the second one.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -133,8 +134,9 @@ void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
 bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   if (!IsDenial(reply.typed) || (plan_.is_write && result_.uncertain)) return false;
   const bool is_second = denial_.has_value();
-  // A replica has its own access token, which may cover fewer keys than the client's token. So
-  // after an "outside the prefixes" error, another endpoint may still serve the key.
+  // A replica uses its own access token for its upstream, and that token may cover fewer key
+  // prefixes than the client's token. So a key that one endpoint rejects as outside the allowed
+  // prefixes may still be served by another endpoint.
   const bool is_outside =
       ErrorIn(reply.typed)->text.find(protocol::phrases::kOutsidePrefixes) != std::string::npos;
   const bool needs_witness =
@@ -145,22 +147,23 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
   return true;
 }
 
-// Returns whether an endpoint has denied access and the call is only asking other endpoints for a
-// second opinion. Returns false for a write that may have been applied, because such a write is
-// retried at all endpoints until its result is known.
+// Returns whether the call was denied access and is now asking other endpoints only to confirm the
+// denial. This is never true of a write that may have been applied. Such a write keeps retrying at
+// all endpoints until its result is known.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
-// Returns whether to stop retrying an unreachable endpoint. A call stops once another endpoint has
-// denied access. But if the unreachable endpoint has served this kind of call before, it may just
-// be restarting, so the call keeps retrying it for up to kAwaitWitness.
+// After one endpoint has denied access, the call asks other endpoints to confirm the denial.
+// Returns whether to stop asking an endpoint that cannot be reached. If that endpoint has served
+// this kind of call before, it may just be restarting, so it is retried for up to kAwaitWitness.
 bool Attempts::GivesUpOn(size_t unreachable, Time now) const {
   return AsksWitnesses() &&
          (!router_->HasAccepted(unreachable, kind_) || now >= denied_at_ + kAwaitWitness);
 }
 
-// Reports overdue attempts to the router, newest first. The oldest attempt usually went to the
-// router's current endpoint, and reporting that attempt makes the router switch. Reporting it last
-// keeps the router from switching to another endpoint that did not answer.
+// When a call ends without a final answer, reports its overdue attempts to the router, newest
+// first. The order matters. The oldest attempt usually went to the router's current endpoint, so
+// that report makes the router switch. By then, the router must know which other endpoints to
+// avoid.
 void Attempts::NoteEnd(Time now) {
   if (result_.decided) return;
   for (auto open = asked_.rbegin(); open != asked_.rend(); ++open) {

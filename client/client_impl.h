@@ -43,8 +43,8 @@ class ClientImpl {
   // See Client::~Client.
   ~ClientImpl();
 
-  // `call.plan` is ignored, except for `is_urgent`. Zero as `timeout` means Options::timeout.
-  // `session` is kept alive until the call has ended.
+  // Starts a call. Overwrites every field of `call.plan` except `is_urgent`. A `timeout` of zero
+  // means Options::timeout. `session` is kept alive until the call has ended.
   void Start(Call call, std::chrono::milliseconds timeout, std::shared_ptr<SessionState> session,
              Callbacks callbacks);
   // Returns how long a call with this timeout may take.

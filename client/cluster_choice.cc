@@ -9,8 +9,9 @@ namespace tidemark::client {
 namespace {
 
 constexpr int kGoneAfterProbes = 2;
-// The client may switch clusters if the chosen one has no leader for this many rounds of probes
-// (about 30 s). Rounds are counted instead of time, because an idle client sends no probes.
+// The client may switch to another cluster if the chosen cluster has no leader for this many rounds
+// of probes (about 30 s). The limit is in rounds, not seconds, because an idle client sends no
+// probes and so cannot tell whether there is a leader.
 constexpr int kLeaderlessRounds = 15;
 constexpr int kFounderVotes = 1'000'000;
 
@@ -49,8 +50,8 @@ void ClusterChoice::Heard(size_t at, const ProbeAnswer& answer) {
   voice.is_heard = true;
   voice.is_nameless = !answer.cluster && answer.health == ProbeAnswer::Health::kReady;
   voice.has_leader = answer.cluster && answer.has_leader;
-  // Only an unanswered probe counts as a miss. An answer without a cluster id does not count,
-  // because the node may just be overloaded.
+  // Count only probes that got no answer at all. A node that answers without a cluster id may just
+  // be overloaded, so that answer does not show that its cluster is gone.
   voice.misses = answer.health == ProbeAnswer::Health::kSilent ? voice.misses + 1 : 0;
   if (answer.cluster || voice.is_nameless) voice.cluster = answer.cluster;
   if (is_agreed_ && voice.has_leader && answer.cluster == cluster_) {
@@ -74,7 +75,8 @@ void ClusterChoice::Decide() {
     if (!MustLetGo()) return;
     for (auto& [at, voice] : voices_) voice.votes = 1;
   }
-  std::vector<Tally> tallies(2);  // so that there are always at least two tallies
+  // Start with two empty tallies, because the code below reads both the winner and the runner-up.
+  std::vector<Tally> tallies(2);
   int unheard = 0;
   int nameless = 0;
   for (const auto& [at, voice] : voices_) {

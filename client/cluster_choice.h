@@ -23,8 +23,9 @@ class ClusterChoice {
   void Add(size_t at, size_t rank) { voices_[at] = {.rank = rank}; }
   void Remove(size_t at);
   void Agree() { is_agreed_ = true; }
-  // Lets endpoint `at` outvote all endpoints that are added later, so that the client stays with
-  // the cluster of `at`. Call this if `at` has so far been the client's only endpoint.
+  // Each endpoint has a vote on which cluster the client uses. This lets `at` outvote all endpoints
+  // added later, so that the client stays with the cluster it already uses. Call this when a client
+  // whose only endpoint is `at` is about to get a second endpoint.
   void MakeFounder(size_t at);
   // To be called at the start of each round of probes.
   void Round();

@@ -36,8 +36,9 @@ void ClientCore::On(const Connected& event, Time now) {
   TM_ASSERT(endpoint.state == LinkState::kConnecting);
   endpoint.state = LinkState::kConnected;
   endpoint.has_failed = false;
-  // Send does not modify `endpoint.requests` during the loop below. It removes a request only if
-  // the node's feature level is known to be too low, and a new connection's level is unknown.
+  // The loop below is safe only if Send leaves `endpoint.requests` unchanged. Send removes a
+  // request only if the node is known to be too old for it, and on a new connection the node's
+  // feature level is still unknown.
   TM_ASSERT(!endpoint.knows_level);
   for (const uint64_t number : endpoint.requests) Send(number, now);
   if (routing_ != nullptr) routing_->OnLookedUp(now);
@@ -110,10 +111,11 @@ void ClientCore::On(const LineReceived& event, Time now) {
   Advance(&call, now);
 }
 
-// Saves parsing a long txn_ok reply whose call ignores the results of the operations: returns
-// `line` with its list of operations emptied. Returns nullopt for any other line. A text search
-// finds the list reliably, because nodes write the fields in a fixed order, and no user data
-// follows the list.
+// A long txn_ok reply is expensive to parse, and some calls do not need the list of operations in
+// it. For such a reply, returns `line` with that list emptied. Otherwise returns nullopt.
+//
+// A text search finds the list reliably, because nodes write the fields in a fixed order and no
+// user data follows the list.
 std::optional<std::string> ClientCore::WithoutOperations(std::string_view line) const {
   constexpr size_t kHeadBytes = 1'000;
   constexpr std::string_view kType = R"("body": {"type": "txn_ok", "in_reply_to": )";

@@ -69,9 +69,8 @@ void ClientCore::CloseIdleConnections(Time now) {
   }
 }
 
-// Returns whether the call may use `endpoint` only if the endpoint belongs to the client's chosen
-// cluster. The first endpoint of an unrouted call may belong to any cluster, because the user
-// selected that endpoint explicitly.
+// Returns whether `call` must skip `endpoint` if that endpoint turns out to be in another cluster.
+// A call that bypasses the router never skips its first endpoint, which the user chose explicitly.
 bool ClientCore::KeepsToCluster(const Running& call, size_t endpoint) const {
   if (routing_ == nullptr || !routing_->router().keeps_to_cluster()) return false;
   return call.call.plan.is_routed || endpoint != call.call.plan.endpoints.front();

@@ -78,10 +78,9 @@ void Host::AddLink(size_t link) {
               }});
 }
 
-// Watches for errors which suggest that the node's address now belongs to another cluster. If the
-// node rejects the client id, further requests wait for a new DNS look-up. Without that wait, the
-// client would get a new id and repeat its write, and the wrong cluster would acknowledge the
-// write.
+// Checks a reply for errors that suggest that the address now belongs to another cluster. If the
+// node rejects the client's id, further requests wait for a new DNS look-up. Otherwise the client
+// could get a new id from the wrong cluster and repeat its write there.
 void Host::NoteReply(std::string_view line) {
   has_served_ = has_served_ || Serves(line);
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
@@ -184,7 +183,7 @@ void Host::Assign(std::vector<Addresses> nodes) {
     Disconnect(ProbeLinkOf(endpoint));
     if (!links_.at(endpoint)->is_idle()) continue;
     addresses.clear();
-    // New addresses go first to the endpoints that are waiting to connect.
+    // Put endpoints that are waiting to connect at the front, so that they get new addresses first.
     unused.insert(waiting_.contains(endpoint) ? unused.begin() : unused.end(), endpoint);
   }
   for (size_t i = 0; i < nodes.size(); ++i) {

@@ -45,8 +45,9 @@ class Host {
   Host(HostContext* context, net::Address address);
   ~Host();
 
-  // `link` must be an endpoint of this host, or ProbeLinkOf(endpoint). Connect looks the name up
-  // again, except for a probe link whose last Connect succeeded and whose address is still fresh.
+  // Opens a connection. `link` is one of this host's endpoints, or ProbeLinkOf(endpoint) for a
+  // probe connection. The host name is normally looked up first. A probe connection skips the
+  // look-up if its previous attempt succeeded and the cached address has not expired.
   void Connect(size_t link);
   void Disconnect(size_t link) { links_.at(link)->Disconnect(); }
   void Send(size_t link, const std::string& body);
@@ -73,7 +74,7 @@ class Host {
   std::map<size_t, uint64_t>
       waiting_;             // by link: the number of the Connect that awaits the look-up
   std::set<size_t> lost_;   // endpoints whose address was removed from DNS
-  std::set<size_t> sound_;  // links whose last Connect has succeeded
+  std::set<size_t> sound_;  // links whose last connection attempt succeeded
   // The requests (link and body) that are delayed until the look-up ends. See Confirm.
   std::vector<std::pair<size_t, std::string>> held_;
   uint64_t connects_ = 0;
@@ -84,7 +85,9 @@ class Host {
   bool confirms_ = false;
   bool watches_ = false;  // whether any endpoint serves a request
   bool has_served_ = false;
-  bool has_doubt_ = false;  // an error since the last look-up may have come from another cluster
+  // Whether a reply since the last DNS look-up suggests that an address now leads to another
+  // cluster.
+  bool has_doubt_ = false;
 };
 
 }  // namespace tidemark::client

@@ -42,8 +42,8 @@ struct ProbeAnswer {
   bool is_replica = false;
 };
 
-// An exponential backoff. If Begin is called less than a minute after the previous wait ended, the
-// new wait is twice as long, up to 32 s. Otherwise the new wait lasts `least`.
+// An exponential backoff timer. Begin starts a wait that lasts `least`. But if the previous wait
+// ended less than a minute ago, the new wait is twice as long as that wait, up to 32 s.
 class Backoff {
  public:
   explicit Backoff(Duration least) : least_(least) {}
@@ -77,8 +77,8 @@ struct Evidence {
   Time silent_at = kLongAgo;
   Time forwards_until = kLongAgo;
   Backoff failing{Duration::Millis(2'000)};
-  // Extra latency that shows in reads but not in probes. Added to the probes' round trips until
-  // `handicapped` expires.
+  // A delay that real reads see at this endpoint but probes do not. The delay is added to the
+  // probes' round-trip times when endpoints are compared, until the `handicapped` timer expires.
   Duration handicap_of_reads = {};
   Backoff handicapped{Duration::Millis(16'000)};
   std::set<CallKind> accepted = {};

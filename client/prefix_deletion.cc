@@ -10,10 +10,10 @@
 namespace tidemark::client {
 namespace {
 
-// Keys are listed in pages and deleted in transactions. Large batches save time, because each page
-// and each transaction needs a round trip to the node and another to a majority. Transactions are
-// smaller than pages, because a node does nothing else while it applies a transaction. In a store
-// with millions of keys, each deletion takes up to 20 µs.
+// To delete a prefix, the client lists its keys page by page and deletes them in transactions. Each
+// page and each transaction costs a round trip to the node and another to a majority, so large
+// batches save time. But a node does nothing else while it applies a transaction, and one deletion
+// takes up to 20 µs in a store with millions of keys. So transactions are smaller than pages.
 constexpr size_t kKeysPerPage = 10'000;
 constexpr size_t kKeysPerTxn = 2'000;
 

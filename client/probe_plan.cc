@@ -72,9 +72,9 @@ bool ProbePlan::IsRenewalDue(size_t at, ProbeAnswer::Health health, Time now) {
   return !is_first;
 }
 
-// Picks the next endpoint to probe among `others`, which are not probed regularly. Alternates
-// between the endpoint that was probed longest ago and an endpoint that may be better than the
-// current one, `home`.
+// Picks the next endpoint to probe from `others`, the endpoints that are not probed regularly. The
+// choice alternates between two goals. One call picks the endpoint that was probed longest ago. The
+// next call prefers an endpoint that may be better than `home`, the current endpoint.
 const Evidence* ProbePlan::ChooseVisit(const Endpoints& others, const Evidence& home) {
   wants_better_ = !wants_better_;
   return std::ranges::min(others, {}, [&](const Evidence* one) {

@@ -1,8 +1,8 @@
-// Chooses which endpoints to probe, so that the cost of probing is bounded however many there are.
+// Chooses which endpoints to probe, so that the cost stays bounded even with many endpoints.
 //
-// An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints
-// are probed in every round. Occasionally the client also probes ("visits") an unwatched endpoint.
-// If too many endpoints are then watched, it closes the connection to the least useful one.
+// The client keeps probe connections open to a few endpoints, called "watched", and probes those in
+// every round. Occasionally it also probes ("visits") another endpoint, which becomes watched. If
+// there are then too many watched endpoints, the client disconnects from the least useful one.
 #ifndef TIDEMARK_CLIENT_PROBE_PLAN_H_
 #define TIDEMARK_CLIENT_PROBE_PLAN_H_
 
@@ -16,7 +16,8 @@
 
 namespace tidemark::client {
 
-// Keeps pointers to Evidence objects. Do not move or destroy one before calling Remove for it.
+// A ProbePlan keeps pointers to the Evidence objects passed to it. Call Remove for an endpoint
+// before moving or destroying that endpoint's Evidence.
 class ProbePlan {
  public:
   using Endpoints = std::vector<const Evidence*>;
@@ -40,9 +41,12 @@ class ProbePlan {
   const bool is_nearest_;
   std::map<size_t, const Evidence*> watched_;
   Time connect_at_ = kLongAgo;
-  bool wants_better_ = false;  // whether ChooseVisit last looked for a better endpoint
+  // ChooseVisit alternates between two goals. True if its last goal was to find an endpoint that is
+  // better than the current one.
+  bool wants_better_ = false;
   std::map<size_t, Time> probed_at_;
-  std::map<size_t, Backoff> renewals_;  // for reconnecting to endpoints that are not ready
+  // For each unready endpoint, the delay before the client reopens its probe connection.
+  std::map<size_t, Backoff> renewals_;
 };
 
 }  // namespace tidemark::client

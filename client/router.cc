@@ -82,8 +82,8 @@ void Router::Add(size_t at, size_t rank, Time now) {
   const bool replaces = all_.contains(at);
   if (is_nearest_ && is_settled_ && size() == 1 && !replaces) clusters_.MakeFounder(home_);
   plan_.Remove(at);
-  // With an ordered endpoint list, a new endpoint counts as ready until it fails. With
-  // Route::kNearest, it must first answer a probe.
+  // With Route::kOrdered, a new endpoint counts as ready until it fails. With Route::kNearest, a
+  // new endpoint must first answer a probe.
   const Duration time = is_nearest_ ? kEndless : Duration{0};
   all_[at] = {.at = at, .rank = rank, .lot = random_(), .older = time, .newer = time};
   clusters_.Add(at, rank);
@@ -176,9 +176,9 @@ std::vector<size_t> Router::Due(Time now) {
   probes_at_ = candidates.empty() ? Time::Never() : now + kProbeEvery;
   if (probes_all()) {
     clusters_.Round();
-    // Periodically switch to a random nearby endpoint, to spread the load. Postpone the switch just
-    // after a write: the next read may need to see that write, and other endpoints may not have
-    // applied it yet.
+    // Periodically switch to a random nearby endpoint, to spread the load. If the client has just
+    // written, postpone the switch. The next read may need to see that write, and the other
+    // endpoints may not have applied it yet.
     if (now >= draw_at_ && now >= std::min(wrote_at_ + kQuietAfterWrite, draw_at_ + kDrawEvery) &&
         MayMove(now) && Home().is_ready()) {
       PlanDraw(now);
@@ -198,8 +198,8 @@ void Router::Measured(size_t at, Duration round_trip) {
 
 std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time now) {
   Evidence* const one = Find(at);
-  // Ignore the probe if its endpoint was removed. With an ordered endpoint list, also ignore the
-  // probe unless its endpoint has a higher priority than the current endpoint.
+  // Ignore the probe if its endpoint was removed. With Route::kOrdered, only endpoints listed
+  // before the current endpoint matter, so ignore probes of the others too.
   if (one == nullptr || (!is_nearest_ && one->rank >= Home().rank)) return {at};
   one->Probed(answer, now);
   if (is_nearest_) {
@@ -210,8 +210,8 @@ std::vector<size_t> Router::Probed(size_t at, const ProbeAnswer& answer, Time no
     if (is_settled_ && MayMove(now)) Compare(*one, now);
   } else if (one->IsUsable(now)) {
     Move(*one, Reason::kReturned, now);
-    // Endpoints whose priority is no higher than the new current endpoint's are not probed. Forget
-    // their failures, or they would never count as ready again.
+    // From now on, only endpoints listed before the new current endpoint are probed. Mark all
+    // others as ready, because no probe would ever clear their earlier failures.
     for (auto& [number, later] : all_) {
       if (later.rank >= one->rank) later.older = later.newer = {};
     }
@@ -247,15 +247,15 @@ void Router::Compare(const Evidence& probed, Time now) {
   }
 }
 
-// Decides whether to leave the current endpoint because it is slow. All clients of a node see the
-// same slowdown, and would overload the next node if they left together. So each client leaves only
-// with some probability, which is higher the faster the latency grows, and zero while the latency
-// falls.
+// Decides whether to leave the current endpoint because it is slow. If all clients of a slow node
+// left at once, they would overload the next node. So each client leaves only with some
+// probability. The faster the latency rises, the higher that probability is. While the latency is
+// clearly falling, the probability is zero.
 void Router::ConsiderFleeing(Time now) {
   const Evidence& home = Home();
-  // Clients periodically switch to a random endpoint to spread the load, and too many may pick the
-  // same node. So a client that has just made such a switch leaves again after one slow probe,
-  // before the node's queue grows long.
+  // To spread the load, clients periodically switch to a random endpoint. By chance, too many
+  // clients may pick the same node. So shortly after a random switch, one slow probe is enough to
+  // make the client leave again. This keeps the node's queue from growing long.
   if (reason_ == Reason::kSpread && now < moved_at_ + kTrialOfDraw && home.is_ready()) {
     Endpoints better = Watched(now);
     std::erase_if(better, [&home](const Evidence* one) {
@@ -277,9 +277,9 @@ void Router::ConsiderFleeing(Time now) {
   has_fled_ = true;
 }
 
-// Called when the client leaves an endpoint that did not answer. If that happens twice in a short
-// time, the client assumes an overload. Two nodes rarely hang in a row; it is more likely that many
-// clients are switching together and overloading each node in turn.
+// Called when the client leaves an endpoint that did not answer. If this happens twice in a short
+// time, the client assumes that the nodes are overloaded. Two nodes rarely hang one after the
+// other. More likely, many clients are switching together and overloading each node in turn.
 void Router::LeftSilence(Time now) {
   if (now < left_silence_at_ + kOverloadLasts) FoundQueue(now);
   left_silence_at_ = now;

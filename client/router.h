@@ -17,7 +17,8 @@
 
 namespace tidemark::client {
 
-// The router ignores the results of probes and calls for an endpoint that has been removed.
+// Callers may report a probe or a call for an endpoint that has since been removed. The router
+// ignores such reports.
 class Router {
  public:
   // Why the home is where it is.
@@ -59,8 +60,8 @@ class Router {
 
   // --- Endpoints ---
 
-  // Adds or replaces the endpoint `at` when a host gets a new address. `rank` is that host's
-  // position in the client's list.
+  // Adds the endpoint with index `at`, or replaces the endpoint that has this index. Called when a
+  // host gets a new address. `rank` is the host's position in the client's list.
   void Add(size_t at, size_t rank, Time now);
   // The last remaining endpoint is never removed.
   void Remove(size_t at, Time now);
@@ -77,17 +78,18 @@ class Router {
   // answer to Checked().
   bool NeedsCheck(size_t at, Time now) const;
   void Checked(size_t at, const ProbeAnswer& answer, Time now);
-  // Commits to the current choice of cluster. Called when the first write has waited long enough
-  // for probes.
+  // Commits to the cluster chosen so far, without waiting for the remaining probes. Called when the
+  // client's first write cannot wait any longer.
   void Agree() { clusters_.Agree(); }
 
   // --- Probes ---
 
-  // Returns the endpoints to probe now. May switch endpoints, so call it before reading home().
+  // Returns the endpoints to probe now. This may also change the current endpoint, so call it
+  // before home().
   std::vector<size_t> Due(Time now);
-  // How long to wait for the answer to a probe that is sent now.
+  // Returns the timeout for a probe that is sent now.
   Duration SilentAfter(Time now) const;
-  // Records the round trip of a probe that has not yet shown whether the endpoint is ready.
+  // Records a probe's round-trip time early, before the probe has its final result.
   void Measured(size_t at, Duration round_trip);
   // Records a probe's result. Returns the endpoints whose probe connections should be closed.
   std::vector<size_t> Probed(size_t at, const ProbeAnswer& answer, Time now);
@@ -120,7 +122,8 @@ class Router {
   // Reports that the endpoint has refused access. `is_second` means that another endpoint has
   // already refused the same call. Returns whether the refusal is final.
   bool Denied(size_t at, CallKind kind, bool is_second, Time now);
-  // Returns the endpoints to ask for a second opinion after a refusal of access, best first.
+  // After one endpoint has denied access, a call asks other endpoints in case they allow it.
+  // Returns the endpoints to ask, best first.
   std::vector<size_t> Witnesses(CallKind kind, Time now) const;
   // Forgets which endpoints accepted or refused access. Call it when the access token changes.
   void ForgetAccess();
@@ -143,8 +146,8 @@ class Router {
   }
   Endpoints Own() const;
   Endpoints Usable(Time now) const;
-  // Returns the usable endpoints whose round trips are up to date because they are probed
-  // regularly.
+  // Returns the usable endpoints that are probed regularly. Only these endpoints have up-to-date
+  // round-trip times.
   Endpoints Watched(Time now, const Evidence* just_probed = nullptr) const;
   bool HasBetter(Time now) const;
   bool MayMove(Time now) const { return now >= staying_.until(); }
@@ -157,7 +160,8 @@ class Router {
   void LeaveForwarder(Duration fastest_forwarded, Time now);
   void LeaveCongestedLink(Time now);
   void PlanDraw(Time now);
-  // Switches to the best usable endpoint. If none is usable, picks the nearest or the first listed.
+  // Switches to the best usable endpoint. If no endpoint is usable, switches to the nearest one
+  // with Route::kNearest, and otherwise to the first one in the client's list.
   void Leave(Time now);
   // Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty.
   void Choose(Reason reason, Endpoints among, Time now);
@@ -179,10 +183,12 @@ class Router {
   Time left_silence_at_ = kLongAgo;
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
-  double chance_;          // base probability of leaving a slow endpoint at its next probe
-  bool has_fled_ = false;  // the client switched because its previous endpoint was slow
-  // Starts when the client returns to a nearby but lagging endpoint because the network path to a
-  // farther endpoint is congested. Until this backoff expires, the client stays despite the lag.
+  double chance_;  // base probability of leaving a slow endpoint at its next probe
+  // Whether the client switched to the current endpoint because the previous endpoint was slow.
+  bool has_fled_ = false;
+  // If the network path to a distant endpoint is congested, the client switches to a nearby
+  // endpoint even though that endpoint lags. This timer then keeps the client from leaving again
+  // because of the lag.
   Backoff staying_{Duration::Millis(2'000)};
   Samples samples_;
   // How long each recent sampled read waited for the node to catch up. A wait shorter than

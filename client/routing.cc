@@ -33,8 +33,8 @@ const protocol::Served* ServedIn(const protocol::Reply& reply) {
   return error != nullptr && error->served ? &*error->served : nullptr;
 }
 
-// A node that has only answered `status` counts as unready. It counts as ready once it has also
-// served the probe's read.
+// A probe first sends `status` and then a read. Returns the probe's result after the first step.
+// The node counts as unready until it has also served the read.
 ProbeAnswer AnswerOf(const protocol::StatusOk& status) {
   return {.health = ProbeAnswer::Health::kUnready,
           .cluster = status.cluster,
@@ -157,9 +157,9 @@ void Routing::Send(size_t endpoint, Probe::Step step, const std::string& members
       {ProbeLinkOf(endpoint), Concat(R"({"msg_id": )", ++probe.request, ", ", members, "}")});
 }
 
-// Sends the probe even if connecting took longer than the probe's deadline. The router learns of an
-// open connection only from a probe's result, so without the probe it would never close this
-// connection.
+// Sends the probe once its connection is open, even if the probe has already timed out. The router
+// closes only connections that it knows about, and it learns about them from probe results. Without
+// the probe, this connection would stay open forever.
 void Routing::On(const Connected& event, Time now, ClientCore::Output* out) {
   const size_t endpoint = EndpointOf(event.endpoint);
   probes_.at(endpoint).link = LinkState::kConnected;

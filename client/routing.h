@@ -35,8 +35,8 @@ class Routing {
   bool Holds(bool awaits_cluster) const {
     return !router_.is_settled() || (awaits_cluster && !router_.is_agreed());
   }
-  // Whether calls are waiting for a DNS look-up. They do so if only one host is listed, because it
-  // may have several addresses to choose from.
+  // Whether calls must wait for the first DNS look-up. This happens with Route::kNearest if the
+  // client lists only one host, because that host may have several addresses to choose from.
   bool awaits_lookup() const { return awaits_lookup_; }
 
   // Returns a warning for each endpoint that was newly found to belong to another cluster.

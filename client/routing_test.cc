@@ -1,5 +1,5 @@
-// Routed calls and their probes, with modelled nodes in virtual time. The rules of the router alone
-// are in clients/testing/router_test.py.
+// Tests routed calls and probes against simulated nodes in virtual time. The router's own rules are
+// tested in clients/testing/router_test.py.
 #include "client/routing.h"
 
 #include <algorithm>
@@ -38,7 +38,8 @@ struct ModelNode {
   bool denies = false;           // refuses the access token, so no connection is made
   std::string write_error = {};  // if set, the node's answer to `open` and `write`
   int64_t lags_ms = 0;           // each read waits this long
-  std::string calls_reach = {};  // if set, calls reach this node instead of the probed one
+  // Simulates a load balancer. If set, calls reach the node with this name, but probes do not.
+  std::string calls_reach = {};
   int calls = 0;
   int probes = 0;
   int writes = 0;

@@ -19,8 +19,8 @@
 namespace tidemark::client {
 namespace {
 
-// What a reply to one attempt (copy) of a write proves about the write. The test has its own table
-// instead of calling CertaintyOf, because CertaintyOf is part of the code under test.
+// The client may send several copies of one write. A Proof says what the reply to one copy proves
+// about the write. The test does not use CertaintyOf for this, because that function is under test.
 enum class Proof { kApplied, kNeverApplied, kThisCopyHadNoEffect, kNothing };
 struct PossibleReply {
   const char* members;
@@ -49,7 +49,8 @@ class ErraticEndpoints {
     }
   }
 
-  // Runs six writes amid random events. `outcomes` counts their results by WriteResult::index().
+  // Runs six writes, interleaved with random events. Counts each kind of result in `outcomes`,
+  // whose key is WriteResult::index().
   void Play(std::map<size_t, int>* outcomes) {
     constexpr size_t kWrites = 6;
     while (ended_ < kWrites) {
@@ -74,7 +75,7 @@ class ErraticEndpoints {
   struct WriteRecord {
     uint64_t call = 0;
     std::string once;
-    int live_copies = 0;  // attempts sent, minus those reported to have had no effect
+    int live_copies = 0;  // copies of the write that were sent and not reported as having no effect
     bool is_applied = false;
     bool is_never_applied = false;
     bool has_ended = false;
@@ -186,7 +187,7 @@ class ErraticEndpoints {
   const bool is_routed_;
   ClientCore core_;
   Time now_;
-  std::map<size_t, bool> links_;  // whether each link is connected yet
+  std::map<size_t, bool> links_;  // for each link: true if connected, false if still connecting
   std::vector<Unanswered> unanswered_;
   std::vector<WriteRecord> writes_;
   size_t ended_ = 0;

@@ -16,12 +16,15 @@ LEADER, UPSTREAM, RESTARTED, REPLICA = range(4)
 LONGEST_STEP_MS = 50
 SMALL_SESSIONS = SESSIONS | {"session_bytes": 100}
 STEADY_LOAD: Json = {"work": "session", "reading": "token", "connections": 16, "rate": 1_000, "reads": 4}
-# The processes share one machine, so each gets an explicit memory limit. The limit fits two copies of the data.
+# All nodes share one machine, so each node gets an explicit memory limit, large enough for two copies of the data.
 GUARD_BYTES, GUARD_BYTES_PER_KEY = 256 << 20, 700
 
 
 class Cluster(TidemarkWithHttp):
-    """Starts with one voter. Other nodes join from a snapshot, which is much faster than replicating each write."""
+    """A cluster that starts with one voter, so that the data can be loaded without replicating each write.
+
+    The other nodes join later from a snapshot, which is much faster.
+    """
 
     def __init__(self, settings: Settings, keys: int) -> None:
         super().__init__(settings, size=1)
@@ -44,7 +47,7 @@ class Cluster(TidemarkWithHttp):
         return float(found[1])
 
     def catch_up(self) -> None:
-        """Waits twice for all nodes to catch up with the leader, because writes continue during the first wait."""
+        """Waits until all nodes catch up with the leader. A second wait covers the writes made during the first."""
         def have(index: int) -> bool:
             return all(self.status(node).applied >= index for node in self.processes)
 
@@ -53,7 +56,7 @@ class Cluster(TidemarkWithHttp):
 
     @contextlib.contextmanager
     def phase(self, title: str) -> Iterator[Json]:
-        """Runs the background load until the `with` block ends and all nodes have caught up. Records the results."""
+        """Runs a background load during the `with` block and until all nodes catch up. Records the results."""
         say(title)
         phase: Json = {"title": title, "errors": 0}
         reader = REPLICA if REPLICA in self.processes else LEADER
@@ -77,7 +80,10 @@ class Cluster(TidemarkWithHttp):
                                                 "batch": 500, "write_port": self.ports[LEADER]} | flags)
 
     def take_snapshot(self, node: int) -> None:
-        """Requests a backup to force a snapshot. The timeout is long, because a retry would need a newer snapshot."""
+        """Makes `node` take a snapshot by requesting a backup from it.
+
+        The request has a long timeout, because a retry would have to wait for a newer snapshot.
+        """
         self.until(lambda: self.ask(node, TIMEOUT_S, type="backup")["type"] == "backup_ok", "a snapshot", TIMEOUT_S)
 
     def add_voter(self) -> None:
@@ -102,8 +108,9 @@ def grow(cluster: Cluster) -> None:
 
 
 def miss_a_snapshot(cluster: Cluster) -> float:
-    """Overwrites keys and takes a snapshot while a follower is down. Returns the mean seconds to overwrite a key."""
-    keys = cluster.keys // 10  # more writes than the leader's log keeps for a member that is down
+    """Overwrites keys and takes a snapshot while a follower is down. Returns the mean seconds per overwrite."""
+    # Write more than the leader keeps in its log, so that the stopped follower will need a snapshot.
+    keys = cluster.keys // 10
     with cluster.phase("a follower is down, and a tenth is overwritten") as phase:
         cluster.kill(RESTARTED)
         overwritten = cluster.in_bulk("fill", cluster.lasting, keys)

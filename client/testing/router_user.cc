@@ -77,8 +77,8 @@ class User {
     std::istringstream words(line);
     now_ = Time{} + TakeDuration(words);
     const auto verb = Take<std::string>(words);
-    // Mark the attempt that the previous command started as sent, unless this command reports that
-    // the attempt was never sent.
+    // If the previous command started an attempt, mark that attempt as sent now. Skip this if the
+    // current command says that the attempt ended unsent.
     if (just_asked_ && !line.ends_with(Concat("ended ", *just_asked_, " unsent"))) {
       attempts_->OnSent(*std::exchange(just_asked_, std::nullopt));
     }

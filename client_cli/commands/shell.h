@@ -236,9 +236,8 @@ class Shell final : public Host, private Reporter {
   std::vector<size_t> EndpointsFrom(size_t endpoint) const;
   // The same from the node in use. A call that is planned with these is routed, if IsRouted().
   std::vector<size_t> Endpoints() const { return EndpointsFrom(InUse()); }
-  // Waits until the router has chosen a cluster. Call this before a write that bypasses the router
-  // and goes directly to the shell's current node. Until the choice is made, that node may belong
-  // to the wrong cluster.
+  // Waits until the router has chosen a cluster. Call this before sending a write directly to the
+  // shell's current node, bypassing the router. Otherwise the write might go to the wrong cluster.
   void ChooseCluster();
   // Takes the names that probes have found. Returns what to tell the user about a move; may be
   // empty.
