@@ -34,9 +34,8 @@ std::string WhyNoMessage(std::string_view line) {
     return Concat("a message is a JSON object with the strings src and dest and the object body: ",
                   kOnlyMessages);
   }
-  // Each message has one "dest" field, but finding two does not prove that two messages were
-  // printed on one line. A log line may quote messages, and a valid message may contain another
-  // message.
+  // Two "dest" fields suggest that two messages were printed on one line. First rule out two other
+  // causes: a log line that quotes messages, and a message with another message nested inside.
   const bool joined = line.starts_with('{') && !ParseEnvelope(line) && HasSeveralMessages(line);
   return Concat("this is not JSON (", OneLine(error.what), " at byte ", error.offset, ", near `",
                 TextAround(line, error.offset), "`): ",

@@ -104,7 +104,10 @@ def play(world, script):
 
 
 def random_write(world, draw):
-    """Runs a write whose tries get random outcomes. Returns the write's result, and the acceptable results."""
+    """Runs one write, and gives each of its attempts a random outcome.
+
+    Returns the result that the client reports, and the list of results that would be correct.
+    """
     world("call", "write", 10_000)
     waiting, ends = [], []
     while True:
@@ -122,9 +125,10 @@ def random_write(world, draw):
 
 
 def overloaded(world):
-    """Starts three calls together while the nodes seem overloaded.
+    """Makes the client believe that the nodes are overloaded, and starts three reads that get no answer.
 
-    Returns, for each call, the ms until the call asks a second endpoint, or None if it asks none within 9 s.
+    Returns a list with each read's delay in ms before it tries a second endpoint. An item is None if the read tries no
+    second endpoint within 9 s.
     """
     world.begin("nearest", 1, 1)
     world("random", 99)

@@ -9,7 +9,7 @@ from checking import SERVER, check_client
 
 HERE = pathlib.Path(__file__).absolute().parent
 PAGE = (HERE.parents[1] / "docs/any-language.md").read_text()
-# For each mistake of faulty_driver.py: the scenario that catches it, and a pattern for the failure message.
+# Maps each deliberate bug in faulty_driver.py to the scenario that must catch it and the expected failure message.
 MISTAKES = {
     "drops the token": ("own-write", "carried no token"),
     "lets the token go back": ("late-reply", "but its `get` carried"),

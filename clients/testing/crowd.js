@@ -102,7 +102,8 @@ class Client {
     const { events, random } = this.world;
     const [began, home] = [events.now, this.router.home];
     const first = this.nodes[home].ask(this, 1, began);
-    if (first[0] === "served" && first[1] < TIMEOUT / 5) return this.world.record(began, first[1]); // fast path
+    // A quick success needs no retry logic, so skip Attempts. This speeds up the simulation.
+    if (first[0] === "served" && first[1] < TIMEOUT / 5) return this.world.record(began, first[1]);
     const plan = { kind: "read", deadline: began + TIMEOUT, patienceMs: TIMEOUT / 5, waitsMs: 0, hasFallback: false };
     const attempts = new Attempts(this.router, plan, random);
     let isOver = false;
@@ -151,7 +152,10 @@ class World {
     if (began >= this.measuredFrom && began < this.measuredFrom + MEASURED) this.times.push(ms);
   }
 
-  /** Schedules a random fault or new nodes, and the start of the measurement. Returns the event's description. */
+  /**
+   * Schedules a random disturbance (a fault, or added nodes), and returns a description of it.
+   * Also sets the time at which the measurement of reads starts.
+   */
   disturb() {
     const { events, nodes, random } = this;
     const kind = ["hiccup", "hiccup", "down", "hung", "unready", "added"][Math.floor(random() * 6)];

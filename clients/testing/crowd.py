@@ -63,7 +63,8 @@ class Client:
             return
         outcome, seconds = self.nodes[router.home].ask(self, 1, now)
         if outcome == "served" and seconds < TIMEOUT / 5:
-            world.record(now, seconds)  # fast path, which speeds up the simulation
+            # A quick success needs no retry logic, so skip the Call object. This speeds up the simulation.
+            world.record(now, seconds)
         else:
             Call(self, outcome, seconds, now)
 
@@ -135,7 +136,7 @@ class World:
             node.cost = load * count / per_second
         self.plain = [Client(self, 0, False, nodes) for nodes in (self.nodes, self.nodes[::-1])]
         for client in self.plain:
-            client.gap = 2  # so that these clients add little load
+            client.gap = 2  # read only every 2 s on average, so that these two clients add little load
         for client in self.crowd + self.plain:
             self.at(draw() * 5, client.tick)
 
@@ -151,7 +152,10 @@ class World:
             self.times.append(seconds)
 
     def disturb(self):
-        """Schedules a random fault or new nodes, and the start of the measurement. Returns the event's description."""
+        """Schedules a random disturbance (a fault, or added nodes), and returns a description of it.
+
+        Also sets the time at which the measurement of reads starts.
+        """
         def change(_, node, state, late):
             node.state, node.late = state, late
 

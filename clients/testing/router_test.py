@@ -164,7 +164,8 @@ def forwarding(world):
     world.begin("nearest", 1, 80)
     world.reads(9, 1)
     world.reads(11, 82, "forwarded")
-    world.reads(200, 82, "forwarded", every=1)  # the router samples only two of these reads
+    # The router samples at most one read per 100 ms, so only two of these 200 reads count.
+    world.reads(200, 82, "forwarded", every=1)
     world.reads(8, 1)
     world.reads(9, 82, "forwarded")
     world.is_at(0, "nearest")
@@ -271,7 +272,8 @@ def stale(world):
     world.probes(40)
     world.assertEqual(world.home, 0)
 
-    world.begin("nearest", 1, 40)  # nodes of release 0.7 report staleness only in replies, not in probes
+    # A node of release 0.7 marks its replies to reads as stale, but its probe responses look healthy.
+    world.begin("nearest", 1, 40)
     away = []
     for _ in range(3):
         world("stale", 0)
@@ -336,7 +338,8 @@ def equal_ranks(world):
 
 @scenario("The list is long")
 def long_list(world):
-    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")  # only HTTP connections have a maximum age
+    # An endpoint may close an HTTP connection that has reached its maximum age. The C++ client does not use HTTP.
+    closing = [("ready", 1, "-", "closed")] * (world.language != "c++")
     for other in 1, 80, SILENT, ("unready", 1), *closing:
         world.begin("nearest", 1, *[other] * 49)
         world.opened, probed = 0, []

@@ -38,7 +38,7 @@ def setUpModule():
 
 
 def visit(address, cookie="", value=None):
-    """Returns the body, and the cookie that the response sets."""
+    """Sends a request to the example site. Returns the response's body and the cookie that the response sets."""
     request = urllib.request.Request(f"http://{address}/?value={value}", headers={"Cookie": cookie},
                                      method="POST" if value else "GET")
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
@@ -86,8 +86,8 @@ class Go(unittest.TestCase):
         for writer, reader in sites, reversed(sites):
             _, earlier = visit(writer, value="old")
             _, cookie = visit(writer, earlier, value="new")
-            # Getting the old value proves that the reader used the cookie's session token. Without a token, the read
-            # would be linearizable and return the new value.
+            # The replica lags on purpose, so a read with the earlier cookie's session token returns the old value. If
+            # the reader ignored the token, the read would be linearizable and return the new value.
             self.assertEqual(visit(reader, earlier), ("old", ""))
             self.assertEqual(visit(reader, cookie), ("new", ""))
 

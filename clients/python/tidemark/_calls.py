@@ -64,8 +64,10 @@ class Request:
     key: str | None = None  # then `target` is only the query, which may be empty
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
-    has_soft_bound: bool = False  # which is left out at a lazy replica, where it would hide a mistake
-    opens: bool = False  # whether the request asks for a client id for writes
+    # If true, the request's staleness bound is dropped at a lazy replica (a replica that lags on purpose). The bound
+    # would force a fresh read there, and so hide bugs that the lag is meant to expose.
+    has_soft_bound: bool = False
+    opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
     reopens: bool = False  # whether the request asks for a new client id because the previous id was rejected
     writer: Writer | None = None  # in place of the present one
 
@@ -108,10 +110,12 @@ class _Findings:
     why = "the time was over"
     problem: dict[str, Any] | None = None
     outcome: Error | None = None  # a definite error that is the call's final result, such as a failed condition
-    refusal: Error | None = None  # an error that rejected one try; another try may still have had an effect
-    denial: Error | None = None  # a refusal of access
+    # An error that rejected one attempt. Another attempt of the same call may still have taken effect.
+    refusal: Error | None = None
+    denial: Error | None = None  # an error that denied access, such as HTTP 401 or 403
     compacted: Compacted | None = None
-    lacks_key_route: Endpoint | None = None  # the endpoint that has just answered 404 for /v1/key
+    # The endpoint that answered the previous attempt with 404, probably because it is too old to support /v1/key.
+    lacks_key_route: Endpoint | None = None
 
     def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
         if is_denial:
@@ -435,8 +439,8 @@ class Caller:
             if request.has_soft_bound and was_lazy:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
-            # If the client id for writes was rejected, the endpoint may have joined another cluster since its last
-            # probe. So check the endpoint's cluster before asking for a new id.
+            # `reopens` means that a node rejected the client id that deduplicates writes, and this request asks for a
+            # new id. The rejection may have come from a different cluster, so check the cluster id first.
             if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, deadline, exchange)
             return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
@@ -454,7 +458,9 @@ class Caller:
             if reply == "denied" or (reply == "refused" and is_strange):
                 routing.doubt(ended.endpoint)
             elif found.problem and found.problem.get("reason") == "token_other_cluster":
-                routing.hurry(ended.endpoint)  # redo the DNS lookup, but keep connections: the token may just be old
+                # The session token is from another cluster. The address may have been reassigned, so repeat the DNS
+                # lookup soon. Keep the connections, because the token may simply be an old one.
+                routing.hurry(ended.endpoint)
             tries.ended(ended, reply, may_have_effect, (found.problem or {}).get("retry_after_ms", 0) / 1000, now)
             return None
         tries.ended(ended, "served", True, 0, now)
@@ -500,7 +506,8 @@ class Caller:
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
         found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
-            return found.refuse(_UnusableId(found.why, answer)), False  # this try had no effect; earlier ones may have
+            # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
+            return found.refuse(_UnusableId(found.why, answer)), False
         return self._assess_problem(result.status, answer, headers, found), may_have_effect
 
     def _assess_broken(self, endpoint: Endpoint, result: Broken, found: _Findings) -> Outcome:

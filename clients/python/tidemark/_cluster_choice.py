@@ -6,8 +6,8 @@ import dataclasses
 from ._evidence import Answer
 
 _GONE_AFTER_PROBES = 2
-# The client chooses a cluster again if its cluster has no leader for more than this many probe rounds (about 30 s).
-# Rounds are counted instead of time, because an idle client sends no probes.
+# If the chosen cluster has no leader for more than this many rounds of probes (about 30 s), the client may choose
+# another cluster. The limit is in rounds, not seconds, because an idle client sends no probes.
 _LEADERLESS_ROUNDS = 15
 _FOUNDER_VOTES = 1_000_000
 
@@ -26,8 +26,8 @@ class _Voice:
 class ClusterChoice:
     def __init__(self) -> None:
         self.cluster: str | None = None
-        # Whether the choice of cluster is made. Until then, writes wait, and `cluster` is the one with the most votes
-        # so far. Each endpoint votes for the cluster that it reports in its answers to probes.
+        # The client chooses the cluster that most endpoints report in their probe responses. This flag says whether
+        # that choice has been made. While it is false, `cluster` is provisional and writes wait.
         self.is_agreed = False
         self._voices: dict[int, _Voice] = {}
         self._leaderless_rounds = 0
@@ -40,9 +40,10 @@ class ClusterChoice:
         self._decide()
 
     def found(self, at: int) -> None:
-        """Gives extra votes to endpoint `at`, so far the client's only endpoint, unless a cluster is already chosen.
+        """Makes endpoint `at` outweigh all others in the choice of cluster, unless a cluster is already chosen.
 
-        Endpoints vote on which cluster to use, and endpoints added later must not outvote the one already in use.
+        The client normally chooses the cluster that most endpoints report. But `at` has been the client's only endpoint
+        so far, and newly added endpoints must not make the client change clusters.
         """
         if not self.cluster:
             self._voices[at].votes = _FOUNDER_VOTES
@@ -60,7 +61,8 @@ class ClusterChoice:
         voice, cluster = self._voices[at], answer.cluster
         voice.is_heard, voice.is_nameless = True, not cluster and answer.health == "ready"
         voice.has_leader = bool(cluster and answer.has_leader)
-        # Only a probe without any answer is a miss. An overloaded node reports no cluster id, but is still there.
+        # Count a miss only if the probe got no response at all. An overloaded node may respond without a cluster id,
+        # but that node still belongs to its cluster.
         voice.misses = voice.misses + 1 if answer.health == "silent" else 0
         if cluster or voice.is_nameless:
             voice.cluster = cluster

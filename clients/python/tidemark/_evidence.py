@@ -8,11 +8,12 @@ MARGIN = 0.015  # endpoints whose round trips differ by at most this many second
 STALE_HANDICAP = 60  # seconds added to a stale endpoint's round trip, so that any endpoint with fresh data is preferred
 _MAX_BACKOFF, _FORGIVE_AFTER = 32, 60
 
-Health = Literal["ready", "stale", "unready", "silent"]  # "stale": ready, but serving old data under stale-if-error
+# A probe reports "stale" if the endpoint is ready, but is serving outdated data because of stale-if-error.
+Health = Literal["ready", "stale", "unready", "silent"]
 
 
 class Answer(NamedTuple):
-    """The result of a probe, which took between `least` and `most` seconds."""
+    """The result of a probe. The probe's round trip took at least `least` and at most `most` seconds."""
 
     health: Health
     least: float = math.inf
@@ -40,11 +41,11 @@ class Evidence:
     at: int
     rank: int  # the position of the endpoint's host in the configured list
     lot: float  # a fixed random tie-breaker, so that different clients probe different endpoints
-    # `older` and `newer` are the round trips of the last two probes. A value is infinite if the endpoint was not ready.
+    # The round-trip times of the last two probes. Infinity means that the endpoint was unreachable or not ready.
     older: float
     newer: float
     is_probed: bool = False
-    unloaded: float = math.inf  # the shortest round trip of any probe so far
+    unloaded: float = math.inf  # the shortest round-trip time of any probe so far
     lags: bool = False  # the last probe was answered, but not with "ready"
     is_stale: bool = False
     is_replica: bool = False
@@ -52,11 +53,11 @@ class Evidence:
     silent_at: float = -math.inf  # when a probe or try last went unanswered; reset when a probe is answered
     forwards_until: float = -math.inf
     failing: Backoff = dataclasses.field(default_factory=lambda: Backoff(2))
-    # A latency penalty for an endpoint whose reads were delayed or stale, which probes may not reveal. The penalty is
-    # added to the probes' round trips until the `handicapped` period ends.
+    # A probe can be fast although the endpoint's reads are delayed or stale. After such reads, the client adds this
+    # penalty to the endpoint's probe times. The penalty expires when the `handicapped` backoff ends.
     handicap_seconds: float = 0
     handicapped: Backoff = dataclasses.field(default_factory=lambda: Backoff(16))
-    # The kinds of call for which this endpoint has accepted the access token.
+    # The kinds of call (such as "read" or "write") for which this endpoint has accepted the access token.
     accepted: set[str] = dataclasses.field(default_factory=set)
     denied_at: float = -math.inf
 
@@ -84,7 +85,8 @@ class Evidence:
         if health in ("unready", "silent"):
             time = math.inf
         elif answer.least < time:
-            # Only bounds on the round trip are known. Keep the previous estimate, clamped to these bounds.
+            # The client read the probe's response late, so it knows only a lower and an upper bound for the round-trip
+            # time. Reuse the previous estimate, clamped to those bounds.
             known = min(self.older, self.newer)
             time = min(max(known if known < math.inf else self.unloaded, answer.least), time)
         self.older, self.newer, self.is_probed = self.newer if self.is_probed else time, time, True

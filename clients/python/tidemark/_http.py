@@ -256,7 +256,8 @@ class Endpoint:
         connection = _take_kept(idle)
         was_kept, keeps = connection is not None, False
         try:
-            if not connection and not on_send:  # only probes have `on_send`
+            # Before a new connection, check that DNS still lists the address. Probes, which pass `on_send`, skip this.
+            if not connection and not on_send:
                 yield from self.resolver.confirm(self.address, time.monotonic(), deadline)
             connection = connection or (yield from self._connect(deadline))
             connection.deadline = deadline
@@ -291,7 +292,8 @@ class Endpoint:
                     pass
             return (yield from self._connect_trusting(last, deadline))
         except (TimeoutError, GeneratorExit):
-            self._turn = first + 1  # next time, start at the next address, as all of IPv4 or IPv6 may be unreachable
+            # Start with the next address next time, because this address's IP family may be unreachable.
+            self._turn = first + 1
             raise
 
     def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:

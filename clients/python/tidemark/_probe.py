@@ -19,8 +19,8 @@ _KERNEL_TICK = 0.005
 def answer_of(response: Response, is_nearest: bool) -> Answer:
     """Converts a response from /readyz to an Answer. The caller fills in the round-trip times."""
     get = response.headers.get
-    # With the route "ordered", any status below 500 counts as ready. Otherwise the client would never fail back to a
-    # proxy that does not forward /readyz.
+    # A proxy that does not forward /readyz may answer 404. So in "ordered" routing mode, any status below 500 counts as
+    # ready. Otherwise the client would never fail back to such a proxy.
     is_ready = response.status == 200 or (not is_nearest and response.status < 500)
     health: Health = "unready" if not is_ready else "stale" if is_nearest and get("tidemark-stale") else "ready"
     cluster = get("tidemark-cluster")
@@ -73,7 +73,7 @@ class Probe:
             self.task.expire()
 
     def answer(self, is_nearest: bool, is_exact: bool) -> Answer:
-        """Returns the finished probe's result. Pass `is_exact` if the response was read as soon as it arrived."""
+        """Returns the finished probe's result. `is_exact` means that the response was read as soon as it arrived."""
         if not isinstance(self.task.result, Response):
             return Answer("silent")
         most = max(self._clock() - self._found_late_by - self._sent_at[0], 0)

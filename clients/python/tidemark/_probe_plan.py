@@ -80,9 +80,9 @@ class ProbePlan:
         return renewal is not None
 
     def _visit(self, others: list[Evidence], home: Evidence) -> Evidence:
-        """Picks an endpoint to probe from `others`, which have no open probe connection.
+        """Picks an endpoint to probe from `others`, the endpoints that have no open probe connection.
 
-        With the route "nearest", alternate picks prefer endpoints that may be faster than the current endpoint.
+        In "nearest" routing mode, every second pick prefers endpoints that may be faster than the current one.
         """
         self._visits += 1
         if self._visits % 2 and self._is_nearest:

@@ -33,7 +33,10 @@ class Resolver:
         return self._pending.get().get(self._host)
 
     def is_outdated(self, now: float) -> bool:
-        """Whether the DNS lookup is long overdue, as in an idle client, so the addresses may have been reassigned."""
+        """Whether the next DNS lookup is long overdue, so that the cached addresses may be wrong.
+
+        This happens when the client has been idle.
+        """
         return now >= self.due_at + _LOOK_UP_EVERY
 
     def hurry(self) -> None:

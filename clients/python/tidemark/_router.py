@@ -41,15 +41,16 @@ class Router:
         self._moved_at = self._left_silence_at = self._overloaded_until = self._hedge_at = -math.inf
         self._draw_at = math.inf
         self._is_lazy = False
-        self._chance = _FIRST_CHANCE  # probability of leaving the current endpoint at the next probe that finds it slow
+        # The base probability that the client switches away when a probe finds the current endpoint slow.
+        self._chance = _FIRST_CHANCE
         self._has_fled = False  # whether the client left its previous endpoint because that endpoint was slow
-        # If the link to a far endpoint is congested, the client switches to a nearer endpoint even though that endpoint
-        # lags. This backoff sets how long the client stays there.
+        # If the link to a distant endpoint is congested, the client switches to a nearer endpoint, even one that lags
+        # behind the leader. This backoff sets how long the client keeps using the nearer endpoint.
         self._staying = Backoff(2)
         self._samples: list[tuple[float, bool]] = []  # the read's time if it was forwarded, and whether it was slow
-        # How long each of the latest sampled reads waited at the node. A wait below _LONG_WAIT clears the list.
+        # For each recently sampled read, how long the node delayed the read. A delay below _LONG_WAIT clears the list.
         self._waits: list[float] = []
-        # For each kind of call, when a second endpoint last confirmed a refusal of access.
+        # For each kind of call (such as "read"), the last time that two endpoints both denied access to one call.
         self._denied_twice_at: dict[str, float] = {}
         for rank in range(count):
             self.add(rank)
@@ -65,7 +66,7 @@ class Router:
         return self._probes_all and self._clusters.cluster is not None
 
     def add(self, rank: int) -> int:
-        """Adds an endpoint for a new address of the configured host at position `rank`. Returns the endpoint's id."""
+        """Adds an endpoint and returns its id. `rank` is the position of its host in the configured list."""
         if self._is_nearest and self.is_settled and len(self._all) == 1:
             self._clusters.found(self.home)
         at, time = next(self._ids), math.inf if self._is_nearest else 0
@@ -97,11 +98,11 @@ class Router:
         return [one.at for one in sorted(self._own(), key=key)]
 
     def is_overloaded(self, now: float) -> bool:
-        """Whether the nodes seem overloaded. If so, a slow try may just be queued, and retries would add load."""
+        """Whether the nodes seem overloaded. If so, a slow request may just be queued, and a retry would add load."""
         return now < self._overloaded_until and self._probes_all
 
     def found_queue(self, now: float) -> None:
-        """Records a very late answer as a sign of overload. Safe to call without the lock."""
+        """Marks the nodes as overloaded for a while, after a very late response. Safe to call without the lock."""
         self._overloaded_until = now + _OVERLOAD_LASTS
 
     def silent_after(self, now: float) -> float:
@@ -109,7 +110,7 @@ class Router:
         return _SILENT_AFTER_IN_OVERLOAD if self.is_overloaded(now) else _SILENT_AFTER
 
     def allow_hedge(self, at: int, now: float) -> bool:
-        """Whether a call whose try at this endpoint is slow may start a second try in parallel."""
+        """Whether a call may send a hedged request, because its request to endpoint `at` is slow."""
         if not self.is_overloaded(now) or at not in self._all or self._all[at].silent_at > -math.inf:
             return True
         if now < self._hedge_at:
@@ -118,7 +119,10 @@ class Router:
         return True
 
     def needs_check(self, at: int, now: float) -> bool:
-        """Whether a try must first ask which cluster the endpoint belongs to, and pass the answer to `checked`."""
+        """Whether the client must check the endpoint's cluster id before sending it a request.
+
+        The caller passes the result of that check to `checked`.
+        """
         if not self._clusters.cluster or not self._probes_all:
             return False
         one = self._all.get(at)
@@ -138,8 +142,8 @@ class Router:
         self.probes_at = now + _PROBE_EVERY if candidates else math.inf
         if self._probes_all:
             self._clusters.round()
-            # To spread load, the client periodically switches to a random nearby endpoint. Postpone the switch after a
-            # write: the next read may depend on the write, and the current endpoint is likely to have the write first.
+            # To spread load, the client periodically switches to a random nearby endpoint. The switch is postponed
+            # right after a write. The next read may need to see that write, and another endpoint may not have it yet.
             is_quiet = now >= min(self.wrote_at + _QUIET_AFTER_WRITE, self._draw_at + _DRAW_EVERY)
             if now >= self._draw_at and is_quiet and self._is_free(now) and home.is_ready:
                 self._plan_draw(now)
@@ -150,7 +154,9 @@ class Router:
         """Records a probe's result. Returns the endpoints whose probe connections the caller should close."""
         one = self._all.get(at)
         if not one or (not self._is_nearest and one.rank >= self._all[self.home].rank):
-            return [at]  # the probe was sent before the address was removed, or before the client failed back
+            # The result is obsolete. Since the probe was sent, the endpoint was removed, or the client has failed back
+            # and no longer probes this endpoint.
+            return [at]
         one.probed(answer, now)
         if self._is_nearest:
             if at == self.home and one.unloaded + _LONG_QUEUE < one.newer < math.inf:
@@ -164,7 +170,8 @@ class Router:
             self._move(one, "returned", now)
             for later in self._all.values():
                 if later.rank >= one.rank:
-                    later.older = later.newer = 0  # forget old failures, since this endpoint is no longer probed
+                    # The client no longer probes the endpoint `later`, so no probe would clear its past failures.
+                    later.older = later.newer = 0
         closed = self._plan.probed(one, answer, self._all[self.home], lambda other: self._is_usable(other, now), now)
         return [other.at for other in closed]
 
@@ -179,11 +186,15 @@ class Router:
             self.reason = "nearest"
 
     def agree(self) -> None:
-        """Makes the choice of cluster final, because the first write has waited long enough for probes."""
+        """Accepts the provisional choice of cluster. Called when the first write stops waiting for probes."""
         self._clusters.is_agreed = True
 
     def failed(self, at: int, began: float, how: Literal["broken", "slow", "error"], now: float) -> None:
-        """Records that a try got no answer, or got an error although another endpoint then served the call."""
+        """Records that a request to endpoint `at` failed. If `at` is the current endpoint, tries to switch away.
+
+        "broken" and "slow" mean that no response came. "error" means that the endpoint returned an error, and another
+        endpoint then served the same call.
+        """
         one = self._all.get(at)
         if not one or (at == self.home and began < self._moved_at):
             return
@@ -212,9 +223,9 @@ class Router:
         return at in self._all and kind in self._all[at].accepted
 
     def denied(self, at: int, kind: str, is_second: bool, now: float) -> bool:
-        """Records that the endpoint refused access. Returns whether the refusal is final.
+        """Records that the endpoint denied access. Returns True if the call need not ask another endpoint.
 
-        `is_second` says that another endpoint has already refused the same call.
+        `is_second` is true if a different endpoint has already denied access to the same call.
         """
         if one := self._all.get(at):
             one.denied_at = now
@@ -224,14 +235,14 @@ class Router:
         return is_revoked or now < self._denied_twice_at.get(kind, -math.inf) + _REMEMBER_DENIAL
 
     def witnesses(self, kind: str, now: float) -> list[int]:
-        """Returns the endpoints that can be asked to confirm a refusal of access, best first."""
+        """Returns the endpoints to try, best first, after one endpoint has denied access to a call."""
         alive = [one for one in self._own() if kind in one.accepted or now >= one.silent_at + _SKIP_SILENT]
         alive.sort(key=lambda one: (kind not in one.accepted, one.denied_at, one.is_replica, not one.is_ready,
                                     one.rank))
         return [one.at for one in alive]
 
     def forget_access(self) -> None:
-        """Forgets past acceptances and confirmed refusals of access, because the access token has changed."""
+        """Forgets which endpoints accepted the access token and which calls were denied, as the token has changed."""
         self._denied_twice_at.clear()
         for one in self._all.values():
             one.accepted.clear()
@@ -312,8 +323,9 @@ class Router:
         elif not self._has_better(home, now):
             self._chance = _FIRST_CHANCE
         else:
-            # The current endpoint is slow, probably because requests queue there. All of its clients notice this, so
-            # each client leaves only with some probability. The faster the queue grows, the higher the probability.
+            # The current endpoint is slow, probably because requests are queuing there. All of its clients see this at
+            # once, and they must not all leave together. So each client leaves with a probability, which is higher if
+            # the latency is rising quickly.
             growth = max(home.newer - home.older, 0) if home.is_ready else 0
             chance = self._chance + growth / (growth + _PROBE_EVERY)
             self._chance = min(self._chance * _CHANCE_GROWTH, 1)
@@ -323,10 +335,10 @@ class Router:
                 self._has_fled = True
 
     def _better_than_draw(self, home: Evidence, now: float) -> list[Evidence]:
-        """Returns the endpoints that are at least as near as the current endpoint, and now answer faster.
+        """Returns endpoints to switch to if the client's periodic random pick of an endpoint turns out to be slow.
 
-        The list is empty unless the client has just made its periodic switch to a random endpoint. Many clients may
-        have picked the same node, and should leave that node before its queue grows long.
+        Many clients may have picked the same node, and they should leave before its queue grows long. The result lists
+        the endpoints that are no farther away and respond faster. It is empty unless the pick was recent.
         """
         if self.reason != "spread" or now >= self._moved_at + _TRIAL or not home.is_ready:
             return []

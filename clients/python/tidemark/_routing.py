@@ -30,21 +30,26 @@ class Route(NamedTuple):
 
 class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """`entries` has one Endpoint for each configured host. That Endpoint is copied for each address of the host."""
+        """`entries` has one Endpoint per configured host. Each of the host's IP addresses gets its own copy."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
         self.endpoints = {at: entry.twin(None) for at, entry in enumerate(entries)}
-        self.look_at = -math.inf  # when probes or DNS lookups are next due; a call then runs `prepare` and `watch`
+        # The time at which the next probe or DNS lookup needs attention. There is no background thread for probes, so
+        # the first API call after this time does the work, in `prepare` and `watch`.
+        self.look_at = -math.inf
         self._lock = threading.RLock()  # guards the router and the endpoints
         self._watcher = threading.Lock()  # held by the one call that attends to the probes
         self._for_probes: dict[int, Endpoint] = {}
         self._probes: dict[int, Probe] = {}
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
-        self._followed: dict[int, list[Address]] = {}  # for each configured host, the addresses that have endpoints
-        # For endpoints that report no cluster id (release 0.7), the node that answered the probe.
+        # For each configured host, the IP addresses for which endpoints have been created.
+        self._followed: dict[int, list[Address]] = {}
+        # The name of the node that answered each endpoint's probe. It is kept only for nodes of release 0.7, and is
+        # used to detect reads that such a node has forwarded.
         self._nodes: dict[int, str | None] = {}
-        self._warned: dict[int, str] = {}  # for each endpoint of another cluster, the cluster id in the last warning
+        # For each endpoint that belongs to another cluster, the cluster id that has already been logged in a warning.
+        self._warned: dict[int, str] = {}
         self._settle_at = self._agree_at = math.inf
         self._held_until = -math.inf
         self.follow_names()
@@ -79,7 +84,10 @@ class Routing:
                 endpoint.close()
 
     def awaits_lookup(self, silent: Endpoint, patience: float) -> bool:
-        """Whether the next try should wait for a DNS lookup, as the unresponsive endpoint may have a new address."""
+        """Returns whether a retry should wait for a DNS lookup, and starts the lookup if it is due.
+
+        The endpoint `silent` has not answered, perhaps because its host name now has a different address.
+        """
         resolver, now = silent.resolver, self.clock()
         resolver.hurry()
         if now >= resolver.due_at:
@@ -104,7 +112,8 @@ class Routing:
         for address in addresses:
             if address not in known:
                 self.endpoints[self.router.add(rank)] = entry.twin(address)
-        # Remove the endpoints whose addresses are gone. The current endpoint is last, so the client switches only once.
+        # Remove the endpoints whose addresses are no longer in DNS. Remove the current endpoint last, or the client
+        # could switch to an endpoint that is about to be removed too.
         for at in sorted(known.values(), key=lambda at: at == self.router.home):
             if self.endpoints[at].address not in addresses:
                 self.router.remove(at, self.clock())
@@ -129,10 +138,10 @@ class Routing:
         self.look_at = min(self.look_at, endpoint.resolver.due_at)
 
     def doubt(self, endpoint: Endpoint) -> None:
-        """Call this after an answer that suggests another service has taken over the endpoint's address.
+        """Schedules an early DNS lookup, because a reply suggests that another service now has the endpoint's address.
 
-        Schedules an early DNS lookup. If the lookup is due now, also closes the idle connections, so that the next try
-        waits for the lookup.
+        If the lookup is due now, this also closes the idle connections. The next request then needs a new connection,
+        and opening a connection waits briefly for the lookup.
         """
         self.hurry(endpoint)
         if self.clock() >= endpoint.resolver.due_at:
@@ -148,7 +157,10 @@ class Routing:
 
     def check(self, at: int, endpoint: Endpoint, deadline: float,
               exchange: Steps[Response | Broken]) -> Steps[Response | Broken]:
-        """Runs `exchange` after checking with /readyz that the endpoint belongs to this client's cluster."""
+        """Asks /readyz which cluster the endpoint belongs to, and then sends the request `exchange`.
+
+        Fails without sending the request if the endpoint belongs to another cluster.
+        """
         result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
         if isinstance(result, Broken):
             return result._replace(sent=False)
@@ -166,7 +178,8 @@ class Routing:
         with self._lock:
             resolver = self.endpoints[router.home].resolver
         if not router.is_settled and len(self._entries) == 1:
-            with contextlib.suppress(OSError, UnicodeError):  # the request will run into the same error and report it
+            # Ignore a DNS error here. The request will hit the same error when it connects, and will report it.
+            with contextlib.suppress(OSError, UnicodeError):
                 yield from resolver.find(now, deadline)
         elif resolver.is_outdated(now):
             self._held_until = now + _MAX_LOOKUP_WAIT
@@ -224,7 +237,8 @@ class Routing:
         return True
 
     def unwatch(self) -> None:
-        # Poll a pending probe or lookup less often as it ages. Otherwise an unanswered probe would slow all calls.
+        # API calls poll the pending probes and DNS lookups. The polling interval grows with their age, so that an
+        # unanswered probe does not slow down every call.
         now = self.clock()
         try:
             began = [probe.advanced_at for probe in self._probes.values()]

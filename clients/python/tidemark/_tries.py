@@ -42,7 +42,7 @@ class Tries:
             self.stop_watching()
             self._is_watching = routing.watch()
         if attempts.next_at == -math.inf and (endpoint := routing.endpoints.get(home := routing.router.home)):
-            return home, endpoint  # the first try needs no lock
+            return home, endpoint  # a call's first request goes to the current endpoint, without taking the lock
         routing.follow_names()
         with routing.changing():
             at = attempts.choose(now)
@@ -51,17 +51,20 @@ class Tries:
             if at is None or not (endpoint := routing.endpoints.get(at)):
                 return None
         if any(one.endpoint is endpoint for one in self.open):
-            routing.renew(at, self._writes)  # reconnect, since only the earlier try's connection may be stuck
+            # This call's earlier request to the endpoint is still unanswered. The cause may be a stuck connection and
+            # not the node, so use a new connection.
+            routing.renew(at, self._writes)
         return at, endpoint
 
     def admit(self, at: int, endpoint: Endpoint, timeout: float, deadline: float) -> Steps[bool | None]:
-        """Waits for a free connection to the endpoint, when all are busy.
+        """Waits for a free connection. Called when all connections to the endpoint are busy.
 
-        Returns whether the call got a connection permit in time, or None if it should choose an endpoint again.
+        Returns True if a connection became free, False if the deadline passed, and None if the caller should choose an
+        endpoint again.
         """
         routing, now = self._routing, self._routing.clock()
-        # If this call already has a slow try at the endpoint, let the slow try run for half of the timeout. Waiting for
-        # a free connection cancels the slow try, which helps only if the slow try's connection is dead.
+        # Waiting for a free connection cancels this call's requests in flight. Cancelling a request only to resend it
+        # to the same endpoint rarely helps, so such a request first gets half of the timeout to finish.
         slow = next((one.attempt for one in self.open if one.endpoint is endpoint), None)
         if slow and now < slow.began + timeout / 2:
             self.attempts.skip(at, min(now + timeout / 5, slow.began + timeout / 2))
@@ -71,7 +74,8 @@ class Tries:
         failures, was_home = endpoint.failures[self._writes], routing.router.home == at
         if not (yield from endpoint.permits.acquire(deadline)):
             return False
-        # If the endpoint failed during the wait, choose another endpoint, or each waiting call would time out there.
+        # If the endpoint failed while this call was waiting, choose an endpoint again. Otherwise every waiting call
+        # would be sent to the failed endpoint and time out.
         has_failed = failures != endpoint.failures[self._writes] and len(routing.endpoints) > 1
         is_left = (was_home and routing.router.home != at) or routing.router.foreign(at)
         if (now := routing.clock()) < deadline and not has_failed and not is_left:
@@ -117,7 +121,8 @@ class Tries:
         if not one.endpoint.address:
             routing.follow_names()
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
-            routing.look_at = min(routing.look_at, now)  # so the next call sees the DNS lookup begun during this try
+            # A DNS lookup started while this request was in flight. Make the next call check the lookup's result.
+            routing.look_at = min(routing.look_at, now)
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return

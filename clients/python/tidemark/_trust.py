@@ -20,9 +20,9 @@ class Trust:
         return self._context
 
     def renew(self, refusing: ssl.SSLContext) -> bool:
-        """Reloads the CA file after the SSL context `refusing` has rejected a certificate.
+        """Reloads the CA file after certificate verification has failed with the SSL context `refusing`.
 
-        Returns whether there is now a different SSL context to retry with.
+        Returns True if the current SSL context differs from `refusing`, so that a retry may succeed.
         """
         with contextlib.suppress(OSError):  # an unusable file leaves the old certificates in use
             if (content := self._read()) and content != self._content:

@@ -3,10 +3,13 @@
 SESSION_ENGINE = "tidemark.django_move"
 TIDEMARK_SESSION_MOVE = {"from": "django.contrib.sessions.backends.cache", "step": 1}
 
-Each session id can have a marker key in Tidemark. The value True means that the session was copied to Tidemark or has
-ended, so the old store is ignored for that id. False is written after a save in the old store, only to change the
-marker's version. Copying a session succeeds only if the marker has not changed since before the old store was read.
-Otherwise the copy could undo a logout or a save.
+In step 1, new sessions are still created in the old store. In step 2, new sessions are created in Tidemark, and an old
+session is copied to Tidemark when it is next loaded.
+
+A copy must not undo a concurrent logout or save, so each session id can have a marker key in Tidemark. A copy reads the
+marker, then reads the old store, and commits only if the marker is unchanged. The marker is set to True when the
+session is copied or deleted, and from then on the old store is ignored for that id. A save in the old store writes
+False to the marker, only to make a concurrent copy fail.
 """
 
 import contextlib
@@ -25,7 +28,8 @@ from ._errors import ConditionFailed, Error
 from ._operations import Entry
 from ._session import Session
 
-_IN_FLIGHT_SECONDS = 3600  # the TTL of a marker whose only purpose is to abort a concurrent session copy
+# Some marker keys exist only to abort a copy of the session that may be in progress. They expire after this time.
+_IN_FLIGHT_SECONDS = 3600
 _log = logging.getLogger("tidemark")
 
 
@@ -106,7 +110,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         key, marker_key = self._key(session_key), self._marker_key(session_key)
         value, ttl = self._value_and_ttl(data, self.get_expiry_age(expiry=data.get("_session_expiry")))
         try:
-            # Use a separate Tidemark session, so that a mere page view does not set the user's token cookie.
+            # Pass a throwaway Session object. Otherwise this write would advance the user's session token, and a plain
+            # page view would set a cookie.
             plain.client().txn([("if_index", marker_key, marker.mod_index if marker else 0), ("w", key, value),
                                 ("set_ttl", key, round(ttl * 1000)), ("w", marker_key, True)], session=Session())
         except ConditionFailed:
@@ -139,7 +144,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             self._update_old(self.session_key, data)
 
     def _write_old(self, session_key: str, data: dict[str, Any], must_create: bool = False) -> None:
-        self._can_be_stored(data)  # called only for its warning, so the serializer can be changed before step 2
+        # In migration step 2, sessions must be serializable to move to Tidemark. Log a warning now if this one is not.
+        self._can_be_stored(data)
         old = self._old(session_key)
         old.clear()
         old.update(data)
@@ -147,7 +153,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         self._session_cache, self._in_old_store = plain._Data(data), copy.deepcopy(dict(data))
 
     def _update_old(self, session_key: str, data: dict[str, Any]) -> None:
-        """Saves a session that was loaded from the old store, or was cleared."""
+        """Saves a session that was loaded from the old store, or on which `clear` was called."""
         before = self._in_old_store
         changes = {name for name in data.keys() | (before or {}).keys()
                    if before is None or name not in before or name not in data or before[name] != data[name]}
@@ -159,8 +165,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             if self._stop_copies(session_key, marker, is_changed=bool(changes) or before is None):
                 return
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
-            # The session has ended, but the save above may have recreated the session in the old store. Delete that
-            # copy, so that servers which use only the old store do not find the session.
+            # The session has ended (by a logout, for example), but `_write_old` above may have recreated it in the old
+            # store. Delete it there, or servers that use only the old store would still accept it.
             self._old().delete(session_key)
             raise base.UpdateError
         if before is None:
@@ -173,9 +179,10 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             raise base.UpdateError from None
 
     def _stop_copies(self, session_key: str, marker: Entry | None, is_changed: bool) -> bool:
-        """Call this after a save in the old store. If the data changed, aborts any concurrent copy to Tidemark.
+        """Aborts any copy of the session to Tidemark that is in progress, if `is_changed` is true.
 
-        Returns False if the session was copied or has ended in the meantime.
+        Call this after saving the session in the old store, because such a copy would miss the new data. Returns False
+        if the session has already been copied or has ended.
         """
         if not is_changed:
             return not _is_final(self._marker(session_key))
@@ -190,8 +197,10 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def delete(self, session_key: str | None = None) -> None:
         if not (session_key := session_key or self.session_key):
             return
-        ttl = None  # by default the marker never expires, because the session's lifetime in the old store is unknown
-        with contextlib.suppress(Exception):  # an outage of the old store must not keep the session alive in Tidemark
+        # The marker key hides the session in the old store. The session's remaining lifetime there is unknown, so the
+        # marker gets a TTL only if the old store does not have the session.
+        ttl = None
+        with contextlib.suppress(Exception):  # delete the session from Tidemark even if the old store is down
             ttl = None if self._old().exists(session_key) else _IN_FLIGHT_SECONDS
         try:
             plain.client().put(self._marker_key(session_key), True, ttl=ttl)
