@@ -31,7 +31,7 @@ import (
 	"unicode/utf8"
 )
 
-// Test for these with errors.Is. After any error but ErrUnknown and ErrLost, the call has had no effect.
+// Use errors.Is to test for these errors. A failed call has had no effect, unless its error is ErrUnknown or ErrLost.
 var (
 	ErrNotFound = errors.New("tidemark: the key does not exist")
 	ErrConflict = errors.New("tidemark: the key has another version")
@@ -96,7 +96,7 @@ func New(config Config) (*Client, error) {
 	config.AccessToken = strings.TrimSpace(config.AccessToken)
 	c := &Client{config: config, opening: make(chan struct{}, 1)}
 	c.http.Transport = &http.Transport{TLSClientConfig: config.TLS, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute}
-	// After a proxy's redirect, net/http would repeat a write, or turn the write into a GET.
+	// Do not follow redirects. If a proxy redirected a write, net/http would repeat the write or turn it into a GET.
 	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return c, nil
 }
@@ -182,7 +182,7 @@ func encode(value any) ([]byte, error) {
 	return body, err
 }
 
-// isUTF8 checks the strings that json.Marshal would write.
+// isUTF8 returns whether all strings in v that json.Marshal would write are valid UTF-8.
 func isUTF8(v reflect.Value) bool {
 	ok := true
 	switch v.Kind() {
@@ -224,8 +224,9 @@ func (c *Client) call(ctx context.Context, method, target string, body []byte, h
 	defer cancel()
 	session := SessionFrom(ctx)
 	tokens, doubts := session.state()
-	// The client cannot compare tokens from different terms. If the session holds several tokens, first make
-	// linearizable reads until a single token has replaced them all.
+	// A session holds several tokens if they are from different terms, because the client cannot tell which is newer. A
+	// request can carry only one token. So first make linearizable reads, whose replies replace the old tokens, until
+	// one token is left.
 	for ; len(tokens) > 1; tokens, doubts = session.state() {
 		r, err = c.retry(ctx, http.MethodGet, "/v1/key?key=&max_staleness_ms=0", nil, withToken(http.Header{}, tokens))
 		if !session.update(tokens, doubts, r, err) {
@@ -278,7 +279,8 @@ func (c *Client) write(ctx context.Context, method, target string, body []byte, 
 			c.id = nil
 		}
 		c.mu.Unlock()
-		// If the cluster refused the client id and no attempt can have taken effect, start again with a new id.
+		// The loop repeats, with a new client id, only if the cluster refused the id and the write cannot have taken
+		// effect.
 		if !refusesID(err) {
 			return r, err
 		}
@@ -332,7 +334,8 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 		var p *Problem
 		var netErr *net.OpError
 		isProblem := errors.As(err, &p)
-		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) { // a final result, so do not retry
+		// Do not retry after a success, or after a definite error such as a missing key or a failed condition.
+		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) {
 			if at != first {
 				c.mu.Lock()
 				c.home, c.movedAt = at, time.Now()
@@ -399,20 +402,20 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 	return reply{}, fmt.Errorf("%s: a reply with status %d that is not a node's", request.Host, response.StatusCode)
 }
 
-// Session holds what one user has written and seen. Goroutines may share it. Its zero value has no token, so its
-// first read is linearizable.
+// Session tracks how far one user has written and read, so that the user never reads older data. It is safe for
+// concurrent use. The zero value has no token, so its first read is linearizable.
 type Session struct {
 	mu     sync.Mutex
 	tokens []token // sorted by index; there are several only if calls overlapped a change of leader
-	// `doubts` is the number of writes with an unknown outcome. `settled` is how many of these writes are known to be
-	// no newer than the session's tokens.
+	// `doubts` counts the writes whose outcome is unknown, such as after ErrUnknown. `settled` counts how many of
+	// these writes a read can no longer miss, because a later request has returned a token that is at least as new.
 	doubts, settled int
 	lost            bool // the cluster has refused a token
 	changed         bool // a write or ErrLost has changed the session, so the cookie must be set
 }
 
-// A token's history field is its text without the index: the cluster, the term and the term's random stamp. Two indexes
-// can be compared only if their tokens have the same history.
+// token is a parsed session token. `history` identifies the log that `index` refers to: it consists of the cluster's
+// id, the term and the term's random stamp. The indexes of two tokens are comparable only if `history` is equal.
 type token struct {
 	text, history string
 	index         uint64
@@ -444,8 +447,8 @@ func SessionFrom(ctx context.Context) *Session {
 	return new(Session)
 }
 
-// state returns the session's tokens. `doubts` is positive if a write with an unknown outcome may be newer than the
-// tokens.
+// state returns the session's tokens. It also returns a positive `doubts` if the outcome of a write is unknown and the
+// tokens may be older than that write. The next read must then be linearizable.
 func (s *Session) state() (tokens []token, doubts int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -455,8 +458,8 @@ func (s *Session) state() (tokens []token, doubts int) {
 	return s.tokens, doubts
 }
 
-// update records the result of a request, and returns whether the reply had a token. `sent` and `doubts` are the
-// results of calling state() before the request.
+// update applies the result of a request to the session, and returns whether the reply had a token. Pass as `sent` and
+// `doubts` what state() returned before the request was sent.
 func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -476,8 +479,8 @@ func (s *Session) update(sent []token, doubts int, r reply, err error) bool {
 	return true
 }
 
-// add stores `got`, which replaces the token that the request carried (sent[0]). If several tokens are from the same
-// term of the same cluster, only the newest is kept.
+// add stores the token `got` from a reply, and drops the token that the request carried (sent[0]). Of several tokens
+// from the same term of the same cluster, only the newest is kept.
 func (s *Session) add(got token, sent []token) {
 	var kept []token
 	for _, held := range s.tokens {
@@ -499,8 +502,8 @@ func (s *Session) swapChanged(changed bool) (old bool) {
 	return old
 }
 
-// Sign returns the session as text for a cookie or a job. The text is signed because a forged token could be used to
-// read uncommitted data.
+// Sign serializes the session, so that it can be stored in a cookie or passed to a background job. The text is signed
+// because a forged token could be used to read uncommitted data.
 func (s *Session) Sign(secret string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -557,7 +560,8 @@ func Middleware(next http.Handler, secret string, olderSecrets ...string) http.H
 		session := sessionOf(request, secrets)
 		r := &response{ResponseWriter: w, request: request, session: session, secret: secret}
 		r.body = bufio.NewWriter(writerFunc(r.send))
-		defer r.setCookies() // so that an outer handler's error page has the cookies after a panic
+		// Set the cookies even if the handler panics, so that an outer handler's error page carries them.
+		defer r.setCookies()
 		next.ServeHTTP(r, request.WithContext(WithSession(request.Context(), session)))
 		r.isFinished = true
 		r.flush()
@@ -657,13 +661,15 @@ func (r *response) setCookies() bool {
 		http.SetCookie(r, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true,
 			SameSite: http.SameSiteLaxMode, Secure: isHTTPS})
 	}
-	// An unfinished handler may still write to Tidemark, when it is too late to put the new token in a cookie. So set
-	// the short-lived cookie tidemark_pending, which makes the first read of each later request linearizable.
+	// If the headers go out early, the handler of a POST or similar request may still write to Tidemark. The token of
+	// that write cannot reach the cookie. So set the cookie tidemark_pending for 30 s. While the browser sends that
+	// cookie, the first read of each request is linearizable.
 	r.isPending = !r.isFinished && r.request.Method != http.MethodGet && r.request.Method != http.MethodHead
 	if r.isPending {
 		set("tidemark_pending", "1", 30)
 	}
-	// Reads alone do not set the cookie. Otherwise a slow page view could overwrite the token of a later write.
+	// Set the session cookie only after a write or ErrLost. If reads set it too, a slow page view could overwrite the
+	// cookie of a later write with an older token.
 	if r.session.swapChanged(false) {
 		set("tidemark", r.session.Sign(r.secret), 365*86400)
 		// Forbid caching, or a shared cache would hand the cookie to other users. CDN-specific headers would override

@@ -126,8 +126,8 @@ TRAITS = {
     "no_op": NO_OP,
     "pre_vote": PRE_VOTE,
 }
-# The last six combinations cover each pair of traits in all four ways: both, neither, and each alone. The exception is
-# one_entry with all_entries, which exclude each other.
+# Combinations 1 to 6 give pairwise coverage: any two traits occur together, each without the other, and both absent.
+# Only one_entry and all_entries never occur together, because they exclude each other.
 COMBINATIONS = [
     (),
     ("all_entries",),
@@ -137,27 +137,29 @@ COMBINATIONS = [
     ("one_entry", "pre_vote", "drops_clients", "slow"),
     ("all_entries", "drops_clients", "slow"),
 ]
-# HARMLESS_WITH maps a planted mistake to the traits that together keep the mistake from causing a wrong answer. With
-# the two traits below, every batch of entries ends with an entry of the leader's term. So whatever a follower accepts
-# is stored on two of three nodes in the current term, and is never overwritten.
+# Some mistakes cannot cause a wrong answer if the Raft has certain traits (see TRAITS). HARMLESS_WITH lists those
+# traits for each such mistake.
+#
+# With the two traits in ENDS_IN_CURRENT_TERM, every batch of entries ends with an entry of the leader's current term.
+# Once one follower accepts a batch, two of the three nodes store the batch, so it can never be overwritten.
 ENDS_IN_CURRENT_TERM = {"all_entries", "no_op"}
 HARMLESS_WITH = {
     "applies_before_the_commit": ENDS_IN_CURRENT_TERM,
     "counts_acknowledgements_of_old_terms": ENDS_IN_CURRENT_TERM,
     "commits_entries_of_old_terms": ENDS_IN_CURRENT_TERM,
     "checks_the_term_of_its_last_entry": ENDS_IN_CURRENT_TERM,
-    # If each new leader appends a no-op, the first batch that a follower accepts always truncates the follower's stale
-    # entries. So the follower's log length is a correct acknowledgement.
+    # This mistake makes a follower report its log length as its match index. If each new leader appends a no-op, the
+    # first batch that a follower accepts always truncates the follower's stale entries. So the log length is correct.
     "acknowledges_its_log_length": {"no_op"},
-    # With these traits, a follower gets stuck at its first conflicting entry, and never wins an election. The leader's
-    # entry at that index is a no-op, and the client that wrote the follower's entry gets no reply. So the cluster
-    # stops, but no acknowledged write is lost.
+    # With these traits, a follower that never truncates its log gets stuck at its first conflicting entry, and never
+    # wins an election. No wrong answer follows: the leader's entry at that index is only a no-op, and the client that
+    # wrote the follower's entry gets no reply. The cluster stops making progress, but loses no acknowledged write.
     "never_truncates": {"one_entry", "no_op", "drops_clients"},
     "answers_old_clients_when_it_leads_again": {"drops_clients"},
     "answers_by_index_alone": {"drops_clients"},
 }
-# These mistakes and variants are tested only in the example Raft without traits (combination 0). The three mistakes
-# named here already add a no-op, so testing them in other combinations would repeat other tests.
+# These mistakes and correct variants are tested only in combination 0, the example Raft without traits. The three
+# mistakes named here already include the no_op trait, so other combinations would only repeat other tests.
 ONLY_IN_EXAMPLE = {"forgets_its_vote_and_has_a_no_op", "counts_old_replies_and_has_a_no_op",
                    "commits_a_batch_before_its_no_op", *VARIANTS} - {"correct"}
 # The scenarios that are meant to find each mistake.
@@ -190,8 +192,8 @@ SCENARIOS = {
     "leader_ignores_the_index": "leader_paused",
     "compares_before_appending": "rival_updates",
 }
-# These mistakes are tried only with the ryw workload. All other mistakes are tried first with lin-kv. That is the
-# harder test, because in lin-kv followers forward every read to the leader.
+# These mistakes are tested only with the ryw (read-your-writes) workload. All others are tested with lin-kv first.
+# Mistakes are harder to find with lin-kv, because followers forward every read to the leader.
 ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
 TRIES = 4  # attempts for a scenario that could not be carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")
@@ -211,8 +213,8 @@ def plant(name: str, folder: Path, traits: Iterable[str] = ()) -> str:
 
 
 def play(node: str, scenario: str, workload: str, store: Path) -> str:
-    """Plays one scenario, and returns the output. Uses `harness replay`, because `harness run --only` would spend most
-    of its time on starting two more clusters first."""
+    """Plays one scenario with `harness replay`, and returns the output. `harness run --only` would be much slower,
+    because it starts two other clusters before it plays the scenario."""
     (source,) = Path("harness/run/scenarios").glob(f"??_{scenario}.jsonl")
     text, path = source.read_text(), store / f"{scenario}.{workload}.jsonl"
     if workload == "lin-kv":
@@ -229,8 +231,8 @@ def play(node: str, scenario: str, workload: str, store: Path) -> str:
 
 
 def run(node: str, store: Path, *flags: str) -> tuple[int, str]:
-    """Returns the exit status and the output of `harness run`. Interrupts the run at its first failure, so that no
-    time is spent on making a regression test."""
+    """Runs `harness run`, and returns its exit status and output. Interrupts the harness at the first failure, because
+    the harness would otherwise spend time on generating a regression test."""
     said = ""
     with subprocess.Popen([HARNESS, "run", "--bin", node, "--store", str(store), "--init-seconds=60", *flags], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as harness:
@@ -243,7 +245,8 @@ def run(node: str, store: Path, *flags: str) -> tuple[int, str]:
 
 
 def measure(name: str, combination: int, options: argparse.Namespace) -> tuple[bool, str]:
-    """Returns whether the verdict was right, and a description."""
+    """Tests one mistake or correct variant with one combination of traits. Returns whether the harness judged the node
+    correctly, and a description of the result."""
     traits = COMBINATIONS[combination]
     if name in HARMLESS_WITH and HARMLESS_WITH[name] <= set(traits):
         return True, "cannot give a wrong answer"

@@ -155,8 +155,9 @@ class Case(unittest.TestCase):
         said = self.verdict(1, node, *flags)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # A run ends at its first violation, which is either a stale value or a reply whose applied index is below the
-        # index of the client's last write. The second kind can occur on a read of any key.
+        # The run stops at the first violation, which can be of two kinds: a read returns a stale value, or a read
+        # reports an applied index below the index of the client's last write. In the second case, the read and the
+        # write may be of different keys.
         if "says that it had not applied the client's last write" in " ".join(said.split()):
             self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
         else:
@@ -545,8 +546,8 @@ class Regression(Case):
 
 
 class Traits(Case):
-    """Checks that a planted bug is still found if the Raft differs in harmless ways (traits) from the example. These
-    are samples; raft_mistakes.py tries all bugs with all its combinations of traits."""
+    """Checks that the harness still finds a planted bug in a Raft with harmless design differences (traits), such as
+    pre-vote. Only a few cases are tested here; raft_mistakes.py tests many more."""
 
     def loses_a_write(self, mistake: str, scenario: str, *traits: str) -> None:
         node = raft_mistakes.plant(mistake, self.folder, traits) + " 0.6"

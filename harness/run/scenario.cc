@@ -80,8 +80,9 @@ std::set<FaultKind> FaultsNeeded(const transcript::Script& script) {
   std::set<FaultKind> kinds;
   bool conditional = false;
   for (const transcript::ScriptLine& line : script.lines) {
-    // An `if_served` step without `else` makes the later steps optional. An `if_served` with `else`
-    // does not, because its request is expected to succeed in every implementation.
+    // Steps after an `if_served` step run only if the client's request was served. Without `else`,
+    // a correct node may leave that request unserved, so the later steps are optional. With `else`,
+    // every implementation should serve the request, so the later steps are required.
     const auto* const condition = std::get_if<transcript::IfServed>(&line.step);
     conditional |= condition != nullptr && condition->otherwise.empty();
     const auto* const fault = std::get_if<cluster::Fault>(&line.step);

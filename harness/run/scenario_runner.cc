@@ -124,9 +124,10 @@ transcript::PlayOptions ScenarioRunner::NewPlayOptions() const {
   return play;
 }
 
-// A scenario's steps often cannot be carried out just because of unlucky timing, so another try
-// helps. But with nodes that have no elections, every try would fail after a long wait. So a slow
-// try is repeated only if some scenario has shown that the nodes can replace their leader.
+// Returns whether to replay a scenario in which a step could not be carried out. The cause is often
+// unlucky timing, so another try helps. But if the nodes never hold elections, every try fails
+// after a long wait. So a slow scenario is replayed only if the nodes have replaced their leader in
+// some scenario.
 bool ScenarioRunner::IsWorthAnotherTry(const Try& last, const Outcome& outcome) const {
   constexpr int kMaxTries = 4;
   if (outcome.failed() || outcome.not_carried_out.empty() || IsLimited()) return false;

@@ -37,9 +37,9 @@ class ScenarioRunner {
                  StatusLine* status);
 
   enum class Until { kAllHaveEnded, kViolation };
-  // Returns the finished scenarios, in the order in which they finished. A signal or the deadline
-  // cancels the rest. A scenario in which a step had to be skipped may be played again; only its
-  // last try is returned.
+  // Plays the scenarios, and returns their results in the order in which they finished. A signal or
+  // the deadline cancels the unfinished scenarios. A scenario may be replayed if one of its steps
+  // could not be carried out; only the result of the last replay is returned.
   std::vector<PlayedScenario> Play(const std::vector<Scenario>& scenarios, Until until);
 
   // Sets a deadline, `limit` from now, for all further scenarios. Those scenarios are not announced

@@ -21,8 +21,8 @@ class Scoreboard {
 
   // Returns, for example, "20 of 32 scenarios passed (4 not carried out, 8 left out)."
   std::string Counts() const;
-  // Returns an indented line for each scenario. If a node gave a wrong answer in a scenario, the
-  // rule that the scenario tests follows as a hint.
+  // Returns an indented line for each scenario. If a scenario found a wrong answer, adds a hint
+  // that states the rule that the scenario tests.
   std::string Lines() const;
   // Adds a test case for each scenario.
   void AddResults(Workload workload, bool strict, std::vector<transcript::Result>* results) const;

@@ -105,8 +105,9 @@ bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
                              [](const Outcome& one) { return !one.not_carried_out.empty(); });
 }
 
-// Returns whether the write seems to have waited for a follower: it was sent to the leader while
-// the only fault was one unreachable follower, and was not acknowledged before that fault ended.
+// Returns whether the leader seems to have delayed this write until a follower came back. That
+// means: the write went to the leader while the only fault was one unreachable follower, and the
+// write was not acknowledged before that fault ended.
 bool WaitedForFollower(const Outcome& outcome, const Call& write) {
   const auto faults = outcome.result.faults.During(write.invoked, write.invoked);
   const std::string leader = outcome.FirstLeader();
@@ -114,10 +115,10 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
          write.node == leader && (!write.ok || write.ended > faults[0]->to);
 }
 
-// Returns whether writes seem to succeed only while all nodes are reachable. The evidence is a
-// write that waited for a follower, in a scenario in which a step had to be skipped. Waits during
-// randomly injected faults are ignored, because such a fault may end before even a correct node
-// replies.
+// Returns whether the cluster seems to acknowledge writes only while all nodes are reachable. That
+// is assumed if a write waited for an unreachable follower, in a scenario that then could not be
+// completed. Tests with random faults do not count, because a random fault may end before even a
+// correct node replies.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {
@@ -131,8 +132,8 @@ bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   return waited;
 }
 
-// If scenario steps had to be skipped because the nodes lack some ability, returns advice about
-// that ability. Returns an empty string if the cause is unknown.
+// Explains why scenario steps could not be carried out. If the nodes seem to lack a feature, such
+// as committing with only a majority, returns advice about it. Otherwise returns an empty string.
 std::string WhatIsMissing(const std::vector<Outcome>& outcomes) {
   if (outcomes.back().result.names.size() < 3) return "";
   if (NeedsAllNodes(outcomes)) {

@@ -41,8 +41,8 @@ std::vector<std::string> CaseNames(const std::vector<Result>& results) {
     return Concat("classname=\"", Escaped(path.parent_path().string()), "\" name=\"",
                   Escaped(name));
   };
-  // The transcripts' paths, grouped by the XML attributes that each path would get without its file
-  // extension.
+  // Finds transcripts whose test names would collide, such as a.json and a.jsonl in one folder.
+  // These transcripts keep their file extension in their test name.
   std::map<std::string, std::set<std::string>> paths;
   for (const Result& result : results)
     paths[attributes(result.path, std::filesystem::path(result.path).stem())].insert(result.path);

@@ -24,10 +24,10 @@ struct Result {
 // failure. A transcript that could not be read or run is reported as an error.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
-// Call before the tests begin. Writes a placeholder report with a single error, so that an earlier
-// run's report does not remain if the tests never finish. A stream, such as a pipe, cannot be
-// overwritten later, so it gets no placeholder. Does nothing if `path` is empty. Returns an error
-// if the file cannot be written.
+// Call before the tests begin. Writes a placeholder report with a single error to `path`. If the
+// tests never finish, CI then sees that error instead of an earlier run's report. Writes nothing if
+// `path` is empty, or is a stream such as a pipe, which could not be overwritten later. Returns an
+// error if the file cannot be written.
 absl::Status BeginJunit(const std::string& path, std::string_view suite);
 
 // Call if a command cannot start. If `path` holds an earlier JUnit report, replaces it with a

@@ -15,9 +15,9 @@ namespace {
 using json::Json;
 using workload::Call;
 
-// Returns a sample write whose key and value have the types that the script uses, because a node
-// may support only integers or only strings. If the keys are integers, the sample has the largest
-// key in the script.
+// Returns a template for the writes that the harness adds to a transcript. The template's key and
+// value have the same JSON types as the transcript's, because a node may support only integers or
+// only strings. If the keys are integers, the template has the transcript's largest key.
 workload::Request ModelWrite(const Script& script) {
   workload::Request model;
   for (const ScriptLine& line : script.lines) {
@@ -98,9 +98,9 @@ bool Checker::Hear(const cluster::Line& line) {
   if (id == nullptr || !id->is_number() || world_.Owns(line.to)) return false;
   trace_.Add(line.at, line.at, line.text);
   on_reply({line.to, line.node, *body, line.at});
-  // A restarted node may send old replies again, even to clients of an earlier cluster. So a
-  // transcript with a `check` directive need not list replies to clients that the transcript never
-  // uses.
+  // Replies to the harness's own requests need no expected line. With a `check` directive, neither
+  // do replies to clients that the transcript never mentions. A restarted node may resend such
+  // replies while replaying its log, even to the clients of an earlier cluster.
   return needs_no_line_.contains({line.to, id->AsInt64().value_or(-1)}) ||
          (script_.check && !script_clients_.contains(line.to));
 }
@@ -167,10 +167,12 @@ absl::Status Checker::CheckServed() {
 
 // --- Reading back ---
 
-// Returns whether the nodes are required to serve requests again after the faults. Without this
-// requirement, the nodes could hide a lost write by never serving again. The requirement is waived
-// if a node is dead. It is also waived after a partition, unless a node has restarted or the leader
-// has changed, because a simple design without elections need not survive lost messages.
+// Returns whether the nodes must serve requests again after the faults have ended. Without this
+// rule, the nodes could hide a lost write by never answering again.
+//
+// The rule does not apply while a node is dead. It also does not apply after a partition, because a
+// simple design without elections need not survive lost messages. But after a restart or a change
+// of leader, the nodes must recover from a partition too.
 bool Checker::MustRecover() const {
   return std::ranges::all_of(names_,
                              [this](const std::string& node) { return world_.Running(node); }) &&

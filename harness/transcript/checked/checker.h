@@ -1,5 +1,5 @@
-// The clients that the harness runs during a transcript. Some clients send requests whose replies
-// the history checker judges. Other clients search for the leader.
+// Runs the harness's own clients while a transcript is played. These clients search for the leader,
+// and send the requests whose replies the history checker judges.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_CHECKER_H_
 

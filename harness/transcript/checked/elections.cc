@@ -12,9 +12,9 @@ namespace tidemark::transcript {
 
 using cluster::Link;
 
-// Records the messages that are sent during this object's lifetime, using the network's only
-// callback for sent messages (set_tap). So only one Watch may exist at a time. A search for the
-// leader needs the same callback, and must not run while a Watch exists.
+// Records the messages that the nodes send while this object exists. The network has only one
+// callback for sent messages (set_tap), so only one Watch may exist at a time. Searching for the
+// leader uses the same callback, so do not search while a Watch exists.
 class Elections::Watch : public Heartbeats {
  public:
   explicit Watch(Elections* elections)
@@ -161,9 +161,9 @@ absl::Status Elections::AwaitWin(const Heartbeats& heartbeats, const std::string
 
 // --- Changes of the leader ---
 
-// Waits until the network holds the messages that were already sent on these links. A `hold` fault
-// catches a message only when the message is due to arrive. So this function waits for the links'
-// longest delay, plus a margin of 1 ms.
+// Waits until all messages in flight on these links are held back. A `hold` fault catches a message
+// only when the message is due to arrive. So the wait lasts for the longest delay of the links,
+// plus a margin of 1 ms.
 void Elections::AwaitHeld(const std::vector<Link>& links) {
   Duration delay;
   for (const Link& link : links) delay = std::max(delay, world_.faults().state().DelayOf(link));
@@ -179,10 +179,10 @@ void Elections::LetThrough(const std::vector<Link>& links) {
   }
 }
 
-// Detects a step-down as a pause in the node's messages. Some nodes campaign right after they step
-// down, and would never pause if they won at once. To prevent such a win, messages to the node are
-// held back and delivered in rounds. The node thus learns that its heartbeats were refused, but
-// gets no votes yet.
+// A node that steps down stops sending heartbeats, so this function waits for the node to fall
+// silent. But some nodes campaign right after stepping down, and could win again without a pause.
+// To prevent that, messages to the node are held back and delivered in batches. The node learns
+// from one batch that its heartbeats were refused, but must wait for the next batch to get votes.
 absl::Status Elections::AwaitStepDown(const std::string& node) {
   constexpr int kRounds = 3;
   std::vector<Link> links;
@@ -211,10 +211,10 @@ absl::Status Elections::AwaitStepDown(const std::string& node) {
   return absl::DeadlineExceededError(Concat(node, " did not step down"));
 }
 
-// Holds back all messages until both nodes campaign. Then delivers only the requests that the two
-// nodes have sent to each other, followed by the replies. Without pre-vote, each node refuses to
-// vote for the other. With pre-vote, each node grants the other's pre-vote, so both start a real
-// election, whose vote requests stay held back.
+// Makes `one` and `other` candidates of the same term. Holds back all messages until both nodes
+// campaign. Then delivers only the requests and replies between these two nodes. Without pre-vote,
+// each node refuses to vote for the other. With pre-vote, each node grants the other's pre-vote, so
+// both start a real election. The vote requests of that election stay held back.
 absl::Status Elections::SplitVote(const std::string& one, const std::string& other) {
   const Link there = {one, other}, back = {other, one};
   play_.Inject(cluster::Hold{});
@@ -230,13 +230,13 @@ absl::Status Elections::SplitVote(const std::string& one, const std::string& oth
         Concat(one, " and ", other, " did not both campaign within ", workload::Seconds(limit_)));
   }
   const Duration election_timeout = world_.Now() - began;
-  // Wait until both nodes have campaigned equally often. Otherwise one node has a later term, and
-  // would get the other node's vote.
+  // Wait until both nodes have sent equally many vote requests. Otherwise one node would have a
+  // higher term, and would get the other node's vote.
   trial_.Until([&] { return watch.Count(there) == watch.Count(back); }, election_timeout * 2);
   const auto replied = both_sent(watch.Count(there), watch.Count(back));
-  // Returns false if exactly one of the two nodes has sent more than its own requests so far and
-  // its replies to the other node's requests. An extra message means that the sender has won, or
-  // has started another election alone.
+  // Returns whether the two candidates are still in the same state. Each candidate should send the
+  // other only its vote requests so far, and replies to the other's requests. If just one candidate
+  // sends more, that candidate has either won or started another election.
   const auto in_step = [&, requests = watch.Count(there) + watch.Count(back)] {
     return (watch.Count(there) > requests) == (watch.Count(back) > requests);
   };
@@ -263,9 +263,9 @@ absl::Status Elections::CheckSplitVote() const {
   return split_ ? split_->Check(play_.tracer().trace(), names_) : absl::OkStatus();
 }
 
-// Gets `node` elected by cutting off the leader and leaving a connected majority in which only
-// `node` has an up-to-date log. No other node can win that election, whatever the election timeouts
-// are, and with or without pre-vote.
+// Makes `node` the leader. Cuts off the current leader, and leaves a connected majority in which
+// only `node` has an up-to-date log. No other node can win the election that follows, regardless of
+// election timeouts and pre-vote. An even cluster size is the exception; see Favour.
 absl::Status Elections::Elect(const std::string& node) {
   constexpr int kAttempts = 3;
   std::string leader;
@@ -289,9 +289,9 @@ absl::Status Elections::Elect(const std::string& node) {
                      : Concat(leader, " was elected instead of ", node));
 }
 
-// Commits a write on only the smallest majority that includes `node` and `leader`, then cuts off
-// all of that majority except `node`. Returns the nodes that stay connected, which are to elect the
-// next leader. Returns an empty list if the write failed.
+// Sets up an election that `node` should win. First commits a write on the smallest majority that
+// includes `node` and `leader`. Then cuts off every node that has the write, except `node`. Returns
+// the nodes that stay connected and will vote, or an empty list if the write failed.
 std::vector<std::string> Elections::Favour(const std::string& node, const std::string& leader) {
   const size_t majority = names_.size() / 2 + 1;
   std::vector<std::string> have_it = {leader}, voters = {node};
@@ -301,8 +301,8 @@ std::vector<std::string> Elections::Favour(const std::string& node, const std::s
   }
   play_.Inject(cluster::Partition{{{voters.begin() + 1, voters.end()}}});
   if (!trial_.Await(probes_.Write(leader), limit_ / 3)) return {};
-  // With an even cluster size, `voters` is one node short of a majority. Add a node that has the
-  // new write, although the added node may win the election instead of `node`.
+  // If the cluster size is even, `voters` is one node short of a majority, so add a node. The added
+  // node also has the new write, so it may win the election instead of `node`.
   if (voters.size() < majority && have_it.size() > 1) {
     voters.push_back(have_it.back());
     have_it.pop_back();
@@ -319,9 +319,9 @@ void Elections::NoteBurst(const std::string& node, std::vector<std::string> mark
 
 void Elections::Cut(const Link& link) { play_.Inject(cluster::Drop{link.first, link.second}); }
 
-// The writes in `marks` must be delivered in order: a write that arrives before an earlier write
-// does not count. A leader that is searching backwards for the end of a follower's log sends the
-// later writes first, and the follower refuses those writes.
+// A write counts as delivered only after all writes before it in `marks` have been delivered. The
+// reason is that a leader searches backwards for the end of a follower's log. During that search
+// the leader sends later writes first, and the follower refuses them.
 void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool in_new_term) {
   cuts_after_ = [this, link, marks = std::move(marks),
                  in_new_term](const Tracer::Delivery& message) mutable {
@@ -336,7 +336,8 @@ void Elections::CutAfter(const Link& link, std::vector<std::string> marks, bool 
 
 void Elections::DropAfterWrites(const Link& link, int64_t count) {
   Watch watch(this);
-  bool shown = true;  // whether the link recently carried a write of the sender's last burst
+  // True if the link has recently carried one of the client writes that NoteBurst recorded.
+  bool shown = true;
   watch.on_send = [&](const Link& sent, std::string_view line) {
     shown = shown || (sent == link && IsOpen(link) && marks_.ShowsBurst(line, link.first));
   };

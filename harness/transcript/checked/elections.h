@@ -44,7 +44,7 @@ class Elections {
   // Waits until `node` sends heartbeats as the leader. The first call must name the current leader,
   // and measures the heartbeat interval.
   absl::Status AwaitLeader(const std::string& node);
-  // REQUIRES: an AwaitLeader has succeeded.
+  // REQUIRES: an earlier call of AwaitLeader has succeeded.
   absl::Status AwaitStepDown(const std::string& node);
   absl::Status SplitVote(const std::string& one, const std::string& other);
   // Returns an error unless the last SplitVote, if any, really produced a split vote.
@@ -52,14 +52,14 @@ class Elections {
   absl::Status CheckSplitVote() const;
   absl::Status Elect(const std::string& node);
 
-  // Cuts the link as soon as it has delivered the first `count` writes of the last burst (series of
-  // client writes) sent to the link's sender. If the sender stops sending those writes before that
-  // point, cuts the link after the next message.
+  // Cuts the link once it has delivered the first `count` of the client writes that NoteBurst last
+  // recorded for the sending node. If the node stops sending those writes too early, the link is
+  // cut after its next message.
   void DropAfterWrites(const cluster::Link& link, int64_t count);
-  // Like DropAfterWrites, but counts only the writes delivered after the sender has won a new
-  // election. If `count` is 0, cuts the link before the receiver gets any write that the receiver
-  // lacks.
-  // REQUIRES: an AwaitLeader has succeeded.
+  // Like DropAfterWrites, but starts counting writes only after the link's sender has won a new
+  // election. If `count` is 0, the link is cut before it delivers any write that is new to the
+  // receiver.
+  // REQUIRES: an earlier call of AwaitLeader has succeeded.
   absl::Status DropOnceElected(const cluster::Link& link, int64_t count);
 
  private:
@@ -68,8 +68,9 @@ class Elections {
   void Arrived(const Tracer::Delivery& message);
   // Returns another node that is sending heartbeats to `node`, or an empty string if there is none.
   std::string Rival(const Heartbeats& heartbeats, const std::string& node) const;
-  // Waits until `done` returns true, which requires `node` to win an election. Fails early if
-  // another node wins. The error for a timeout reads "<node> <what> within <limit>".
+  // Waits until `done` returns true. `done` must be a condition that holds only after `node` has
+  // won an election. Fails early if another node wins. On a timeout, the error message is "<node>
+  // <what> within <limit>".
   absl::Status AwaitWin(const Heartbeats& heartbeats, const std::string& node,
                         const std::function<bool()>& done, const std::string& what);
   void AwaitHeld(const std::vector<cluster::Link>& links);
@@ -77,8 +78,8 @@ class Elections {
   void LetThrough(const std::vector<cluster::Link>& links);
   std::vector<std::string> Favour(const std::string& node, const std::string& leader);
   void Cut(const cluster::Link& link);
-  // Arranges to cut the link once it has delivered the writes whose values are in `marks`, in that
-  // order. If `marks` is empty, the link is cut after its next message.
+  // Schedules a cut of the link. The cut happens once the link has delivered, in order, the writes
+  // whose values are listed in `marks`. If `marks` is empty, the cut follows the next message.
   void CutAfter(const cluster::Link& link, std::vector<std::string> marks, bool in_new_term);
   bool IsCut(const cluster::Link& link) const { return world_.faults().state().IsCut(link); }
   bool IsOpen(const cluster::Link& link) const;
@@ -95,8 +96,8 @@ class Elections {
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  // The links between followers that were idle when the first leader was found. A later message on
-  // such a link suggests an election.
+  // The links between two followers that carried no messages while the harness searched for the
+  // first leader. A later message on such a link suggests that an election has begun.
   std::vector<cluster::Link> unused_links_;
   // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
   // is to be cut now. Reset to null after the cut.

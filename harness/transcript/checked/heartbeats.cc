@@ -13,10 +13,10 @@ Duration Heartbeats::Silence(const std::string& node, Time now) const {
   return now - last;
 }
 
-// Uses the second longest gap between messages as the interval. Short gaps come from related
-// messages, such as those of one write, and the longest gap may be a stall of a busy machine. The
-// result is trusted only if the longest gap is at most twice the second longest, or at most a
-// quarter of the observed time.
+// Estimates the heartbeat interval as the second longest gap between the node's messages to a peer.
+// Short gaps are useless, because one write causes several messages in quick succession. The
+// longest gap may be a stall of a busy machine. The estimate is accepted only if the longest gap is
+// at most twice the estimate, or at most a quarter of the observed time.
 std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) const {
   constexpr Duration kMinWatch = Duration::Millis(100);
   if (now - begin_ < kMinWatch) return std::nullopt;
@@ -32,9 +32,9 @@ std::optional<Duration> Heartbeats::Interval(const std::string& node, Time now) 
   return std::nullopt;
 }
 
-// A leader sends a steady stream of messages to a peer, but so does a follower, which replies to
-// every heartbeat. So the node must also have sent messages to all its peers well after the stream
-// began. Earlier messages prove nothing, because a follower may have been a candidate just before.
+// Steady traffic to one peer does not prove that the node leads, because a follower replies to
+// every heartbeat. So the node must also have sent to every other peer, well after the steady
+// traffic began. Earlier messages are ignored: they may be vote requests of a lost election.
 bool Heartbeats::Leads(const std::string& node, Duration interval) const {
   const Duration max_gap = {interval.us * 3 / 2 + Duration::Millis(10).us};
   return std::ranges::any_of(nodes_, [&](const std::string& peer) {

@@ -8,8 +8,8 @@
 namespace tidemark::transcript {
 namespace {
 
-// Tracks one candidate of a split vote. Each field is the first time that an event happened after
-// both candidates had sent their vote requests.
+// The times of four events in the election of one of the two candidates of a split vote. Each field
+// records the event's first occurrence after both candidates have sent their vote requests.
 struct Candidacy {
   Time asked = Time::Never();    // a message from the candidate reached a voter
   Time replied = Time::Never();  // a voter's reply reached the candidate
@@ -17,15 +17,15 @@ struct Candidacy {
   // The candidate sent a message to its rival, so it has either won or started another election.
   Time ended = Time::Never();
 
-  // Returns whether the candidate stayed in its election until it heard from its rival or a voter,
-  // or until a voter's reply was overdue. An overdue reply counts because a voter may refuse
-  // silently.
+  // Returns whether the candidate waited for a reply before it ended its election. A message from a
+  // voter or from the other candidate counts as a reply. Waiting for twice the `reaction` time also
+  // counts, because a voter may refuse its vote without replying.
   bool AwaitedReply(Duration reaction) const {
     return ended >= met || ended >= replied || (ended >= asked && ended - asked >= reaction * 2);
   }
-  // Returns whether the candidate sent a message to its rival right after a voter's reply. The
-  // message may be the winner's first heartbeat, but timing alone cannot distinguish it from a new
-  // vote request.
+  // Returns whether the candidate may have won: it sent a message to the other candidate right
+  // after a voter's reply. That message may be a first heartbeat. But it may also be a new vote
+  // request, and timing alone cannot tell the two apart.
   bool MayHaveWon(Duration reaction) const {
     return ended < met && ended >= replied && ended - replied < reaction;
   }
@@ -66,9 +66,9 @@ absl::Status Split::Check(const workload::Trace& trace,
     has_loser = has_loser || !candidacy.MayHaveWon(reaction);
   }
   if (has_loser) return absl::OkStatus();
-  // Both candidates look like winners. Either one of them really started another election, or both
-  // won. Only a wrong answer to a client could prove that both won, and there has been no wrong
-  // answer. So report the step as not carried out.
+  // By the timing, both candidates may have won. Either both really won, which is a bug, or one of
+  // them only started another election. Proving the bug takes a wrong answer to a client, and there
+  // was none. So report only that the split vote could not be staged.
   return absl::DeadlineExceededError(
       Concat(one, " or ", other, " campaigned again before the vote was decided"));
 }

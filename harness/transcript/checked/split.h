@@ -1,5 +1,5 @@
-// Checks from the timing of the messages that a split vote really happened: that a voter had to
-// choose between two candidates of the same term.
+// Uses the timing of messages to confirm that a split vote really happened. In a split vote, a
+// voter has to choose between two candidates of the same term.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_SPLIT_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_CHECKED_SPLIT_H_
 
@@ -12,14 +12,15 @@
 
 namespace tidemark::transcript {
 
-// The state of a split vote at the time `at`, when both candidates have sent their vote requests
-// and the network is holding them.
+// Describes a split vote between the candidates `one` and `other`. At the time `at`, both have sent
+// their vote requests, and the network is holding those requests back.
 struct Split {
   std::string one;
   std::string other;
   Time at;
   Duration reaction;  // the estimated time that a node needs to act on a message
-  // False if one candidate has won, or has started an election, without the other doing the same.
+  // True if the two candidates are still in the same state. False if only one of them has won or
+  // has started another election.
   bool even = false;
 
   // Returns DeadlineExceeded unless both candidates stayed in the same term until the voters

@@ -13,9 +13,9 @@ void WriteMarks::Arrived(const cluster::Link& link, std::string_view line) {
   for (const std::string& mark : marks) {
     std::set<cluster::Link>& links = links_[mark];
     links.insert(link);
-    // Set `visible_` only once a node has sent the same write to several nodes, as only a leader
-    // does. A write sent to just one node may be a client request that a follower forwards. Such a
-    // request does not prove that written values can be recognized in log entries.
+    // Only a leader sends the same write to several nodes, so this proves that written values can
+    // be recognized in replicated log entries. A write sent to just one node proves nothing,
+    // because a follower may have forwarded a client's request.
     visible_ = visible_ || std::ranges::count(links, link.first, &cluster::Link::first) > 1;
   }
 }
@@ -52,9 +52,9 @@ std::vector<std::string> WriteMarks::Needed(const cluster::Link& link, int64_t c
   marks.resize(std::min(marks.size(), static_cast<size_t>(count)));
   const auto missed = first_missed_.find(link);
   if (missed == first_missed_.end()) return marks;
-  // The receiver missed a write before the burst, and still needs that write unless a third node
-  // has delivered it since. A delivery by this link's sender does not count, because the receiver
-  // may have refused that message.
+  // The receiving node missed an earlier write. This link must deliver that write first, unless
+  // another node has delivered it in the meantime. An earlier delivery over this link does not
+  // count, because the receiving node may have refused that message.
   const auto links = links_.find(missed->second);
   const bool from_another =
       links != links_.end() && std::ranges::any_of(links->second, [&](const cluster::Link& one) {

@@ -27,16 +27,17 @@ class WriteMarks {
   bool visible() const { return visible_; }
   // Returns whether the message `line` contains a write that `node` has neither sent nor received.
   bool ShowsNewWrite(std::string_view line, const std::string& node) const;
-  // Returns whether the message `line` contains a write from the last burst sent to `node`.
+  // Returns whether the message `line` contains one of the client writes that NoteBurst last
+  // recorded for `node`.
   bool ShowsBurst(std::string_view line, const std::string& node) const;
-  // Returns the marks that the link must deliver, in order, for its receiver to store the first
-  // `count` writes of the sender's last burst. If the receiver missed writes before the burst, the
-  // list starts with the oldest missed write, because a follower refuses entries that would leave a
-  // gap in its log.
+  // Returns the values of the writes that `link` must deliver, in order, so that the receiving node
+  // stores the first `count` writes of the sending node's last burst (see NoteBurst). A follower
+  // refuses entries that would leave a gap in its log. So if the receiving node missed writes
+  // before the burst, the list starts with the oldest missed write.
   std::vector<std::string> Needed(const cluster::Link& link, int64_t count) const;
-  // Returns whether, since the sender's last burst, the link has delivered a message without
-  // writes. Such a message is assumed to be a vote request that starts a new term, because the
-  // messages left over from the old term all contain writes.
+  // Returns whether the link has delivered a message without any written value since NoteBurst was
+  // last called for the sending node. Such a message is taken as the vote request of a new term,
+  // because the sender's remaining messages of the old term all carry writes.
   bool HadMessageWithoutWrites(const cluster::Link& link) const {
     return without_writes_.contains(link);
   }
@@ -45,9 +46,9 @@ class WriteMarks {
   bool HasSeen(const std::string& node, const std::string& mark) const;
 
   std::map<std::string, std::set<cluster::Link>> links_;    // the links that delivered each mark
-  std::map<std::string, std::vector<std::string>> bursts_;  // each node's last burst
-  // For each link, the oldest acknowledged write that the link's receiver lacked when the link's
-  // sender got its last burst of client writes.
+  std::map<std::string, std::vector<std::string>> bursts_;  // each node's values from NoteBurst
+  // For each link, the value of the oldest acknowledged write that the receiving node had not seen.
+  // NoteBurst updates this when the sending node gets a burst of client writes.
   std::map<cluster::Link, std::string> first_missed_;
   std::set<cluster::Link> without_writes_;
   bool visible_ = false;

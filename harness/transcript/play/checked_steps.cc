@@ -35,8 +35,8 @@ void CheckedSteps::Do(const AwaitLeader& await) {
   Require(checker().elections().AwaitLeader(play_.ValueOf(await.node)));
 }
 
-// If no step-down is detected, the later steps are still played. The node may have stepped down
-// without falling silent, because a candidate may keep repeating its vote requests.
+// The harness detects a step-down by the node falling silent. But a node that has stepped down may
+// keep sending vote requests. So the later steps are played even if no step-down is detected.
 void CheckedSteps::Do(const AwaitStepDown& await) {
   CarriedOut(checker().elections().AwaitStepDown(play_.ValueOf(await.node)));
 }
@@ -84,9 +84,9 @@ bool CheckedSteps::Skips(const ScriptLine& line) const {
   return skips_ && (read_back == nullptr || !read_back->nodes.empty());
 }
 
-// Before the first fault, checks that no election has begun since the `roles` step named the leader
-// and the followers. Such an election is reported, but the later steps are still played: a fault
-// that hits a node in the wrong role may still reveal a bug.
+// The `roles` step names the leader and the followers. Before the first fault, this function checks
+// that no election has begun since that step. An election is reported, but the later steps are
+// still played, because a fault may reveal a bug even if the node's role has changed.
 void CheckedSteps::BeforeFault() {
   if (std::exchange(had_fault_, true) || !play_.options().checks_first_roles || !checker_) return;
   CarriedOut(checker_->elections().CheckFirstRoles());
@@ -102,8 +102,9 @@ void CheckedSteps::Judge() {
   if (checker_->trial().violated()) play_.Stop();
 }
 
-// Records the history checker's verdict. A consistency violation replaces any other mismatch.
-// Otherwise, updating the transcript could record a node's wrong reply as the expected reply.
+// Runs the history checker on the whole history, and records the result. A consistency violation is
+// reported instead of any earlier mismatch. If only the mismatch were reported, updating the
+// transcript could save a node's wrong reply as the expected reply.
 void CheckedSteps::Finish() {
   if (!play_.script().check || !play_.has_world()) return;
   const Time now = play_.world().Now();
@@ -122,10 +123,10 @@ void CheckedSteps::Finish() {
 
 Checker& CheckedSteps::checker() { return checker_ ? *checker_ : checker_.emplace(&play_); }
 
-// Returns false if `status` says that the step was not carried out. A transcript with a `check`
-// directive normally passes despite such a step, because the design of the nodes may not allow the
-// step. The transcript does fail if expected lines follow, in strict mode, or if the error is not
-// DeadlineExceeded.
+// Returns false if `status` says that a transcript step could not be carried out, and reports why.
+// Some correct designs make a step impossible, so a transcript with a `check` directive normally
+// still passes. It fails if expected lines follow the step, if strict mode is on, or if the error
+// is not DeadlineExceeded.
 bool CheckedSteps::CarriedOut(const absl::Status& status) {
   Judge();
   if (status.ok() || play_.stopped()) return true;

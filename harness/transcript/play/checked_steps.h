@@ -44,8 +44,8 @@ class CheckedSteps {
  private:
   Checker& checker();
   void EndFaults();
-  // If `status` says that the step was not carried out, skips all later steps except a `read_back`
-  // from all nodes.
+  // Reports `status` through CarriedOut. If the transcript step could not be carried out, all later
+  // steps are skipped, except a `read_back` step that reads from all nodes.
   void Require(const absl::Status& status) { skips_ |= !CarriedOut(status); }
   bool CarriedOut(const absl::Status& status);
 

@@ -73,7 +73,8 @@ void GoldenSteps::AwaitTurn(const std::string& client, const std::string& bytes)
   }
   const Time limit = play_.world().Now() + (options_.real_clock ? options_.wait : kMaxTurnWait);
   while (!play_.stopped() && is_open() && play_.world().Now() < limit) play_.TakeStep(limit);
-  if (options_.tolerant) TakeUnexpected();  // an updated file lists each reply below its request
+  // When updating a transcript, record the replies now, so that they precede the next request.
+  if (options_.tolerant) TakeUnexpected();
 }
 
 void GoldenSteps::Send() {
@@ -84,9 +85,9 @@ void GoldenSteps::Send() {
   play_.Check(play_.world().Send(sent_.node, sent_.bytes));
 }
 
-// Sends the last request again if `arrival` is a reply to that request but does not match the
-// expected `line`, and the time set by `retry_ms` has not run out. Returns whether the request was
-// sent again.
+// Implements the `retry_ms` directive. If the reply to the last request (`arrival`) does not match
+// the expected `line`, sends the request again, unless the retry time has run out. Returns whether
+// the request was sent again.
 bool GoldenSteps::Retries(size_t line, const Arrival& arrival) {
   constexpr Duration kRetryInterval = Duration::Millis(50);
   if (!sent_.request || play_.world().Now() >= sent_.retry_until) return false;
@@ -151,8 +152,8 @@ std::optional<Arrival> GoldenSteps::Next() {
 }
 
 void GoldenSteps::Missing(size_t line) {
-  // When a transcript is being updated in real time, continue even if an expected message never
-  // arrives. But wait only a tenth as long for each later expected message.
+  // While updating a transcript with the real clock, a missing message is not an error. More
+  // messages may be missing, so wait only a tenth of the usual time for each later message.
   if (options_.tolerant && options_.real_clock) {
     wait_ = options_.wait / 10;
     return;
@@ -175,8 +176,8 @@ void GoldenSteps::TakeUnexpected() {
   }
 }
 
-// Records `arrival` as a mismatch, unless the transcript is being updated and `arrival` can be
-// written into the transcript as an expected line.
+// Reports the message `arrival` as a mismatch. While a transcript is being updated, the message
+// becomes a new expected line instead, if its text is valid as an expected line.
 void GoldenSteps::Differ(Mismatch::Kind kind, size_t line, const Arrival& arrival) {
   const absl::StatusOr<Step> step = ParseStep(arrival.text, script_.run);
   const bool expectable = step.ok() && std::holds_alternative<Expected>(*step);

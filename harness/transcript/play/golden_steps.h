@@ -22,8 +22,8 @@ class GoldenSteps {
   void Do(const Expected& expected);
   void Do(const RetryMs& retry) { retry_for_ = Duration::Millis(retry.ms); }
   void Do(const InTurn& in_turn) { in_turn_ = in_turn.on; }
-  // Call after a line that another class has played, to say whether that line was a request.
-  // Between consecutive requests, there is no check for unexpected output.
+  // Call after playing a line outside this class, and pass whether that line was a request. This
+  // class does not check for unexpected output between two consecutive requests.
   void set_after_request(bool after) { after_request_ = after; }
 
   // Consumes the output that no transcript line expects. Such output is a mismatch, unless the
@@ -64,7 +64,8 @@ class GoldenSteps {
   bool in_turn_;
   Duration wait_;              // how long to wait for an expected line
   std::vector<size_t> group_;  // expected lines that are compared together with the next one
-  // The line index of each client's last request, except requests that the history checker judges.
+  // For each client, the index of the transcript line with the client's last request. Requests that
+  // the history checker judges are not recorded here.
   std::map<std::string, size_t> last_request_;
 };
 

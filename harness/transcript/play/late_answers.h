@@ -8,8 +8,8 @@
 
 namespace tidemark::transcript {
 
-// Lets time pass until all requests are answered, except those that the transcript declares
-// `unanswered`. See PlayOptions::tolerant for the other conditions that end the wait.
+// Waits for the replies to all open requests, except requests that the transcript declares
+// `unanswered`. The wait may end earlier; see PlayOptions::tolerant.
 void AwaitLateAnswers(Playback* playback, GoldenSteps* golden);
 
 }  // namespace tidemark::transcript

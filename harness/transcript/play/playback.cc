@@ -24,7 +24,8 @@ Playback::~Playback() = default;
 // --- The cluster ---
 
 void Playback::Begin(const Start& start) {
-  // Remove the nodes' stderr files, which an earlier round of a transcript update may have left.
+  // Remove old stderr files of the nodes. Updating a transcript plays it several times, so an
+  // earlier replay may have left such files.
   std::error_code error;
   for (const std::string& node : script_.run) {
     std::filesystem::remove(StderrFile(options_, node), error);
@@ -62,9 +63,9 @@ void Playback::Listen() {
   for (size_t i = first_new; i < conversation_.waiting().size(); ++i) {
     CheckNever(conversation_.waiting()[i]);
   }
-  // Output is waiting to be compared. If the transcript has no expected lines and the history
-  // checker judges all requests, nothing can ever match that output. Report the output at once: it
-  // may come from a crash, after which waiting for replies would be pointless.
+  // Report unexpected output at once if no later transcript line could match it. That is the case
+  // if the transcript has no expected lines and the history checker judges all requests. The output
+  // may come from a crashed node, and then waiting for replies would only waste time.
   if (script_.check && !script_.expects && !has_unchecked_request_ &&
       !conversation_.waiting().empty()) {
     Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());
@@ -106,9 +107,9 @@ std::string Playback::Filled(const std::string& bytes) {
   return "";
 }
 
-// Finds the values of captures (variables such as $L) by matching each expected line against every
-// message in the line's block. This is needed after a mismatch, when lines may have been compared
-// with the wrong messages.
+// Recovers the values of transcript variables such as $L after a mismatch. A mismatch may have
+// paired expected lines with the wrong messages, which leaves variables unset. So this function
+// tries each expected line against every message that was received for the same input line.
 void Playback::LearnCaptures() {
   for (const Block& block : played_.blocks) {
     for (const Actual& actual : block.actual) {

@@ -60,9 +60,9 @@ class Playback {
   void Forbid() { never_.push_back(line_); }
   // Records a mismatch if the message matches an active `never` directive.
   void CheckNever(const Arrival& arrival);
-  // Call after sending a request that the history checker does not judge. From then on, a message
-  // that the checker does not recognize is not reported as unexpected at once, because it may be
-  // the reply to that request.
+  // Call after sending a request whose reply the history checker does not judge. After this call,
+  // Listen no longer reports unrecognized output at once, because that output may be the reply to
+  // the request.
   void NoteUncheckedRequest() { has_unchecked_request_ = true; }
 
   // --- Captures ---
@@ -75,9 +75,9 @@ class Playback {
 
   // --- Blocks ---
 
-  // Begins a new block: an input or directive, together with the output that follows it in the
-  // transcript. Call at each input or directive. Earlier output that has not been compared yet is
-  // compared in the new block.
+  // Starts a new block. A block is one input line or directive of the transcript, plus the output
+  // that follows it. Call this at each input line or directive. Any output that has not been
+  // compared yet becomes part of the new block.
   void Anchor();
   Block& block() { return played_.blocks.back(); }
 
@@ -87,8 +87,8 @@ class Playback {
   void Stop() { stopped_ = true; }
   // Returns status.ok(). An error means that the nodes cannot be run, and stops the replay.
   bool Check(const absl::Status& status);
-  // Stops the replay, and records the mismatch unless an earlier mismatch is recorded. As context,
-  // the report shows the messages before position `number` in the conversation.
+  // Stops the replay and records the mismatch. Only the first mismatch is kept. `number` is a
+  // position in the sequence of exchanged messages; the report shows the messages before it.
   void Note(Mismatch mismatch, size_t number);
   void Note(Mismatch::Kind kind, size_t line, const Arrival& arrival);
   // Stops because the current line cannot be carried out.
