@@ -145,9 +145,9 @@ class Player {
     if (!play_.stopped()) golden_.End();
   }
 
-  // Prepares for a directive, and returns whether to carry it out. Unlike BeginRecordedDirective,
-  // does not add the directive to the recording. A directive that only lets time pass needs no
-  // entry there, because the recording has timestamps.
+  // Prepares for a directive, and returns whether to carry it out. This function does not record
+  // the directive; BeginRecordedDirective does. A directive that only waits need not be recorded,
+  // because the recording's timestamps already show the wait.
   bool BeginDirective() {
     play_.Anchor();
     golden_.set_after_request(false);

@@ -35,9 +35,9 @@ struct PlayOptions {
   // How long to wait for nodes that must serve: at the start, and after all faults have ended.
   Duration start_wait = Duration::Millis(30'000);
   bool strict = false;  // a step that cannot be carried out is a mismatch
-  // If true, an election between the first `roles` step and the first fault is reported as a step
-  // that was not carried out. Off by default, because a user's transcript may cause such an
-  // election on purpose.
+  // If true, the roles that the first `roles` directive assigns must hold until the first fault. An
+  // election in between is reported as a step that was not carried out. Off by default, because a
+  // user's transcript may cause such an election on purpose.
   bool checks_first_roles = false;
   // Whether the nodes of a checked transcript in real time run in an empty folder. By default they
   // do, unless one ends there before it has answered init.

@@ -191,8 +191,8 @@ std::set<size_t> ConflictingCalls(const check::History& history, check::TextId k
   return needed;
 }
 
-// Returns an update in `conflicting` that was acknowledged before `call` began, but that `call` did
-// not see. That is, `call` found either no value, or a value written before the update began.
+// Looks in `conflicting` for an update that `call` should have seen but missed. Such an update was
+// acknowledged before `call` began, yet `call` found no value, or a value older than the update.
 // Returns null if there is no such update.
 const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicting,
                          const Call& call) {

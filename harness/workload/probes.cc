@@ -31,8 +31,8 @@ struct Traffic {
 
 }  // namespace
 
-// Matches only whole numbers: a probe's value inside a longer number, such as a timestamp, is
-// ignored.
+// A value matches only if no other digit comes before or after it. So a probe's value is not found
+// by accident inside a longer number, such as a timestamp.
 std::vector<std::string> MarksIn(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789";
   const std::string first = Concat(kFirstProbeValue);

@@ -47,7 +47,8 @@ class Workers {
   // Takes everything that concerns the disk out of `out`: records, state slices, snapshot pieces
   // and reads, the snapshots to keep, log_first and committed.
   void Submit(server::Output* out);
-  // Sets the memory limit for loading the snapshot pieces that are submitted from now on. See
+  // Limits the memory used to load a snapshot while the snapshot is still being received. The limit
+  // applies to the snapshot pieces submitted from now on. See
   // storage::SnapshotStore::SetSpareMemory.
   void set_spare_memory(uint64_t bytes) { spare_memory_ = bytes; }
 

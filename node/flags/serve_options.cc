@@ -11,16 +11,17 @@ namespace {
 // Limits the bytes of log entries that one event loop step applies. Applying this much takes a few
 // milliseconds, far less than the shortest election timeout (150 ms).
 constexpr uint64_t kAppliedBytesPerStep = uint64_t{256} << 10;
-// Even an idle node confirms that its data is up to date, four times per kAlwaysKeptFresh. Without
-// these checks, a node that a client fails over to would not know how stale its data is, and so
-// could not serve reads under stale_if_error_ms.
+// Even an idle node checks that its data is up to date, four times in each period of this length. A
+// client may fail over to the idle node and read with stale_if_error_ms. To serve that read, the
+// node must know how stale its data is.
 constexpr Duration kAlwaysKeptFresh = Duration::Millis(4'000);
 constexpr Duration kDefaultMaxStaleness = Duration::Millis(1'000);
 
 }  // namespace
 
-// The shortest election timeout is five heartbeat intervals. With a ratio of five or more, a leader
-// may skip every other heartbeat to a follower that has just acknowledged entries.
+// The shortest election timeout is five times the heartbeat interval. This ratio is just high
+// enough to let a leader skip every other heartbeat to a follower that has recently acknowledged
+// entries.
 NodeFlags DefaultServeFlags() { return {.heartbeat_ms = 30, .election_timeout_ms = {150, 300}}; }
 
 server::Options ServeOptionsOf(const NodeFlags& flags, Duration max_staleness) {

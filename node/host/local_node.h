@@ -56,15 +56,18 @@ class LocalNode final : private Ports {
 
   // Must be called once, before anything else. Carries out what the server does at its start.
   void Begin(Time now);
-  // Like NodeHost::Step, but may restart the node, after which server() refers to a new object:
-  // - With an empty directory, if the node's storage was rolled back and it may rejoin, or if the
-  //   cluster that it is joining removed it while it was down.
-  // - With the new cluster's first snapshot, if the node wins a bootstrap with a restored backup.
-  // - From its own disk, if the node dropped its keys and then failed to load a received snapshot.
+  // Like NodeHost::Step, but may restart the node. After a restart, server() refers to a new
+  // object. There are three kinds of restart:
+  // - The node starts with an empty directory if its storage was rolled back and it may rejoin. The
+  //   same happens if the node was still joining, and the cluster removed it while it was down.
+  // - The node starts from the new cluster's first snapshot if it has bootstrapped that cluster
+  //   from a backup.
+  // - The node starts from its own disk if it dropped its keys to load a received snapshot, and the
+  //   load failed.
   void Step(Time now, absl::Span<server::Input> inputs);
-  // Whether the next Step may restart the node and thereby stop the disk threads. This is known in
-  // advance: after a step detects a rollback or removal, or drops the keys, the node waits for the
-  // disk before restarting.
+  // Whether the next call of Step may restart the node, which stops the disk threads. A restart is
+  // always known in advance, because the node waits for the disk between detecting the reason and
+  // restarting.
   bool may_begin_again() const {
     return restored() || server().raft().lost_entry() || server().raft().removed_at() ||
            !server().has_keys();
@@ -86,9 +89,9 @@ class LocalNode final : private Ports {
   // When to call Step again if nothing happens before.
   Time deadline() const { return host_->deadline(); }
 
-  // Whether the disk has done something that TakeFromDisk should pass to the node. Check this
-  // before waiting for wake_fd() to become readable. REQUIRES, for this and the next five
-  // functions: status() is OK.
+  // Whether the disk threads have results for TakeFromDisk to pass to the node. Check this before
+  // waiting for wake_fd() to become readable. This function and the next five require that status()
+  // is OK.
   bool disk_ready() const { return workers_->ready(); }
   int wake_fd() const { return workers_->wake_fd(); }
   void TakeFromDisk(Time now);

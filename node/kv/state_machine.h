@@ -123,9 +123,9 @@ class StateMachine : public Keyspace {
   void AbandonCopy();
   bool copying() const { return copying_; }
 
-  // Moves all keys into the returned object, which exists only to free them in its destructor.
-  // Afterwards this state machine still answers queries about its history, members and writers, but
-  // must not apply entries or be copied.
+  // Moves all keys into the returned object. The caller frees the keys by destroying that object,
+  // and must not use it for anything else. Afterwards this state machine still answers queries
+  // about its history, members and writers, but must not apply entries or be copied.
   std::shared_ptr<StateMachine> TakeKeys();
 
  private:

@@ -65,8 +65,9 @@ Result StateMachine::Execute(const Txn& txn) {
     return *std::move(refusal);
   }
   if (ExceedsDataLimit(growth)) return DataFull{max_data_bytes()};
-  // `existed` is used to merge several changes to the same key. It stays empty for a transaction
-  // that only deletes, because such a transaction changes each key at most once.
+  // A transaction that deletes a key may also write that key, and MergeChanges then combines the
+  // changes. For this purpose, `existed` records whether each deleted key existed beforehand. A
+  // transaction that only deletes changes each key at most once, so it needs no merging.
   const bool only_deletes = std::ranges::all_of(txn.ops, Deletes);
   std::map<std::string_view, bool> existed;
   for (const TxnOp& op : txn.ops) {

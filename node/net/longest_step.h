@@ -11,9 +11,9 @@
 
 namespace tidemark::net {
 
-// Reading a thread's CPU time takes a system call, so one reading is reused as the start time of
-// all steps that begin within kPrecision after that reading. cpu_time() may therefore be too high
-// by up to kPrecision.
+// Reading a thread's CPU time costs a system call, so this class does not read it before every
+// step. It reuses the last reading if that reading is less than kPrecision old. As a result,
+// cpu_time() may be too high by up to kPrecision.
 class LongestStep {
  public:
   static constexpr Duration kPrecision = Duration::Millis(1);

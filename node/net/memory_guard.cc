@@ -12,9 +12,9 @@ constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 // them in batches and not after each write.
 constexpr uint64_t kOutcomeSlackBytes = uint64_t{1} << 20;
 constexpr uint64_t kDataBytesPerHistoryByte = 8;
-// The change history's limit changes by at least kHistoryStepBytes at a time, except to reach its
-// minimum. The limit falls by at most kMaxHistoryStepsDown such steps at a time, because freeing
-// the stored changes is slow.
+// The change history's size limit changes by at least kHistoryStepBytes at a time, unless a smaller
+// change takes the limit to its minimum. Freeing stored changes is slow, so the limit falls by at
+// most kMaxHistoryStepsDown * kHistoryStepBytes at a time.
 constexpr uint64_t kHistoryStepBytes = uint64_t{1} << 20;
 constexpr uint64_t kMaxHistoryStepsDown = 2;
 // While a snapshot is being taken, overwritten values stay in memory. The memory reserved for them
@@ -30,9 +30,9 @@ uint64_t WithGapsAndAside(uint64_t bytes) {
   return bytes + bytes / kv::kBytesPerGap + bytes / kBytesPerAside;
 }
 
-// The capacity is extrapolated from the data's memory overhead, which is misleading if there are
-// only a few keys. So a small data set is padded to an eighth of `best` with imaginary bytes that
-// have no overhead. Returns the size of that padding.
+// The guard estimates the capacity from the memory overhead of the current data. With only a few
+// keys, that overhead is misleading. So the guard pretends that there are at least `best` / 8 bytes
+// of data, and that the added bytes have no overhead. Returns the number of added bytes.
 uint64_t AssumedBytes(uint64_t best, uint64_t data_bytes) {
   return best / 8 - std::min(best / 8, data_bytes);
 }
@@ -57,10 +57,9 @@ uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse&
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
 
-// `best` is the capacity of a node that needs memory for two copies of its state, so a node with a
-// single copy has 2 * `best` bytes for that copy. The copy must fit both while the node runs (with
-// fragmentation and old values) and while the copy is being loaded (with temporary memory for
-// sorting the keys).
+// `best` assumes two copies of the data, so a single copy may use 2 * `best` bytes. That copy must
+// fit in two situations. A running node needs extra memory for fragmentation, and for old values
+// during a snapshot. A node that is loading a snapshot needs extra memory to sort the keys.
 uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t counted = data_bytes + assumed;
@@ -80,8 +79,9 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
     lowest_.reset();
     find_again_at_ = now;
   }
-  // Two things do not reduce the capacity, because they can be dropped to make room for data:
-  // surplus write outcomes, and the read results kept for retries beyond `kept_read_floor`.
+  // To answer retries, a node stores the outcomes of writes and the values that transactions read.
+  // The guard can drop the surplus outcomes, and the read values beyond `kept_read_floor`, to make
+  // room for data. So only the rest reduces the capacity for data.
   const uint64_t lowest_reads =
       std::min(usage.kept_read_bytes, usage.kept_read_floor.value_or(UINT64_MAX));
   lasting_outcome_bytes_ =
@@ -99,9 +99,10 @@ bool MemoryGuard::NeedsLimit(Time now, const Usage& usage) {
   // Each state has the outcomes too. The data keeps a share, because no limit would shrink them.
   const uint64_t for_data = best_ - std::min(lasting_outcome_bytes_, best_ - best_ / 8);
   capacity_ = ActualCapacity(for_data, usage.data_bytes, usage.memory);
-  // A member that has not connected yet may run an older release, so assume that this member needs
-  // memory for two copies of the data. But if the data is already well above the capacity for two
-  // copies, an earlier leader must have known that every member needs only one copy.
+  // It may be unknown whether all members can load a snapshot with only one copy of the data in
+  // memory. The guard then assumes two copies, because a member that has not connected yet may run
+  // an older release. The exception is data that is already far too large for two copies: an
+  // earlier leader must have allowed that data because one copy is enough for every member.
   in_place_ = usage.all_load_in_place.value_or(usage.data_bytes > capacity_ + capacity_ / 16);
   if (in_place_) capacity_ = CapacityInPlace(for_data, usage.data_bytes, usage.memory);
   const uint64_t margin = capacity_ / 32;
@@ -127,8 +128,9 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   return 2 * best_ - std::min(2 * best_, taken);
 }
 
-// Only writes cause backpressure, and only on a nearly full node. Deletions never do: deleting a
-// key during a snapshot keeps its old value in memory, but raises SpareMemory by at least as much.
+// During a snapshot, the old values of overwritten and deleted keys stay in memory (`aside`). Only
+// overwrites on a nearly full node can exceed the limit below. Deletions cannot, because each
+// deletion raises SpareMemory by at least the size of the old value.
 bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
   return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
@@ -155,11 +157,13 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
   return usage.surplus_outcome_bytes - room_ / 2;
 }
 
-// The target size of the change history is 1/8 of the data, and at least `least`. Above `least`,
-// the history may use half of what remains of `room_` after subtracting the results stored for
-// retries. Small changes use several times their counted size. There is a margin for this, because
-// `room_` is only half of the free memory. Unless snapshots are loaded in place, the other half
-// allows for a second copy of the state, and that copy has no history.
+// The change history should hold an eighth of the data's size, and at least `least` bytes. Growth
+// beyond `least` is limited by free memory: the results stored for retries are subtracted from
+// `room_`, and the history may take half of the rest.
+//
+// Small changes take several times more memory than is counted for them. This is safe because
+// `room_` is only half of the free memory. The other half is either unused or reserved for a second
+// copy of the state, which has no history.
 std::optional<uint64_t> MemoryGuard::HistoryBytes(const Usage& usage, uint64_t least,
                                                   uint64_t present) const {
   const uint64_t taken = 2 * (usage.outcome_bytes - lasting_outcome_bytes_);

@@ -1,6 +1,7 @@
-// Decides when a cluster must limit its data, or the results that it keeps for retries, so that its
-// nodes do not all run out of memory. The limits are replicated through the log. If a node refused
-// writes on its own, it could refuse the retry of a write whose first attempt commits.
+// The memory guard keeps the nodes of a cluster from all running out of memory. It decides when to
+// limit the size of the data, or of the results stored to answer retries. The limits go through the
+// Raft log, so all nodes apply them alike. If each node decided alone, a node could refuse the
+// retry of a write whose first attempt still commits.
 #ifndef TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 #define TIDEMARK_NODE_NET_MEMORY_GUARD_H_
 
@@ -42,12 +43,14 @@ class MemoryGuard {
     uint64_t max_kept_read_bytes = 0;  // zero: there is no limit
     // The lowest limit that the kept reads may get. Nullopt if the cluster's level allows none.
     std::optional<uint64_t> kept_read_floor = {};
-    // The part of outcome_bytes that the guard may drop, not counting kept_read_bytes.
+    // The bytes of write outcomes that the guard may drop. They are included in outcome_bytes, and
+    // do not overlap with kept_read_bytes.
     uint64_t surplus_outcome_bytes = 0;
     // Whether all members can load a snapshot without a second copy of the data. Nullopt if
     // unknown.
     std::optional<bool> all_load_in_place = false;
-    uint64_t extra_history_bytes = 0;  // how far the change history's limit has grown
+    // How far the change history's size limit has grown beyond its configured value.
+    uint64_t extra_history_bytes = 0;
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -65,8 +68,8 @@ class MemoryGuard {
   std::optional<uint64_t> LimitForKeptReads(const Usage& usage) const;
   // Returns how many bytes of stored write outcomes must be dropped now. Call NeedsLimit first.
   uint64_t OutcomeBytesToDrop(const Usage& usage) const;
-  // Returns a new size limit for the change history, never below `least`, or nullopt to keep the
-  // current limit, `present`. Call NeedsLimit first.
+  // Returns the size limit that the change history should get, which is at least `least`. Returns
+  // nullopt if the current limit, `present`, should stay. Call NeedsLimit first.
   std::optional<uint64_t> HistoryBytes(const Usage& usage, uint64_t least, uint64_t present) const;
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
@@ -76,7 +79,8 @@ class MemoryGuard {
   bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }
-  // The bytes of write outcomes that cannot be dropped to free memory, as of the last NeedsLimit.
+  // The memory taken by those stored write outcomes that the guard must not drop. NeedsLimit
+  // updates this value.
   uint64_t lasting_outcome_bytes() const { return lasting_outcome_bytes_; }
 
  private:

@@ -27,7 +27,8 @@ constexpr Duration kMissingReportInterval = Duration::Millis(10'000);
 constexpr std::string_view kMemoryGuardClient = "memory guard";
 constexpr std::string_view kKeptReadsClient = "kept reads";
 constexpr std::string_view kOutcomesClient = "old outcomes";
-// Limits the write outcomes that are dropped at once, so that a step takes only a few milliseconds.
+// The leader drops at most this many stored write outcomes at once, so that the event loop is
+// blocked for only a few milliseconds.
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
 // What a remembered client takes beside its outcomes, with its node in a map.

@@ -41,8 +41,8 @@ struct NetworkOptions : ClientSide {
   std::optional<absl::Time> bootstrap_until;
   bool has_other_data = false;              // another node's data keeps this one from bootstrapping
   std::function<uint64_t()> data_capacity;  // for the MemoryGuard; null turns that off
-  // Whether the change history may grow beyond change_history_bytes, within the MemoryGuard's
-  // limit.
+  // Whether the change history may grow beyond change_history_bytes. The MemoryGuard decides how
+  // far.
   bool history_grows = false;
 };
 

@@ -6,32 +6,34 @@
 
 namespace tidemark::raft {
 
-// The release whose rules a node follows. A recording is rerun by the rules of the release that
-// made it, so any change to the output of a step needs a new value here. Each value includes the
-// changes of the earlier values.
+// Selects the release whose behavior a node reproduces. A recorded run must be replayed with the
+// behavior of the release that recorded it. So any change to what a node outputs for a given input
+// needs a new value here. Each value includes the changes of the earlier values.
 enum class Behavior : uint8_t {
   kRelease02 = 2,
   // A leader pings peers that are late, and the election timeouts adapt (timeouts.h).
   kRelease03,
-  // Commands leave kReservedRoom free on the disk. A leader with a full disk transfers leadership
-  // only if a majority without the leader has its whole log. A leader appends extra expiry ticks at
-  // the start and the end of its term.
+  // Client commands leave kReservedRoom bytes free on the disk. A leader with a full disk transfers
+  // leadership only if enough other nodes to form a majority have its whole log. A leader appends
+  // extra Tick entries, which expire keys, at the start and the end of its term.
   kRelease04,
-  // A snapshot is taken sooner if the log has short entries that are costly to replay. A window
-  // limits the forwarded reads in flight. A peer's state is checked after the peer connects.
+  // A node takes a snapshot sooner if its log has short entries that are costly to replay. A
+  // follower limits how many reads it has in flight to the leader. When a peer connects, the peer's
+  // state hash is checked.
   kRelease05,
-  // A poll for changes sees all writes that arrive after it, and reports its progress before it
-  // fails. After the disk was full, freed space stays reserved for snapshots. With
-  // silent_until_contacted, the node that bootstraps a cluster measures the round trip of its
-  // votes.
+  // A long poll for changes sees all writes that arrive after the poll. Instead of failing, a poll
+  // may tell the client up to which index nothing has changed. After the disk has been full, freed
+  // space stays reserved for snapshots. With Options::silent_until_contacted, the node that
+  // bootstraps a cluster measures how long the votes take to arrive.
   kRelease06,
-  // A forwarded read counts against the window until the leader has answered. A preferred leader
-  // that keeps failing is tried less and less often. An operator's leadership transfer overrides
-  // the preferred leader for a long time.
+  // A read forwarded to the leader counts as in flight until the leader has answered. Leadership is
+  // offered less and less often to a preferred leader that keeps failing. After an operator
+  // transfers leadership, the preferred leader is ignored for a long time.
   kRelease07,
-  // LinkShare limits forwarded reads. A read with a staleness bound does not fail as stale while
-  // the leader is reachable and only its entries are late. A leader keeps its log for a peer that
-  // is loading a snapshot. The answer to any probe can show that a piece of a snapshot was lost.
+  // LinkShare limits the bandwidth of the reads that a follower forwards to the leader. A read with
+  // a staleness bound does not fail as stale if the leader is reachable and the log entries are
+  // merely late. A leader keeps its log for a peer that is loading a snapshot. A leader detects a
+  // lost piece of a snapshot from the answer to any probe message, not just the latest probe.
   kRelease08,
   kNewest = kRelease08,
 };

@@ -84,9 +84,10 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
          LastHeartbeat();
 }
 
-// Returns the highest index that may be dropped from memory. The leader keeps the entries after a
-// snapshot while taking the snapshot for a peer, or while a peer loads the snapshot. Taking and
-// loading are slow for a large state, and the peer reports no progress meanwhile.
+// Returns the highest log index that may be dropped from memory without harming a snapshot
+// transfer. A peer that gets a snapshot needs the entries after that snapshot next. So the leader
+// keeps those entries while it takes the snapshot, and while the peer loads it. Both can take long,
+// and the peer reports no progress in that time.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;

@@ -168,9 +168,9 @@ void Raft::SnapshotRefused(const Snapshot& snapshot) {
   if (incoming_ && incoming_->snapshot == snapshot) incoming_->StartOver();
 }
 
-// The disk keeps only the most recently received snapshot, so loading any other snapshot is
-// refused. During the load the node has no keys and cannot apply entries. So the node must not
-// lead, and it accepts no new entries, because they would pile up in memory.
+// Only the most recently received snapshot can be loaded, because the disk keeps no earlier one.
+// During the load, the node has no keys and cannot apply entries. So the node must not be the
+// leader. It also accepts no new entries, which would pile up in memory.
 bool Raft::BeginLoad(Time now, const Snapshot& snapshot) {
   const bool is_on_disk =
       incoming_ && incoming_->snapshot == snapshot && incoming_->received == snapshot.bytes;

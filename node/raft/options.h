@@ -24,9 +24,9 @@ struct Options {
   size_t max_entries_per_message = 512;
   size_t max_bytes_per_message = size_t{256} << 10;
   size_t max_inflight_messages = 32;
-  // Limits on a leader's uncommitted entries, not counting the first entry of its term. The
-  // defaults match the bytes that may be in flight to a peer, and the number of client requests
-  // that may be open at a node.
+  // These options limit a leader's uncommitted entries. The first entry of the leader's term does
+  // not count. The default size equals the bytes that may be in flight to one peer. The default
+  // count equals the number of client requests that may be open at one node.
   uint64_t max_uncommitted_bytes = uint64_t{8} << 20;
   uint64_t max_uncommitted_entries = 32'768;
   // After a snapshot the log is truncated, but its last keep_log_bytes stay. Entries that a
@@ -52,8 +52,8 @@ struct Options {
   std::vector<NodeId> learners;
   // A joining node may become a voter once it has kept up with the leader for this many heartbeats.
   uint32_t heartbeats_to_catch_up = 10;
-  // Whether a member that returns with an empty disk is readmitted in place of its old membership,
-  // and the minimum time between two such readmissions of the same node name.
+  // Whether a member that lost its disk may rejoin the cluster under its old name. The same name is
+  // readmitted at most once per `readmit_interval`.
   bool readmit = true;
   Duration readmit_interval = Duration::Millis(10'000);
   // The highest feature level that this node supports. Only tests override the default.
@@ -61,25 +61,28 @@ struct Options {
   Behavior behavior = Behavior::kNewest;
   // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.
   bool log_on_disk = false;
-  // Whether a follower's requests to the leader carry a FollowerState, and whether the leader's
-  // confirmation rounds for reads may overlap. Both change the timing seen in users' transcripts.
+  // Turns on two optimizations for reads. First, a follower sends its FollowerState with its
+  // requests, so that the leader can often confirm a read without a round of heartbeats. Second,
+  // such rounds may overlap. They are optional because they change the timing that users' test
+  // transcripts observe.
   bool fast_reads = false;
   // The voters that should lead, the best one first. Empty if any voter will do.
   std::vector<NodeId> preferred_leaders;
 };
 
-// Controls which log entries stay in memory when snapshots are too far apart to keep them all
-// (docs/internals/consensus.md, a log that has left memory). If all fields are zero, only entries
-// that a snapshot covers are dropped.
+// With infrequent snapshots, the log can grow too large for memory. These fields control which
+// entries stay in memory (docs/internals/consensus.md, "a log that has left memory"). If all fields
+// are zero, an entry is dropped only after a snapshot covers it.
 struct Retention {
-  // Entries up to this index may be dropped from memory even if no snapshot covers them, except for
-  // the last `resident_bytes` of the log. They must stay on disk.
+  // Entries up to `applied` may be dropped from memory even if no snapshot covers them, but must
+  // stay on disk. The newest `resident_bytes` of the log always stay in memory.
   Index applied;
   uint64_t resident_bytes = 0;
   // The leader keeps up to this many bytes of entries for a peer that lacks them, even if the peer
   // is unresponsive.
   uint64_t absent_bytes = 0;
-  // Entries up to this index are kept only for responsive peers.
+  // Entries up to this index are no longer kept for unresponsive peers, despite `absent_bytes` and
+  // Options::keep_log_bytes.
   Index outdated;
 };
 

@@ -126,9 +126,10 @@ class Raft {
   bool SnapshotInstalled(Time now, const Snapshot& snapshot, const TermHashes& hashes = {});
   // `snapshot` is complete but damaged. It must be sent again.
   void SnapshotRefused(const Snapshot& snapshot);
-  // Call this before dropping the state machine's keys to load `snapshot`, which is complete on
-  // disk. Returns false, and refuses the snapshot, if this node no longer needs it. Otherwise,
-  // until EndLoad, the node appends no entries and starts no election, as if its disk had no room.
+  // Call this before dropping the state machine's keys in order to load `snapshot`. The snapshot
+  // must be complete on disk. If this node no longer needs the snapshot, the call refuses the
+  // snapshot and returns false. Otherwise the node appends no entries and starts no election until
+  // EndLoad.
   bool BeginLoad(Time now, const Snapshot& snapshot);
   void EndLoad() { loading_ = false; }
   // While backpressure is on, this node appends no commands to its log, as leader or as follower.

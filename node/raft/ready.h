@@ -48,8 +48,8 @@ struct Ready {
   // The snapshots that are being sent, set only when the list changes. Their files must be kept,
   // even if there are newer snapshots.
   std::optional<std::vector<Snapshot>> kept_snapshots;
-  // An index at which a leader of this cluster has a different entry from the one that this node
-  // has committed. Set only once.
+  // Set if a leader's log conflicts with an entry that this node has committed. The value is the
+  // index of the conflict. Only the first conflict is reported.
   std::optional<Index> contradicted;
   std::vector<Event> events;  // for the operator
 

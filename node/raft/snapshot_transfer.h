@@ -58,8 +58,9 @@ class SnapshotTransfer {
   uint64_t next_ = 0;            // the offset of the next read
   uint64_t written_ = 0;
   std::vector<uint64_t> reads_;  // the offsets of unanswered reads
-  // For each probe that followed new pieces, in order: the probe's number, and how many bytes of
-  // the file were sent before the probe. A round trip may span many probes.
+  // Used to detect lost pieces. Each element holds a probe's number, and how many bytes of the file
+  // were sent before that probe. Many probes can be in flight at once, so this is a list, oldest
+  // first. A probe is left out if no bytes were sent since the previous probe.
   std::vector<std::pair<uint64_t, uint64_t>> probed_;
   uint64_t last_probe_ = 0;
   uint64_t sent_bytes_ = 0;

@@ -14,12 +14,17 @@ namespace tidemark::raft {
 // What the disk contained when the node started.
 struct Restored {
   HardState hard_state;
-  std::optional<Snapshot> snapshot;  // the state machine is at this snapshot or at a later `base`
-  LogPosition base;                  // committed
-  std::vector<EntryRef> log;         // after `base`, and at least up to snapshot->last_included
-  Index committed;                   // at least this much is committed; not beyond the log
-  Index removed_at;                  // see Raft::removed_at(); zero if this node was not removed
-  TermHashes hashes;                 // the state machine's term hashes
+  // The state machine has applied the log up to this snapshot or up to `base`, whichever is later.
+  std::optional<Snapshot> snapshot;
+  LogPosition base;  // committed
+  // The entries after `base`. If there is a snapshot, the log reaches at least the snapshot's last
+  // included index.
+  std::vector<EntryRef> log;
+  Index committed;   // at least this much is committed; not beyond the log
+  Index removed_at;  // see Raft::removed_at(); zero if this node was not removed
+  // Hashes of the log's history, taken from the state machine. They also cover the entries that a
+  // snapshot has replaced.
+  TermHashes hashes;
   std::optional<Configuration> configuration;  // at the base, if that is beyond the snapshot
 };
 

@@ -21,9 +21,9 @@ constexpr Duration kTrialTimeout = Duration::Millis(10'000);
 constexpr Duration kBetweenGains = Duration::Millis(30'000);
 constexpr uint32_t kBadAnswersOfOneConnection = 10;
 
-// Returns the key prefix for a trial subscription, chosen to match no keys. It extends the
-// replica's `own` prefix, so the replica's access rights cover it. Both prefixes are canonical JSON
-// strings.
+// Returns the key prefix for a test subscription to another upstream (see BeginTrial). No key is
+// expected to match the prefix. The prefix begins with `own`, the prefix that this replica copies,
+// so the replica is allowed to read it. Both prefixes are canonical JSON strings.
 std::string PrefixOfTrial(const std::string& own) {
   return Concat(own.empty() ? "\"" : own.substr(0, own.size() - 1), "~trial of a feed~\"");
 }
@@ -81,7 +81,7 @@ Candidate* Failback::FindPreferred() {
   for (Candidate& candidate : upstreams_.all()) {
     if (&candidate == upstreams_.feeder()) break;
     if (upstreams_.Avoids(candidate) || !upstreams_.Reach(&candidate, kBetweenQuestions)) continue;
-    // Such a candidate reaches the leader only through this replica, and has no newer data.
+    // Skip a candidate that gets its data from this replica, because it cannot have newer data.
     if (candidate.probation.is_downstream) continue;
     candidate.CheckLeader(kAnswerHoldsFor);
     if (upstreams_.ReachesLeader(candidate)) return &candidate;
@@ -106,8 +106,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
-  // Each report that `better` is ahead of the local copy counts only once, because the next page of
-  // the current feed may move the local copy past `better`.
+  // `is_ahead` says that `better` had newer data than this replica at its last answer. The flag is
+  // used once and then cleared, because this replica may overtake `better` with the next page of
+  // changes.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -127,16 +128,17 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   }
 }
 
-// `hub` is a preferred upstream replica that this replica has left for a fallback upstream. If the
-// fallback had a separate network link, the local copy would soon overtake the lagging hub. So if
-// the hub stays ahead, both feeds probably share one link, and the fallback does not help.
+// Returns whether this replica should go back to `hub`, a preferred upstream that is itself a
+// replica. This replica now follows a fallback upstream, but its network link is too slow. If `hub`
+// still has newer data than this replica, the fallback does not help. The two probably receive
+// their changes over the same link.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
 
-// Tests whether `better` has the changes that this replica needs, by subscribing without granting
-// credits for further pages. The trial's prefix matches no keys, because a page of data would take
-// bandwidth from the current feed.
+// Opens a test subscription to find out whether the upstream `better` still has the changes that
+// this replica needs. The test should take no bandwidth from the current feed. So it uses a prefix
+// that matches no keys, and asks for no pages after the first.
 void Failback::BeginTrial(Candidate* better) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
@@ -153,10 +155,10 @@ void Failback::BeginTrial(Candidate* better) {
 
 void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
-  // If `better` has compacted the changes that this replica needs, switching to `better` requires a
-  // full reload. The reload is worthwhile in two cases. First, the local copy keeps falling behind,
-  // and so will need a reload anyway. Second, `better` is a replica that is ahead: switching takes
-  // traffic off the slow link, and `better` serves the reads during the reload.
+  // If `better` no longer has the changes that this replica needs, a switch to `better` means
+  // reloading all data. That is worthwhile in two cases. First, this replica keeps falling behind,
+  // and will need a reload anyway. Second, `better` is a replica with newer data (see Outruns). The
+  // switch then takes traffic off the slow link, and `better` serves the reads during the reload.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.
@@ -207,8 +209,9 @@ void Failback::TakeAnswer(const protocol::ReplyBody& answer, Probation* probatio
   const protocol::LogIndex index =
       ok != nullptr && !probation->is_downstream ? ok->position.index : 0;
   if (probation->first_index == 0) probation->first_index = index;
-  // The candidate upstream counts as ahead only if the local copy has just received a page. While
-  // the local copy waits for a large page, even a much slower upstream would get ahead.
+  // Compare the other upstream's index with this replica's index only just after this replica has
+  // received a page of changes. While this replica is waiting for a large page, even a much slower
+  // upstream would appear to be ahead.
   probation->is_ahead = index > probation->first_index && subscription_.HasJustAdvanced() &&
                         index >= subscription_.position().index;
   if (ok == nullptr || !ok->age || *ok->age > freshness_.UsualMaxAge() ||

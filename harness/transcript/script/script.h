@@ -120,8 +120,8 @@ struct Burst {
 struct DropAfterWrites {
   cluster::Drop drop;
   int64_t writes = 0;
-  // If true, the step first waits until the sender wins a new election. `writes` may be 0 only if
-  // this flag is set.
+  // If true, first wait until the node `drop.from` wins a new election. `writes` may be 0 only in
+  // this case.
   bool once_elected = false;
 };
 // Waits until the node sends heartbeats as the leader.

@@ -9,8 +9,8 @@ namespace {
 
 using Places = std::span<Deadlines::Place>;
 
-// Sorts `places` by key. All of them must have the same `number`. A few bytes of each key are first
-// copied into an array, so that most comparisons need not read the items.
+// Sorts `places` by key. All places must have the same `number`. The function first copies a few
+// bytes of each key into an array, so that most comparisons do not have to read the items.
 void SortByKeys(Places places) {
   if (places.size() < 2) return;
   for (const Deadlines::Place& place : places) {

@@ -17,9 +17,11 @@ namespace tidemark::kv {
 
 class Deadlines {
  public:
-  // An item's position in a queue: ordered by `number` (see PlaceOf), then by key. Up to a thousand
-  // items can share a deadline, so a binary search may compare about ten keys, each a likely cache
-  // miss. The functions below therefore avoid searches where they can.
+  // An item's position in an expiry queue. Places are ordered by `number`, which is the item's
+  // deadline, or its mod_index if it has no deadline yet. Ties are ordered by key.
+  //
+  // Searching a queue is slow: a thousand items can share a deadline, and each comparison of their
+  // keys is likely to miss the cache. So this class avoids searches where it can.
   struct Place {
     uint64_t number;
     // Mutable, so that the item can be moved in memory without being reinserted into the queue.

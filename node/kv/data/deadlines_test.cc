@@ -31,9 +31,9 @@ std::string KeyOfFamily(uint64_t family, uint64_t number) {
   }
 }
 
-// Copies `original` the way a node loads its snapshot at startup. Most keys are loaded with
-// Queue(). A few are loaded with Add(), which a node uses for a key that spans two blocks of a
-// snapshot file.
+// Copies `original` the way a starting node loads its snapshot. Most keys go through
+// StateBuilder::Queue. Every hundredth goes through StateBuilder::Add, which a real node uses for a
+// key that spans two blocks of the snapshot file.
 std::shared_ptr<StateMachine> LoadedUnsorted(StateMachine* original) {
   std::vector<StatePart> parts;
   original->BeginCopy();
@@ -67,7 +67,8 @@ TEST(LoadedDeadlines, KeysExpireInTheSameOrderAfterLoadingASnapshot) {
     }
     const std::shared_ptr<StateMachine> loaded = LoadedUnsorted(store.get());
     ASSERT_EQ(loaded->expiring(), store->expiring());
-    // EndLoad is not called, because a starting node also replays ticks before it sorts its keys.
+    // The test skips EndLoad on purpose. A starting node also replays the Tick entries of its log,
+    // which expire keys, before it calls EndLoad.
     while (store->expiring() > 0) {
       store.Pass(300);
       loaded->Apply(store->last_applied(), {{}, protocol::Tick{300}});

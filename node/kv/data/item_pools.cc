@@ -52,7 +52,8 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
     moving_end_ = std::min(next_part_ + parts_at_once_, (table + 1) * kPartsPerTable);
     const size_t work = move(table, next_.get(), pool.get());
     last_work_ += work;
-    // Size the next batch assuming that its parts are about as large as the parts just moved.
+    // Choose how many parts to move next. Assume that each part will take as much work as the parts
+    // that were just moved.
     const size_t work_of_part = work / (moving_end_ - next_part_) + 1;
     parts_at_once_ = std::clamp<size_t>(kBytesPerMove / 2 / work_of_part, 1, kPartsPerTable);
     next_part_ = moving_end_;
@@ -64,9 +65,9 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
 
 size_t ItemPools::WorkOf(size_t item_bytes) { return kWorkOfItem + item_bytes; }
 
-// Writes help to defragment the pools. Returns how many MoveSome calls a write of `item_bytes` must
-// make. A call normally does kBytesPerMove of work, but a single part of a large table can exceed
-// that. So the estimate for a call is kBytesPerMove or the last call's work, whichever is larger.
+// Writes share the work of defragmentation, in proportion to their size. The owed work adds up
+// until it is enough for a call of MoveSome. One call normally does kBytesPerMove of work, but can
+// do more if a hash table is large. In that case, the last call's work serves as the estimate.
 size_t ItemPools::MovesOwedFor(size_t item_bytes) {
   owed_work_ += kMovedPerWritten * WorkOf(item_bytes);
   const size_t per_move = std::max(kBytesPerMove, last_work_);

@@ -29,9 +29,9 @@ class ItemPools {
 
   // Whether a move has begun, or is worth its cost.
   bool WantsToMove() const { return next_ != nullptr || MostFragmented() != kPools; }
-  // Moves parts to the new pool for about a millisecond, and always at least one part. The callback
-  // `move` must move the items of `table` that are in a moving part (see IsMoving), and return
-  // their total WorkOf. REQUIRES: WantsToMove().
+  // Defragments for about a millisecond, by moving at least one part of a hash table to a new pool.
+  // The callback `move` must move each item of `table` whose part satisfies IsMoving. It must
+  // return the sum of WorkOf over those items. REQUIRES: WantsToMove().
   void MoveSome(absl::FunctionRef<size_t(size_t table, BlockPool* to, BlockPool* from)> move);
   bool IsMoving(size_t part) const { return part >= next_part_ && part < moving_end_; }
   static size_t WorkOf(size_t item_bytes);
@@ -52,7 +52,8 @@ class ItemPools {
   size_t Sum(size_t (BlockPool::*bytes)() const) const;
 
   std::array<std::unique_ptr<BlockPool>, kPools> pools_;  // made when needed
-  // During a move, the destination pool. It holds the parts before `next_part_`, which have moved.
+  // The new pool, while a pool is being defragmented. The old pool's parts below `next_part_` have
+  // already moved here.
   std::unique_ptr<BlockPool> next_;
   size_t next_part_ = 0;
   size_t moving_end_ = 0;

@@ -9,8 +9,8 @@
 namespace tidemark::kv {
 namespace {
 
-// A set of pools. The first pool is so fragmented that writes must help to defragment it. Simulates
-// tables of `items_of_table` items each.
+// An ItemPools whose first pool is so fragmented that writes must help to defragment it. The class
+// pretends that each hash table holds `items_of_table` items.
 class GappyPools {
  public:
   explicit GappyPools(size_t items_of_table)

@@ -44,8 +44,9 @@ class Outcomes {
   const Kept* Find(uint64_t seq) const;
   // REQUIRES: size() > 0.
   uint64_t lowest_seq() const { return Lowest()->first; }
-  // Returns what lowest_seq() would be after `count` calls of DropLowest. REQUIRES: count < size(),
-  // and this is not a fork. O(count).
+  // Returns the lowest sequence number that would remain after dropping the `count` lowest
+  // outcomes. Takes O(count) time. REQUIRES: count < size(), and this object is not a copy-on-write
+  // fork.
   uint64_t LowestSeqAfter(size_t count) const;
   // Calls visit(kept) for each outcome that DropUpTo(seq) would drop.
   template <typename Visit>

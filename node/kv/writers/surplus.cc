@@ -9,10 +9,10 @@
 namespace tidemark::kv {
 namespace {
 
-// The sequence number of the empty transactions that the memory guard sends to drop a client's
-// stored outcomes. No client can send a number this high. If the guard used the same number as a
-// client's write, either the guard's transaction would count as a retry and drop nothing, or the
-// client's write would fail with seq_reused.
+// The memory guard drops a client's stored outcomes by sending an empty transaction with the
+// client's id. The transaction has this sequence number, which is higher than any that a client can
+// send. The numbers must not collide: either the guard's transaction would be taken for a retry and
+// drop nothing, or the client's write would fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 
 }  // namespace

@@ -1,7 +1,8 @@
-// To answer retries, the cluster stores each write's outcome until the client confirms the answer
-// by sending `first_unanswered`. If a client never confirms and memory runs short, the memory guard
-// sends `first_unanswered` in an empty transaction under that client's id. All Tidemark versions
-// apply such a transaction in the same way, so no new feature level is needed.
+// To answer retries, the cluster stores the outcome of each write. A client releases its outcomes
+// by sending `first_unanswered` with a later write. Some clients never do. When memory runs short,
+// the memory guard releases their outcomes for them: it sends an empty transaction with the
+// client's id and a `first_unanswered`. Every Tidemark version can apply such a transaction, so
+// this works in a cluster of mixed versions.
 #ifndef TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 #define TIDEMARK_NODE_KV_WRITERS_SURPLUS_H_
 
@@ -13,10 +14,12 @@
 
 namespace tidemark::kv {
 
-// Returns write ids for empty transactions that together drop `count` stored outcomes, or all
-// surplus outcomes (see Writer::surplus) if there are fewer. The clients with the most outcomes
-// lose theirs first, starting at the lowest seq. REQUIRES: `clients` is not a fork. O(clients +
-// count).
+// Chooses `count` stored write outcomes to drop, or all that may be dropped (see Writer::surplus)
+// if there are fewer. Returns one write id for each affected client. Applying an empty transaction
+// with that id drops the client's chosen outcomes.
+//
+// The clients with the most outcomes are chosen first, and they lose their lowest sequence numbers.
+// Takes O(clients + count) time. REQUIRES: `clients` is not a copy-on-write fork.
 std::vector<protocol::WriteId> IdsThatDropSurplus(const WriterSet& clients, size_t count);
 
 }  // namespace tidemark::kv

@@ -14,7 +14,8 @@ class WriteResultEviction : public testing::Test {
  protected:
   static constexpr uint64_t kBits = 0xc1;
 
-  // Opens a client that makes `count` writes, each of which adds 1. Returns the client's id.
+  // Opens a client and makes `count` writes with it. Each write increments the key "count". Returns
+  // the client's id.
   protocol::LogIndex ClientWith(uint64_t count, uint64_t first_seq = 1, uint64_t stride = 1) {
     store_.Do(protocol::OpenClient{kBits});
     const protocol::LogIndex client = store_->last_applied();

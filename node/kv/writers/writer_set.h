@@ -18,8 +18,9 @@ namespace tidemark::kv {
 
 class Slice;
 
-// When memory is short, the memory guard still keeps the outcomes of each client's newest 1,024
-// writes, plus the outcome of the guard's own transaction (see surplus.h).
+// When memory is short, the memory guard drops stored write outcomes, but leaves each client this
+// many. They are the outcomes of the client's newest 1,024 writes, and of the transaction that the
+// guard itself sends (see surplus.h).
 inline constexpr size_t kOutcomesLeftByGuard = 1'024 + 1;
 
 struct Writer {
@@ -105,7 +106,8 @@ class WriterSet {
   const Limits& limits() const { return limits_; }
   size_t size() const { return size_; }
   size_t outcomes() const { return outcomes_; }
-  // The number of stored outcomes in excess of kOutcomesLeftByGuard, summed over all writers.
+  // The number of stored write outcomes that the memory guard may drop. Each writer contributes the
+  // outcomes that it has beyond kOutcomesLeftByGuard.
   size_t surplus() const { return surplus_; }
   size_t bytes() const { return bytes_ + reads_.bytes(); }  // of the outcomes
   size_t read_bytes() const { return reads_.bytes(); }      // the part of that which reads take

@@ -138,8 +138,8 @@ void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t by
 }
 
 void ClientConnections::SubmitRequests() {
-  // Put may take the vector's buffer. Reserve a new buffer, so that the next batch of requests is
-  // not moved repeatedly as the vector grows.
+  // Put may take over the buffer of `requests_`. So reserve a new buffer afterwards, to avoid
+  // repeated reallocation while the next batch of requests is collected.
   const size_t usual = std::min<size_t>(requests_.size(), 64);
   core_->Put(&requests_, std::exchange(request_bytes_, 0));
   requests_.reserve(usual);

@@ -73,8 +73,9 @@ class WaitingFrames {
     if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
-    // A queue gets no credit for being idle, so its turn is never before `now_`. If all queues are
-    // empty, the turn is reset to `now_`, because this queue's past traffic delayed no other queue.
+    // The queue with the lowest `turn` sends next. Raise `turn` to `now_`, so that a queue cannot
+    // save up bandwidth while it is idle. If all queues are empty, also lower `turn` to `now_`,
+    // because this queue's earlier frames are not delaying any other queue.
     queue.turn = empty() ? now_ : std::max(queue.turn, now_);
     queue.bytes += bytes;
     queue.frames.push_back({id, bytes, std::move(frame)});
@@ -98,8 +99,9 @@ class WaitingFrames {
   }
 
  private:
-  // The upper bounds of the size classes; the last class has no bound. The smallest class is for
-  // replies that carry no value. Writes and linearizable reads wait for such replies.
+  // Requests and replies are assigned to queues by size. These are the upper size limits, and one
+  // more queue takes all larger frames. The first queue is meant for replies without a value, which
+  // writes and linearizable reads wait for.
   static constexpr std::array<size_t, 3> kSizeClasses = {512, 4 << 10, 64 << 10};
   // Raft messages get two thirds of the bandwidth when they compete with one other busy queue.
   static constexpr uint64_t kWeightOfConsensus = 2;
@@ -112,7 +114,9 @@ class WaitingFrames {
   struct Queue {
     std::deque<Waiting> frames;
     size_t bytes = 0;
-    uint64_t turn = 0;  // the virtual time at which the queue's next frame is due
+    // The non-empty queue with the lowest `turn` sends next. Sending a frame raises `turn` in
+    // proportion to the frame's size.
+    uint64_t turn = 0;
   };
 
   const size_t max_bytes_;

@@ -102,10 +102,12 @@ void ReplicaDriver::Step() {
   EndStep(step);
 }
 
-// Tells the replica how much memory the old and the new copy of its data may use during a load. The
-// capacity already allows for a change history of the default size. If a larger size is configured,
-// the difference is subtracted. Automatic growth of the history is ignored, because ResizeHistory
-// shrinks the history before the memory is needed.
+// During a reload, the replica may hold both an old and a new copy of its data. This function tells
+// the replica how much memory the two copies may use.
+//
+// data_capacity_ already leaves room for a change history of the default size, so only a larger
+// configured size reduces the limit. Automatic growth of the history does not count, because
+// ResizeHistory shrinks the history before the memory is needed.
 void ReplicaDriver::LimitCopies(Time now) {
   if (!data_capacity_ || replica_.loading() == nullptr || now < limit_again_at_) return;
   limit_again_at_ = now + kLimitCopiesInterval;

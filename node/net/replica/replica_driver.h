@@ -50,7 +50,8 @@ class ReplicaDriver final : public Driver {
   const uint64_t least_history_bytes_;
   const std::function<uint64_t()> data_capacity_;
   Time limit_again_at_;
-  // Used only to choose the size of the change history. Empty unless `history_grows` is set.
+  // On a replica, the guard only chooses the size of the change history. There is no guard unless
+  // `history_grows` is set.
   std::optional<MemoryGuard> memory_guard_;
   replica::Replica replica_;
   std::unique_ptr<UpstreamPort> upstreams_;

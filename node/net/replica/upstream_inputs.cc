@@ -9,7 +9,8 @@
 namespace tidemark::net {
 namespace {
 
-// This is less than a full page of keys, so a loading replica handles one page per step.
+// A step takes no more pages of the change feed once it has taken this many bytes. A full page of
+// keys is larger, so a replica that is loading its data handles one page per step.
 constexpr size_t kPageBytesPerStep = size_t{128} << 10;
 
 // Returns zero if the input does not belong to a connection.

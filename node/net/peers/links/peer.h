@@ -30,7 +30,8 @@ class Peer {
   const std::map<NodeId, std::string>& named() const { return named_; }
   // Whether that answer came from a member of a cluster.
   bool has_cluster() const { return has_cluster_; }
-  // The value of Hello::loads_in_place in the peer's last hello, or nullopt if it has sent none.
+  // Whether the peer can load a snapshot without memory for a second copy of its data, according to
+  // its last hello message. Nullopt if the peer has not sent a hello.
   std::optional<bool> loads_in_place() const { return loads_in_place_; }
   // All that are known, the most trusted first.
   std::vector<Address> Addresses() const;
