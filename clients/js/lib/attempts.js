@@ -1,18 +1,21 @@
 "use strict";
-// Decides which endpoints get a request, when, and what the call reports. Time and randomness are inputs.
+// Holds the retry logic of one client call: which endpoint to try next, when to try it, and which result to report. The
+// caller passes in the time and the random generator.
 
 /**
- * How a try has ended:
- * - "served": with the call's final result: a success, or a definite error such as a missing key or failed condition.
- * - "again": retry at the same endpoint, for example with a new connection or a new access token.
- * - "broken": without an answer. "untrusted": the endpoint's certificate failed verification.
- * - "busy": with a temporary error, so another endpoint or a later try may succeed.
+ * How one try (one HTTP request) of a call has ended:
+ * - "served": the try got the call's final result. That is a success, or a definite error such as a missing key.
+ * - "again": the same endpoint should be tried again, for example with a new connection or a new access token.
+ * - "broken": the try got no answer.
+ * - "untrusted": the endpoint's certificate failed verification.
+ * - "busy": the try got a temporary error, so another endpoint or a later try may succeed.
  * - "lacks": the endpoint has already compacted the change history that the call asked for.
- * - "denied": the endpoint refuses access. "refused": with any other error.
- * - "outside": access to these keys is refused; the endpoint may be a replica that can access only one key prefix.
+ * - "denied": the endpoint refused access.
+ * - "outside": the endpoint refused access to these keys. It may be a replica that can access only one key prefix.
+ * - "refused": the try got any other error.
  * @typedef {"served" | "again" | "broken" | "untrusted" | "busy" | "lacks" | "denied" | "outside" | "refused"} Outcome
  *
- * The result of the whole call. A failed write may have taken effect only if the verdict is "unknown".
+ * The result of the whole call. "unknown" is the only failure after which a write may have taken effect.
  * @typedef {"served" | "unknown" | "refused" | "lacks" | "unavailable"} Verdict
  *
  * @typedef {{at: number, began: number, overdueAt: number}} Attempt
@@ -26,10 +29,10 @@
  * @property {boolean} [isUrgent] the request is rare and must not wait behind a queue, like a lock's renewal
  */
 
-const LONG_PATIENCE = 2.5; // patienceMs is a fifth of the call's timeout, so this factor extends it to half
-// After one endpoint refuses access, the call asks another (a witness) to confirm the refusal. If the witness has
-// served the same kind of call before, the call waits this long for an answer, because the witness may just be
-// restarting.
+// A try normally counts as slow after a fifth of the call's timeout. This factor extends that time to half the timeout.
+const LONG_PATIENCE = 2.5;
+// After one endpoint refuses access, the call asks a second endpoint to confirm the refusal. If the second endpoint has
+// served this kind of call before, the call waits this long for its answer, because the node may just be restarting.
 const AWAIT_WITNESS_MS = 5000;
 // Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
 const ERRORS_BEFORE_PAUSE = 5;
@@ -66,8 +69,8 @@ class Attempts {
   #denying;
   #deniedAt = Infinity;
   /**
-   * After one endpoint refuses access, the call asks others to confirm the refusal. These endpoints turned out to be
-   * unreachable, so they are not asked again.
+   * The endpoints that could not be reached when the call asked them to confirm another endpoint's refusal of access.
+   * The call does not ask them again.
    * @type {Set<number> | undefined}
    */
   #unreachable;
@@ -97,8 +100,8 @@ class Attempts {
   }
 
   /**
-   * Whether some endpoint may still have the requested changes, because that endpoint has not reported them as
-   * compacted.
+   * Whether any endpoint may still have the changes that the call asked for. An endpoint is ruled out once it answers
+   * that those changes were compacted.
    * @param {number} now
    */
   mayFindChanges(now) {
@@ -140,9 +143,9 @@ class Attempts {
   begin(at, now) {
     const { kind, patienceMs, waitsMs, hasFallback, isUrgent } = this.#plan;
     if (hasFallback) {
-      // The fallback (such as single reads instead of a batch) is expensive, so wait longer for an endpoint that has
-      // served this kind of call before. Any other endpoint gets the normal wait, because it may be slow from having to
-      // forward the request.
+      // Decide when to give up and let the caller use its fallback, such as single reads instead of a batch. The
+      // fallback is expensive, so wait longer for an endpoint that has served this kind of call before. Do not wait
+      // longer for other endpoints, because they may be slow only because they have to forward the request.
       const stretch = this.#router.hasAccepted(at, kind) ? LONG_PATIENCE : 1;
       this.#fallBackAt = Math.min(this.#fallBackAt, now + stretch * patienceMs);
     }
@@ -180,7 +183,8 @@ class Attempts {
     if (this.#plan.hasFallback && (this.#isRefused || (hasFailed && !this.open.length))) {
       this.#isOver = true;
     } else if (this.#isRefused) {
-      // Wait for earlier tries (for a write, all tries), because a slow endpoint may be about to serve the call.
+      // The request was refused, but a slow endpoint may be about to serve it. So wait for the tries that began before
+      // the refused try. A write waits for all of its tries.
       this.#isOver = !this.open.some((other) => this.#plan.kind === "write" || other.began < one.began);
       this.nextAt = this.#witnessesUntil();
     } else if (outcome === "again") {
@@ -199,18 +203,19 @@ class Attempts {
    */
   abandon(wasSent, now) {
     this.#mayHaveEffect ||= wasSent;
-    // The router switches endpoints as soon as it hears that the current endpoint has failed. So report the oldest try,
-    // which went to the current endpoint, last. Otherwise the router could pick another overdue endpoint.
+    // Report the overdue tries to the router newest first, so that the failure of the current endpoint comes last. That
+    // failure makes the router switch endpoints. By then, the router knows which other endpoints to avoid.
     const overdue = this.open.splice(0).reverse().filter((one) => one.overdueAt <= now);
-    if (this.#plan.hasFallback) return []; // the caller's fallback requests will detect a failed endpoint
+    // Do not report the endpoints as failed. The caller sends fallback requests next, which will detect any failure.
+    if (this.#plan.hasFallback) return [];
     for (const one of overdue) this.#blame(one, "slow", now);
     return overdue.map(({ at }) => at);
   }
 
   /**
-   * After one endpoint refuses access, the call asks others to confirm the refusal. Returns when to stop waiting for
-   * their answers. Returns Infinity for a write, or if no try is in flight, or if a try in flight began before the
-   * refusal.
+   * After one endpoint refuses access, the call asks other endpoints to confirm the refusal. Returns the time at which
+   * the call stops waiting for that confirmation. Returns Infinity in three cases: the call is a write, no try is in
+   * flight, or a try in flight began before the refusal.
    */
   #witnessesUntil() {
     const { kind } = this.#plan;
@@ -220,8 +225,9 @@ class Attempts {
   }
 
   /**
-   * Whether the next try would be the call's first hedge (a parallel try beside a slow one). The router rate-limits
-   * only first hedges. If later hedges were limited too, two hung endpoints could make a call time out.
+   * Whether the next try would be the call's first hedged request, which is a second try sent while the first is still
+   * unanswered. Under overload, the router rate-limits first hedged requests. Later ones are not limited, so that a
+   * call does not time out just because two endpoints hang.
    */
   #isFirstHedge() {
     return this.open.length === 1 && !this.#hasFailure &&
@@ -244,9 +250,9 @@ class Attempts {
     if (outcome === "refused") this.#isRefused = true;
     if (isDenial) {
       const isSecond = this.#denying !== undefined && !this.#denying.has(one.at);
-      // "outside" means that the keys are outside an access token's prefixes. That token may be the replica's own
-      // rather than the client's. So ask a second endpoint, even if this endpoint has accepted the client's token
-      // before.
+      // A refusal is normally final if the endpoint has accepted the client's access token before. The exception is
+      // "outside", which means that the keys are outside the allowed prefixes. The endpoint may be a replica whose own
+      // access token covers fewer keys than the client's token, so ask a second endpoint.
       const needsWitness = outcome === "outside" && !isSecond && this.#router.hasAccepted(one.at, this.#plan.kind);
       if (this.#router.denied(one.at, this.#plan.kind, isSecond, now) && !needsWitness) this.#isRefused = true;
       (this.#denying ??= new Set()).add(one.at);
@@ -263,8 +269,8 @@ class Attempts {
     if (!this.open.length && !this.#suspects && !this.#hasFailure) return [];
     const overtaken = this.open.filter((one) => one.began < winner.began && one.at !== winner.at);
     for (const one of overtaken) this.#blame(one, "slow", now);
-    // If the endpoint that served the call also returned an error earlier, assume that the problem was cluster-wide,
-    // and blame no endpoint for its error.
+    // Report the endpoints that returned errors to the router as failed. Skip this if the endpoint that finally served
+    // the call had returned an error too, because the problem was then probably cluster-wide.
     if (!this.#suspects?.has(winner.at)) this.#suspects?.forEach((one) => this.#blame(one, "error", now));
     if (this.#hasFailure) this.#router.rescued(winner.at, now);
     return overtaken.map(({ at }) => at);
@@ -286,8 +292,8 @@ class Attempts {
   }
 
   /**
-   * Returns the delay before the next try. The delay is not shortened to fit the deadline, because a try at the last
-   * moment would only leave a write's outcome unknown.
+   * Returns the delay before the next try. The delay is not shortened to fit the deadline, because a write sent at the
+   * last moment would probably time out. The caller would then not know whether the write was applied.
    * @param {Outcome} outcome @param {number} retryAfterMs @param {number} now
    */
   #pauseMs(outcome, retryAfterMs, now) {

@@ -1,5 +1,6 @@
 "use strict";
-// Sends the reads of one turn of the event loop as batch reads, because most of a read's cost is that of HTTP.
+// Combines the reads that start in the same event loop iteration into batch reads, because HTTP overhead is most of the
+// cost of a read.
 //
 // A batch is abandoned if it fails or takes too long. Each read that the batch did not answer is then sent alone if
 // there is time left, so that each read gets its own result or error.

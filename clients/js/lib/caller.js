@@ -27,7 +27,7 @@ const { Trust } = require("./trust.js");
  * @property {boolean} [hasPosition] the request resumes a change stream, so a HistoryLost error may concern the
  *   stream's position instead of the session
  * @property {number} [waitsMs] how long the node may hold the request, as in a long poll
- * @property {number | "any"} [staleIfErrorMs] a parameter that is left out for an endpoint that does not know it
+ * @property {number | "any"} [staleIfErrorMs] sent as `stale_if_error_ms`, unless the endpoint does not support it
  * @property {number} [urgentMs] an upper limit on the timeout; such a request also never waits for a free connection
  * @property {AbortSignal} [signal] never set for users' writes, because the session would not record that an aborted
  *   write may have been applied
@@ -40,7 +40,7 @@ const { Trust } = require("./trust.js");
  * @property {boolean} [reopens] the request asks for a new client id, because a node refused the previous one
  * @property {Writer} [writer] use this writer instead of the client's current one
  *
- * `judged` holds the session's tokens from before the call. The reply's `token` covers all of them.
+ * In a reply, `judged` holds the tokens that the session had before the call. `token` covers all of those tokens.
  * @typedef {{found: boolean, headers: Record<string, any>, body: any, token?: Token, judged: Token[]}} Reply
  *
  * @typedef {import("./attempts.js").Outcome} Outcome
@@ -106,8 +106,8 @@ function wrongPortIn(answer) {
 const isQuickRead = ({ target }) => /^\/v1\/(key\?|batch-read)/.test(target) && !target.includes("max_staleness_ms=0");
 
 /**
- * Whether the endpoint refused the access token or the host name. Always false for a batch read, because a failed batch
- * is retried as single reads, which detect the refusal.
+ * Whether the status means that the endpoint refused the access token or the host name. Returns false for a request
+ * with a fallback (a batch read). A failed batch is retried as single reads, and those reads detect the refusal.
  * @param {Request} request @param {number} status
  */
 const isDenial = ({ hasFallback }, status) => !hasFallback && [401, 403, 421].includes(status);
@@ -367,8 +367,8 @@ class Caller {
     const byPath = Boolean(request.pathTarget && lacksKeyRoute);
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
-    // If a node has refused the client id, the address may now belong to another cluster. So check the endpoint's
-    // cluster before asking for a new id.
+    // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
+    // new client id, check which cluster the endpoint belongs to.
     const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
@@ -382,8 +382,8 @@ class Caller {
     const isReply = typeof reply === "object";
     const isStrange = reply === "refused" && (!found.problem || UNUSABLE_ID.includes(found.problem.reason));
     if (reply === "denied" || isStrange) this.#routing.doubt(ended.endpoint);
-    // If the session token is from another cluster, the host name may point to a different cluster now, so look the
-    // name up again. Keep the connections, because any user's old cookie can cause the same error.
+    // The node says that the session token is from another cluster. The host name may point to a different cluster now,
+    // so repeat the DNS lookup. Keep the connections open, because the cause may just be one user's old cookie.
     if (found.problem?.reason === "token_other_cluster") this.#routing.hurry(ended.endpoint);
     tries.ended(ended, isReply ? "served" : reply, found.mayHaveEffect, found.problem?.retry_after_ms ?? 0);
     if (!isReply) return undefined;
@@ -407,7 +407,7 @@ class Caller {
   }
 
   /**
-   * Returns the reply of a try that has succeeded. Otherwise it adds to the findings.
+   * Returns the reply if the try has succeeded. Otherwise records the error in `found`, and returns how the try ended.
    * @param {Request} request @param {Headers} headers @param {Ended} ended @param {Findings} found
    * @returns {Reply | Outcome}
    */
@@ -428,7 +428,8 @@ class Caller {
     }
     if (result.status === 404 && request.pathTarget && !byPath) {
       (found.lackKeyRoute ??= new Set()).add(endpoint);
-      found.mayHaveEffect = problem?.effect === "unknown"; // a proxy's 404 means that the request reached no node
+      // A 404 without a node's error body comes from a proxy, so the request has reached no node.
+      found.mayHaveEffect = problem?.effect === "unknown";
       return "again";
     }
     if (withStale && String(problem?.detail).startsWith('unknown parameter "stale_if_error_ms"')) {
@@ -467,7 +468,7 @@ class Caller {
    */
   #assessProblem(request, headers, status, problem, found) {
     if (request.writes && UNUSABLE_ID.includes(problem.reason)) {
-      found.mayHaveEffect = false; // this try was refused, but earlier tries may have been applied
+      found.mayHaveEffect = false; // describes only this try; an earlier try of the write may still have been applied
       return found.refuse(new UnusableId(found.why, problem));
     }
     if (problem.reason === "access_denied" && this.#access.renew(headers)) {

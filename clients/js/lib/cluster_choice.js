@@ -1,11 +1,12 @@
 "use strict";
-// Chooses one cluster if a client's endpoints belong to different clusters. Applies only to the route "nearest".
+// Decides which cluster to use if a client's endpoints belong to different clusters. Only clients with the `route`
+// option "nearest" make this choice.
 
 const { sortedBy } = require("./evidence.js");
 
 const GONE_AFTER_PROBES = 2;
-// Choose again if the chosen cluster has no leader for more than this many probe rounds (about 30 s of activity).
-// Rounds are counted instead of time, because an idle client sends no probes.
+// The client chooses a cluster again if its cluster has had no leader for more than this many rounds of probes, which
+// is about 30 s for an active client. The limit counts rounds instead of time, because an idle client sends no probes.
 const LEADERLESS_ROUNDS = 15;
 const FOUNDER_VOTES = 1_000_000;
 
@@ -43,8 +44,9 @@ class ClusterChoice {
   }
 
   /**
-   * The client chooses its cluster by a vote among its endpoints. This gives extra votes to an endpoint that has been
-   * the only one so far, so that endpoints added later cannot outvote it.
+   * The client chooses its cluster by a vote among its endpoints. Call this when the client's only endpoint, `at`, is
+   * about to be joined by a second. If no cluster is chosen yet, `at` gets so many votes that new endpoints cannot
+   * outvote it.
    * @param {number} at
    */
   found(at) {

@@ -24,9 +24,9 @@ class Endpoint {
   address;
   /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
-  /** Until this time, it is taken to lack the route /v1/key. */
+  /** Until this time, the client assumes that the endpoint does not support the route /v1/key. */
   usesPathsUntil = 0;
-  /** Until this time, it is taken to lack the parameter stale_if_error_ms. */
+  /** Until this time, the client assumes that the endpoint does not support the parameter stale_if_error_ms. */
   lacksStaleUntil = 0;
 
   /** @param {string} text @param {number} maxConnections @param {import("./trust.js").Trust} [trust] */
@@ -74,7 +74,10 @@ class Endpoint {
     for (const connection of this.#idle.splice(0)) connection.close();
   }
 
-  /** Stops keeping connections, because DNS no longer returns this address. Requests in flight continue. */
+  /**
+   * Call this when DNS no longer returns this address. Closes the idle connections now, and each other connection once
+   * its request has finished.
+   */
   retire() {
     this.#isRetired = true;
     this.close();
@@ -97,8 +100,8 @@ class Endpoint {
     text += `\r\n${body ?? ""}`;
     const [kept, tls] = [this.#takeIdle(), this.#trust?.options];
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
-    // If the node's certificate fails verification but the CA file has changed, a new connection may work. Setting
-    // `wasKept` makes the caller retry, as it does when a reused connection breaks.
+    // If the node's certificate fails verification, reload the CA file. If the file has changed, a new connection may
+    // work, so set `wasKept`. That flag normally marks a reused connection that broke, and makes the caller retry.
     return this.#connect(!request.isProbe, timeoutMs, tls).exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }

@@ -47,8 +47,8 @@ class Evidence {
   forwardsUntil = -Infinity;
   failing = new Backoff(2000);
   /**
-   * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The penalty
-   * is added to the probes' round trips until the `handicapped` period ends.
+   * A latency penalty for an endpoint that answers probes quickly but serves reads late or with stale data. The router
+   * adds the penalty to the endpoint's round trips. The first probe after `handicapped.until` clears the penalty.
    */
   handicapMs = 0;
   handicapped = new Backoff(16_000);

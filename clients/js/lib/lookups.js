@@ -1,6 +1,7 @@
 "use strict";
-// Node.js runs only two DNS lookups at a time, and an unanswered lookup holds its slot for ten seconds or more. So
-// background lookups run one at a time across the whole process, which leaves a slot free for the application.
+// Queues the client's DNS lookups. Node.js runs only two lookups at a time, and an unanswered lookup can take ten
+// seconds or more. So background lookups run one at a time in the whole process, and the application can still run a
+// lookup of its own.
 
 const dns = require("node:dns");
 
@@ -13,9 +14,9 @@ let running = 0;
 const waiting = new Set();
 
 /**
- * Starts a queued lookup early if a direct DNS query for its name succeeds, so that the lookup does not wait behind a
- * hung one. The direct query is not subject to Node.js's limit on lookups. But the query cannot replace the lookup,
- * because a direct query ignores /etc/hosts and search domains.
+ * Keeps a queued lookup from waiting behind a lookup that hangs. Queries the DNS server for `host` directly, which
+ * Node.js's limit on concurrent lookups does not affect. If the query succeeds, the queued lookup starts at once. The
+ * query's result is not used, because a direct query ignores /etc/hosts and search domains.
  * @param {string} host @param {() => void} start
  */
 async function startIfAnswered(host, start) {
@@ -24,7 +25,7 @@ async function startIfAnswered(host, start) {
     await new dns.promises.Resolver({ timeout: 1000, tries: 1 }).resolve4(host);
     start();
   } catch {
-    // The lookup waits for its turn.
+    // The direct query has failed, so the lookup stays in the queue.
   }
 }
 

@@ -1,10 +1,10 @@
 "use strict";
 // Stores web sessions while a site migrates to Tidemark from an old store, such as Redis (docs/redis.md).
 //
-// Each session id can have a marker key in Tidemark. `true` means that the session was copied or has ended, so the old
-// store is ignored for that id. `false` is written after a save in the old store, only to change the marker's version.
-// Copying a session to Tidemark succeeds only if the marker is unchanged since before the old store was read. Otherwise
-// the copy could undo a logout or a save.
+// Each session id can have a marker key in Tidemark. The value `true` means that the session was copied to Tidemark or
+// has ended, so servers ignore that session in the old store. A server writes the value `false` after saving the
+// session in the old store, only to change the marker key's version. A server copies a session only if the marker key
+// has not changed since before the server read the old store. Otherwise the copy could undo a logout or a save.
 
 const { promisify } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
@@ -20,7 +20,8 @@ const { areEqual, copyOf } = require("./stored_session.js");
  * @typedef {import("../index.js").Entry | undefined} Marker
  */
 
-const IN_FLIGHT_MS = 3_600_000; // the TTL of a marker key that only has to stop a session from being copied right now
+// The TTL of a temporary marker key. Such a key is needed only while another server may still be copying the session.
+const IN_FLIGHT_MS = 3_600_000;
 const BATCH_SIZE = 1000;
 
 /** @param {Data} one @param {Data} other */
@@ -42,15 +43,15 @@ function renewed(data) {
 const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), expires: 0, isInOldStore: true });
 
 /**
- * Returns versions of the functions in `keys` that use both Tidemark and the old store.
+ * Wraps the session storage functions in `keys`, so that they use both Tidemark and the old store.
  * @param {any} db @param {ReturnType<typeof import("./session_keys.js").sessionKeys>} keys
  * @param {{from: any, step: 1 | 2}} move
  */
 function movingKeys(db, keys, move) {
   const { from, step, ...rest } = move ?? {};
   noOthers(rest);
-  // Requiring `createSession` rejects a Redis client passed by mistake. Such a client has the other three methods, but
-  // its `destroy` closes the connection.
+  // Check for `createSession` too, in case the user passes a Redis client instead of a session store. A Redis client
+  // also has `get`, `set` and `destroy`, but its `destroy` closes the connection.
   if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
     throw new TypeError("move.from must be a store of express-session");
   }
@@ -83,8 +84,8 @@ function movingKeys(db, keys, move) {
   /** @param {string} sid @param {Data} data @param {Marker} marker @param {Marker} cleared */
   function copy(sid, data, marker, cleared) {
     const [key, markerKey] = [keys.keyOf(sid), markerKeyOf(sid)];
-    // Write with a new Session object instead of the user's. Otherwise a page view that only copies the web session
-    // would count as a write by the user and set the cookie that holds the session token.
+    // Copy with a new Tidemark `Session`, so that the user's session token does not advance. Otherwise a page view that
+    // writes nothing itself would set the cookie that holds the session token.
     return keys.writeWith(data, keys.expiryOf(data), (value, ttlMs) => db.txn([
       ["if_index", markerKey, marker?.modIndex ?? 0], ["if_index", clearedKey, cleared?.modIndex ?? 0],
       ["w", key, value], ["set_ttl", key, ttlMs], ["w", markerKey, true],
@@ -129,7 +130,7 @@ function movingKeys(db, keys, move) {
 
   /**
    * Saves a session in the old store. Throws ConditionFailed if the session has meanwhile ended or been copied to
-   * Tidemark. The caller then merges the request's changes into the copy, if there is one.
+   * Tidemark. If the session was copied, the caller then merges the request's changes into the session in Tidemark.
    * @param {string} sid @param {Data} data @param {Marker} marker
    * @param {Session | undefined} session undefined if the save only renews the expiry date
    */
@@ -160,8 +161,8 @@ function movingKeys(db, keys, move) {
 
   /** @param {string} sid @param {Session} session */
   async function remove(sid, session) {
-    // The marker key tells servers to ignore this session in the old store. If the old store has the session, the
-    // marker gets no TTL, because it is unknown when the old copy would expire.
+    // Write a marker key, which tells all servers to ignore this session in the old store. If the old store has the
+    // session, the marker key gets no TTL, because the session's expiry time in the old store is unknown.
     const isInOldStore = await loadOld(sid).then(Boolean, () => true);
     try {
       await db.put(markerKeyOf(sid), true, { session, ttlMs: isInOldStore ? undefined : IN_FLIGHT_MS });
@@ -201,7 +202,7 @@ function movingKeys(db, keys, move) {
     find: async (sid, session) => (await keys.find(sid, session)) ?? fetchOld(sid),
     /** @param {string} sid @param {Data} data */
     touch: async (sid, data) => void (from.touch && (await old("touch", sid, data))),
-    // The old store is read first, so a session that is copied meanwhile may count twice, but is never missed.
+    // Read the old store first. A session that is copied between the two reads may be counted twice, but is not missed.
     count: async () => (await allOld()).length + (await keys.count()),
     all: async () => (await allOld()).concat(await keys.all()),
     put, remove, clear,

@@ -22,7 +22,7 @@ class ProbePlan {
   #visits = 0;
   /** @type {Map<Evidence, number>} */
   #probedAt = new Map();
-  /** Backoffs for reconnecting to endpoints that are not ready. @type {Map<Evidence, Backoff>} */
+  /** For each endpoint that is not ready, the backoff before the next reconnect. @type {Map<Evidence, Backoff>} */
   #renewals = new Map();
 
   /** @param {boolean} isNearest */
@@ -36,8 +36,8 @@ class ProbePlan {
   }
 
   /**
-   * Whether a "ready" answer from this endpoint would change nothing: the endpoint is already probed in every round,
-   * and no reconnect is planned.
+   * Whether the client already probes this endpoint in every round and plans no reconnect to it. If so, a "ready"
+   * answer from the endpoint does not change the probing schedule.
    * @param {Evidence} one
    */
   isSteady(one) {
@@ -64,7 +64,7 @@ class ProbePlan {
   }
 
   /**
-   * Returns the endpoints whose connections are to be closed.
+   * Records the result of a probe of `one`. Returns the endpoints whose probe connections the caller should close.
    * @param {Evidence} one @param {import("./evidence.js").Answer} answer @param {Evidence} home
    * @param {(one: Evidence) => boolean} isUsable @param {number} now
    */
@@ -95,8 +95,8 @@ class ProbePlan {
   }
 
   /**
-   * Picks the next endpoint to probe from `others`, which have no probe connection. Normally this is the least recently
-   * probed endpoint. Every second call prefers endpoints that might be better than `home`, the endpoint in use.
+   * Picks an endpoint to probe from `others`, the endpoints that have no probe connection. The least recently probed
+   * endpoint is picked. Every second pick prefers endpoints that might be better than the one in use, `home`.
    * @param {Evidence[]} others @param {Evidence} home
    */
   #visit(others, home) {

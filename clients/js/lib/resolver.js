@@ -27,8 +27,8 @@ class Resolver {
   /** @type {unknown} */
   #error;
   /**
-   * Until this time, probes reuse the last lookup error instead of starting a new lookup. Otherwise a host name whose
-   * lookups hang would delay the lookups of other names.
+   * After a failed lookup, probes start no new lookup until this time, and fail with the last error instead. Lookups
+   * share one queue, so a host name whose lookups keep hanging would otherwise delay all other names.
    */
   #restsUntil = -Infinity;
 
@@ -58,8 +58,8 @@ class Resolver {
   }
 
   /**
-   * Refreshes the addresses before a call opens a new connection, and throws if the host name no longer resolves to
-   * the address `own`. A node of another cluster may have taken over that address.
+   * Refreshes the host's addresses before a call opens a new connection to the address `own`. Throws if the host name
+   * no longer resolves to `own`, because a node of another cluster may have taken over that address.
    * @param {Address | undefined} own @param {number} patienceMs
    */
   async confirm(own, patienceMs) {
@@ -76,11 +76,11 @@ class Resolver {
   }
 
   /**
-   * Returns the addresses to try: `own` (by default the host's first address), and then the addresses of the other IP
-   * family as fallbacks.
+   * Returns the addresses to try for a new connection. The first is `own`, or the host's first address if `own` is
+   * undefined. The addresses of the other IP family (IPv4 or IPv6) follow as fallbacks.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
-   * @param {number} failures the number of failures so far. Each failure moves a different fallback address to the
-   *   front, because an address may accept connections and then hang.
+   * @param {number} failures how often the endpoint has failed. The fallbacks are rotated by this number, so that the
+   *   client does not keep choosing a fallback that accepts connections and then hangs.
    */
   async candidates(own, isUrgent, failures) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
@@ -114,7 +114,7 @@ class Resolver {
     if (!found.length) throw new Error("the name has no address");
     const { family } = found.find((one) => one.family === this.addresses[0]?.family) ?? found[0];
     this.addresses = found.filter((one) => one.family === family);
-    // Sorted, so that the order of the DNS answer does not change which fallback is tried first.
+    // Sort the fallback addresses, because a DNS server may return them in a different order each time.
     this.#fallbacks = found.filter((one) => one.family !== family).sort((a, b) => a.address.localeCompare(b.address));
   }
 }

@@ -27,7 +27,7 @@ class Router {
   home = 0;
   /** @type {Reason} */
   reason = "first";
-  /** From then on, `sampled` wants the next token read. */
+  /** The time from which `sampled` accepts the next latency sample of a read with a session token. */
   sampleAt = Infinity;
   wroteAt = -Infinity;
   probesAt = Infinity;
@@ -48,7 +48,10 @@ class Router {
   #chance = FIRST_CHANCE;
   /** Whether the client left its previous endpoint because that endpoint was slow. */
   #hasFled = false;
-  /** At a near endpoint, because the way to the others is congested. */
+  /**
+   * When the network path to its endpoint is congested, the client switches to a nearer endpoint that lags. Until this
+   * backoff ends, the client leaves that nearer endpoint only after a failure.
+   */
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
   #samples = [];
@@ -179,15 +182,15 @@ class Router {
     this.#hear(at, answer, now);
   }
 
-  /** Returns the endpoints to probe now. A call asks before it takes `home`. @param {number} now */
+  /** Returns the endpoints to probe now. May change `home`, so call this before reading `home`. @param {number} now */
   due(now) {
     if (now < this.probesAt) return [];
     const candidates = [...this.#all.values()].filter((one) => this.#probesAll || one.rank < this.#home.rank);
     this.probesAt = candidates.length ? now + PROBE_EVERY_MS : Infinity;
     if (this.#probesAll) {
       this.#clusters.round();
-      // To spread load, the client periodically switches to a random nearby endpoint. Postpone the switch after a
-      // write: the next read may need that write, and the current endpoint is likely to apply the write first.
+      // To spread load, the client periodically switches to a random nearby endpoint. The switch is postponed just
+      // after a write. The next read may have to see that write, and the current endpoint is likely to have it first.
       const isQuiet = now >= Math.min(this.wroteAt + QUIET_AFTER_WRITE_MS, this.#drawAt + DRAW_EVERY_MS);
       if (now >= this.#drawAt && isQuiet && this.#isFree(now) && this.#home.isReady) {
         this.#planDraw(now);
@@ -203,8 +206,8 @@ class Router {
    */
   probed(at, answer, now) {
     const one = this.#all.get(at);
-    // Ignore the result if, since the probe was sent, the address was removed or the client has switched back to this
-    // endpoint or to one listed earlier.
+    // Ignore the result if the endpoint was removed while the probe was in flight. With the route "ordered", also
+    // ignore the result if the client now uses this endpoint or an endpoint that is listed earlier.
     if (!one || (!this.#isNearest && one.rank >= this.#home.rank)) return [at];
     one.probed(answer, now);
     if (this.#isNearest) {
@@ -214,14 +217,14 @@ class Router {
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
     } else if (one.isUsable(now)) {
       this.#move(one, "returned", now);
-      // From now on, only endpoints listed before this one are probed. Clear the recorded failures of all the others,
-      // because no probe will do so.
+      // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark the
+      // remaining endpoints as ready, because no probe will clear their earlier failures.
       for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
     }
     return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
   }
 
-  /** The first call has waited long enough for probes. @param {number} now */
+  /** Makes the client's initial choice of endpoint, after the wait for the first probes. @param {number} now */
   settle(now) {
     if (this.isSettled) return;
     this.isSettled = true;
@@ -238,7 +241,8 @@ class Router {
   }
 
   /**
-   * Records that a try got no answer, or got an error although another endpoint then served the call.
+   * Records that a try at this endpoint has failed. Either the try got no answer, or the try got an error and another
+   * endpoint then served the call.
    * @param {number} at @param {number} began @param {"broken" | "slow" | "error"} how @param {number} now
    */
   failed(at, began, how, now) {
@@ -303,7 +307,11 @@ class Router {
     for (const one of this.#all.values()) one.accepted.clear();
   }
 
-  /** A lazy replica is there to lag, so only a failure makes the client leave it. @param {number} at */
+  /**
+   * Records that the endpoint is a lazy replica, which lags on purpose. If the client is using that replica, the client
+   * leaves it only after a failure.
+   * @param {number} at
+   */
   foundLazy(at) {
     this.#isLazy ||= at === this.home;
   }
@@ -317,8 +325,8 @@ class Router {
   }
 
   /**
-   * Records that a read with a session token got a fresh answer after `ms`. The node held the read for `waitedMs` of
-   * that time.
+   * Records the latency of a read that had a session token and returned fresh data. `ms` is the total latency, and
+   * `waitedMs` is the part that the read spent waiting at the node.
    * @param {number} at @param {number} ms @param {number} waitedMs @param {boolean} isForwarded @param {number} now
    */
   sampled(at, ms, waitedMs, isForwarded, now) {
@@ -376,9 +384,9 @@ class Router {
     } else if (!this.#hasBetter(now)) {
       this.#chance = FIRST_CHANCE;
     } else {
-      // The current node is slower than another, probably because requests queue there. If all its clients left at
-      // once, they would overload the next node, so each client leaves only with some probability. The queue's growth
-      // rate estimates the fraction of clients that has to leave.
+      // The current node is slower than another node, probably because requests are queuing. If all clients left at
+      // once, they would overload the next node. So each client leaves only with some probability. The faster the
+      // probes' round trips are growing, the more clients have to leave, so the higher the probability is.
       const growth = home.isReady ? Math.max(home.newer - home.older, 0) : 0;
       const chance = this.#chance + growth / (growth + PROBE_EVERY_MS);
       this.#chance = Math.min(this.#chance * CHANCE_GROWTH, 1);
@@ -390,9 +398,9 @@ class Router {
   }
 
   /**
-   * To spread load, clients periodically switch to a random endpoint, and too many may pick the same node. So for
-   * TRIAL_MS after such a switch, this returns the endpoints that are as near as the current one but answer faster. At
-   * other times it returns an empty list.
+   * Returns the endpoints that are as near as the current endpoint but answer faster. To spread load, clients
+   * periodically switch to a random endpoint, and too many may pick the same node. This list lets a client correct such
+   * a choice. The list is empty unless the client made a random switch within the last TRIAL_MS.
    * @param {number} now
    */
   #betterThanDraw(now) {
@@ -403,9 +411,9 @@ class Router {
   }
 
   /**
-   * Records that the client left an endpoint that did not answer. If this happens twice in a short time, assumes
-   * overload. Two nodes rarely hang one after the other. More likely, many clients are switching together and
-   * overloading each node in turn.
+   * Records that the client has left an endpoint because the endpoint did not answer. If this happens twice within
+   * OVERLOAD_MS, the client treats the cluster as overloaded. Two nodes rarely hang one after the other. It is more
+   * likely that many clients are switching at the same time and overloading one node after another.
    * @param {number} now
    */
   #leftSilence(now) {
@@ -458,7 +466,11 @@ class Router {
     this.#drawAt = now + DRAW_EVERY_MS * (0.75 + this.#random() / 2);
   }
 
-  /** Switches to the best endpoint of the client's cluster, even if none is usable. @param {number} now */
+  /**
+   * Switches to the best usable endpoint of the client's cluster. If no endpoint is usable, switches to the nearest
+   * endpoint, or to the first in the list with the route "ordered".
+   * @param {number} now
+   */
   #leave(now) {
     const usable = this.#usable(now);
     if (usable.length) this.#choose("unready", usable, now);
@@ -466,7 +478,8 @@ class Router {
   }
 
   /**
-   * Switches to a random one of the best endpoints in `among`. Does nothing if `among` is empty.
+   * Switches to the best endpoint in `among`, choosing at random if several are about equally good. Does nothing if
+   * `among` is empty.
    * @param {Reason} reason @param {Evidence[]} among @param {number} now
    */
   #choose(reason, among, now) {

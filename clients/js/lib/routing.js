@@ -31,8 +31,8 @@ function nodeIn(body) {
 
 /** @param {Response} response @param {boolean} isNearest @param {number} ms @returns {Answer} */
 function answerOf({ status, headers }, isNearest, ms) {
-  // With the route "ordered", any status below 500 counts as ready. Otherwise the client would never fail back to a
-  // proxy that does not forward /readyz.
+  // A proxy may not forward /readyz, and may answer the probe with a 4xx status. With the route "ordered", any status
+  // below 500 therefore counts as ready. Otherwise the client would never fail back to such a proxy.
   const isReady = status === 200 || (!isNearest && status < 500);
   const health = !isReady ? "unready" : isNearest && headers["tidemark-stale"] ? "stale" : "ready";
   return {
@@ -51,11 +51,11 @@ class Routing {
   #onRoute;
   /** @type {Map<number, Endpoint>} */
   #forProbes = new Map();
-  /** Those under way. @type {Map<number, import("./connection.js").Handle>} */
+  /** The probes in flight. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
   /**
-   * The name of the node that answered each endpoint's probe. Release 0.7 does not mark forwarded reads, so a read
-   * counts as forwarded if the node that served it is not the node named here.
+   * For each endpoint, the name of the node that answered the probe. Nodes of release 0.7 do not report that they have
+   * forwarded a read. The client detects forwarding by comparing this name with the node that served the read.
    * @type {Map<number, string | undefined>}
    */
   #nodes = new Map();
@@ -127,7 +127,8 @@ class Routing {
   }
 
   /**
-   * Whether the next try should wait a moment for a DNS lookup, because the unresponsive endpoint may have moved.
+   * Whether to delay the next try briefly until a DNS lookup finishes. The endpoint `silent` has not answered, and its
+   * host name may have a new address. Starts the lookup if one is due.
    * @param {Endpoint} silent @param {number} patienceMs
    */
   awaitsLookup({ resolver }, patienceMs) {
@@ -137,8 +138,8 @@ class Routing {
   }
 
   /**
-   * After a failure, closes the endpoint's idle connections and schedules a DNS lookup. A new connection may reach a
-   * healthy node behind a load balancer, and the name may have new addresses.
+   * Handles a failure of the endpoint. Closes its idle connections, because a new connection may reach a healthy node
+   * behind a load balancer. Also schedules a DNS lookup, because the host name may have new addresses.
    * @param {number} at @param {boolean} writes
    */
   renew(at, writes) {
@@ -156,8 +157,9 @@ class Routing {
   }
 
   /**
-   * Call this after an answer that suggests another service has taken over the address. Schedules a DNS lookup. If the
-   * lookup is due now, also closes the idle connections, so that the next try waits for the lookup.
+   * Call this when a response suggests that the endpoint's IP address now belongs to another service. Schedules a DNS
+   * lookup. If the lookup is due now, also closes the idle connections. The next try then needs a new connection, and a
+   * new connection waits for the lookup.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {
@@ -202,7 +204,10 @@ class Routing {
     return this.endpoints.has(at) && !this.router.foreign(at);
   }
 
-  /** @param {number} at @param {number} began @param {Record<string, any>} headers of a session read's response */
+  /**
+   * Reports to the router how long a read with a session token took, and whether the node forwarded the read.
+   * @param {number} at @param {number} began @param {Record<string, any>} headers the headers of the response
+   */
   sample(at, began, { "tidemark-served-by": servedBy, "tidemark-waited-ms": waitedMs, "tidemark-forwarded": mark }) {
     const node = this.#nodes.get(at);
     const isForwarded = node && servedBy ? node !== unescape(servedBy) : Boolean(mark);
@@ -222,7 +227,8 @@ class Routing {
     const added = addresses.filter(({ address }) => !known.includes(address));
     this.change((now) => {
       for (const one of added) this.endpoints.set(this.router.add(rank), entry.twin(one));
-      // Remove the current endpoint last, so that the client switches only once.
+      // If the endpoint in use is among the removed endpoints, remove it last. Otherwise the client could switch to an
+      // endpoint that is about to be removed too.
       for (const [at] of gone.sort(([a], [b]) => Number(a === this.router.home) - Number(b === this.router.home))) {
         this.router.remove(at, now);
         for (const table of [this.endpoints, this.#forProbes]) table.get(at)?.retire();
@@ -249,8 +255,8 @@ class Routing {
         resolve(undefined);
       };
       const look = () => isOver() && finish();
-      // If the event loop was blocked, the timer fires before pending answers are read. setImmediate lets Node.js read
-      // those answers before the wait ends.
+      // If the event loop was blocked, the timer fires before Node.js reads the responses that have already arrived.
+      // setImmediate lets Node.js read those responses before the wait ends.
       const timer = setTimeout(() => setImmediate(finish), Math.max(ms, 0));
       if (inBackground) timer.unref();
       signal?.addEventListener("abort", finish);
@@ -314,8 +320,9 @@ class Routing {
       this.#forProbes.get(needless)?.close();
     }
     if (!this.router.isSettled && answer.health === "ready") {
-      // Wait briefly for other probes before choosing an endpoint. DNS lookups run one at a time, so wait longer if a
-      // lookup is pending. Otherwise too many clients would choose the first host in the list.
+      // One endpoint has now answered that it is ready. Wait briefly for the other probes before choosing an
+      // endpoint. Wait longer if a DNS lookup is pending: lookups run one at a time, so hosts later in the list are
+      // probed later. Without the longer wait, too many clients would choose the first host.
       const lateMs = this.#entries.some(({ resolver }) => resolver.isPending) ? LOOKUP_TURNS_MS : 0;
       setTimeout(() => setImmediate(() => this.#settle()), MARGIN_MS + lateMs).unref();
     }

@@ -97,7 +97,8 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   const remove = (sid, session) => db.delete(keyOf(sid), { session });
 
   /**
-   * Whether the key is the prefix followed by a hash. Other stores or the application may use the same prefix.
+   * Whether the key holds a session, that is, whether the prefix is followed by a hash. Other keys under the prefix may
+   * belong to another store or to the application.
    * @param {string} key
    */
   const isSessionKey = (key) => HASH.test(key.slice(prefix.length));

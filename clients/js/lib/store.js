@@ -154,8 +154,8 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     const names = Object.keys({ ...base, ...data })
       .filter((name) => name !== "cookie" && !areEqual(base[name], data[name]))
       .concat(await hiddenChanges(known, data));
-    // During a migration, save a session that is still in the old store even if it is unchanged. The old store may
-    // ignore `touch` and rely on `resave` to renew sessions.
+    // During a migration, a session may still be in the old store. Save such a session even if it is unchanged. Some
+    // stores ignore `touch`, and extend a session's lifetime only when the session is saved (the `resave` option).
     const isSame = !names.length && areEqual(Object.keys(base), Object.keys(data)) && !known.stored?.isInOldStore;
     return isSame && areAlike(data.cookie, base.cookie) ? renew(known, data, session) :
       merge(known, data, names, session);

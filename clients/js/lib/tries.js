@@ -26,7 +26,10 @@ class Tries {
   #request;
   /** @type {(() => void) | undefined} */
   #wake;
-  /** Its exchange ends the wait when it is overdue, which saves most calls a timer. @type {Try | undefined} */
+  /**
+   * The try whose own timeout wakes up `wait`. This saves most calls a separate timer.
+   * @type {Try | undefined}
+   */
   #timed;
 
   /**
@@ -55,19 +58,20 @@ class Tries {
   }
 
   /**
-   * Waits for a connection slot when all are busy. Returns whether the call got one in time, or undefined if the caller
-   * should choose an endpoint again.
+   * Waits for a free connection slot at the endpoint. Returns true if the call got a slot, and false if time ran out.
+   * Returns undefined if the caller should choose an endpoint again.
    * @param {number} at @param {number} timeoutMs @param {number} deadline
    */
   async admit(at, timeoutMs, deadline) {
     const [{ router, endpoints }, endpoint, now] = [this.#routing, this.#routing.endpoint(at), performance.now()];
-    // If this call already has a slow try at the endpoint, let that try run for half of the timeout. Waiting for a slot
-    // cancels the slow try, which helps only if the slow try's connection is dead.
+    // Waiting for a slot cancels this call's earlier tries. If one of them is still unanswered at this endpoint,
+    // cancelling it helps only if its connection is dead. So first let that try run for half of the call's timeout.
     const slow = this.#attempts.open.find((one) => one.at === at);
     if (slow && now < slow.began + timeoutMs / 2) {
       return void this.#attempts.skip(at, Math.min(now + timeoutMs / 5, slow.began + timeoutMs / 2));
     }
-    // Stop waiting before the deadline, because a write sent at the last moment would end with an unknown outcome.
+    // Stop waiting for a slot shortly before the deadline. A write sent at the last moment would probably time out, and
+    // the caller would not know whether the write was applied.
     const hasSlot = endpoint.slots.take(this.#request, deadline - now - timeoutMs / 10, Boolean(this.#attempts.latest));
     this.giveUp(); // cancel this call's earlier tries, because they hold slots too
     const kind = Number(Boolean(this.#request.writes));
@@ -82,8 +86,9 @@ class Tries {
   }
 
   /**
-   * @param {Try} one @param {Request} request as this try sends it @param {Record<string, string>} headers
-   * @param {boolean} needsCheck
+   * Starts a try. If `needsCheck` is set, the try first checks that the endpoint belongs to the client's cluster.
+   * @param {Try} one @param {Request} request the request, already adapted to this try's endpoint
+   * @param {Record<string, string>} headers @param {boolean} needsCheck
    */
   start(one, request, headers, needsCheck) {
     this.open.push(one);

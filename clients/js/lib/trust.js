@@ -35,8 +35,8 @@ class Trust {
   }
 
   /**
-   * Reloads the CA file after a node's certificate has failed verification. `refusing` holds the TLS options of the
-   * failed connection. Returns whether the current options differ from `refusing`, so that a retry may succeed.
+   * Reloads the CA file after a node's certificate has failed verification. `refusing` is the TLS options that the
+   * failed connection used. Returns true if the options have changed since then, in which case a retry may succeed.
    * @param {object | undefined} refusing
    */
   renew(refusing) {
@@ -45,7 +45,7 @@ class Trust {
       const ca = this.#file && statSync(this.#file).isFile() && readCertificates(this.#file);
       if (ca && ca !== this.options?.ca) this.options = { ...this.options, ca };
     } catch {
-      // An unusable file leaves the old certificates in use.
+      // The CA file is unreadable or invalid, so keep using the old certificates.
     }
     return this.options !== refusing;
   }

@@ -1,6 +1,6 @@
 "use strict";
-// Under any order of connections, replies, refusals and timeouts, a write that may have been applied is never reported
-// as failed. The real client runs in virtual time, and only its HTTP exchanges are faked.
+// Tests that a write that may have been applied is never reported as failed. The real client runs in virtual time, and
+// sees connections, replies, refusals and timeouts in random order. Only the HTTP exchanges are faked.
 
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
@@ -12,8 +12,8 @@ const { bare, problem, times } = require("./support.js");
 const TIMEOUT_MS = 1000;
 const WRITTEN = { status: 200, headers: { etag: '"2"' }, body: '{"commit_index": 2}' };
 const broken = (details) => ({ error: new Error("made up"), sent: false, wasKept: false, ...details });
-// The ways a fake HTTP exchange can end. Each entry says whether the write may have been applied. In the first two
-// cases, no answer ever arrives.
+// Pairs of [how a fake HTTP exchange ends, whether the write may have been applied]. `undefined` means that no answer
+// arrives.
 const ENDS = [
   [undefined, true], [undefined, true], [WRITTEN, true], [broken({ sent: true }), true],
   [broken({ sent: true, wasKept: true }), true], [bare(502), true], [bare(403), true], [bare(400), true],
@@ -70,7 +70,7 @@ class World {
 
 test("a write that may have been applied is never reported as failed", async (t) => {
   const [world, seen] = [new World(), new Set()];
-  // Patched by hand, because t.mock would record every call.
+  // Replace these functions without t.mock, because t.mock would keep a record of every call.
   for (const [object, name, fake] of [
     [performance, "now", () => world.now], [Math, "random", () => world.random()],
     [globalThis, "setTimeout", world.setTimeout], [globalThis, "clearTimeout", (timer) => world.timers.delete(timer)],

@@ -103,7 +103,7 @@ class Move(Case):
     def overlaps(self, slow, fast):
         """Runs the request `fast` in the middle of the request `slow`, and yields the user afterwards.
 
-        Repeats with a new user for each possible timing of `fast`: just before or after each Redis call of `slow`.
+        Repeats this with a new user for each point at which `fast` can run: before and after each Redis call of `slow`.
         """
         for moment in itertools.count():
             ada, calls = User(0), itertools.count()

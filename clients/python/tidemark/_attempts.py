@@ -1,4 +1,7 @@
-"""Decides which endpoints get a request, when, and what the call reports. Time and randomness are inputs."""
+"""Holds the retry logic of one client call: which endpoint to try next, when to try it, and which result to report.
+
+The caller passes in the time and the random generator.
+"""
 
 import dataclasses
 import math
@@ -19,14 +22,16 @@ Outcome = Literal[
     "outside",  # the keys are outside the prefixes allowed by the client's access token, or by a replica's own token
     "refused",  # any other error
 ]
-# The result of the whole call. Of the failures, only "unknown" means that a write may have taken effect.
+# The result of the whole call. "unknown" is the only failure after which a write may have taken effect.
 Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
 _OVERLOAD_STRETCH = 2.5
 # After one endpoint refuses access, the call asks a second endpoint to confirm the refusal. If the second endpoint has
 # served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
 _AWAIT_WITNESS = 5
-_ERRORS_BEFORE_PAUSE = 5  # without pauses, trying many endpoints would multiply the load on a struggling cluster
+# A call pauses after this many temporary errors. Otherwise a long endpoint list would multiply the load on a cluster
+# that is already overloaded.
+_ERRORS_BEFORE_PAUSE = 5
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -74,14 +79,20 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether exactly one try is in flight and none has failed. If so, a success causes no endpoint switch."""
+        """Whether exactly one try is in flight and no try has failed.
+
+        If that try succeeds, there is no failure to report to the router, so the client keeps its current endpoint.
+        """
         return len(self.open) == 1 and not self._suspects and not self._has_failure
 
     def is_over(self, now: float) -> bool:
         return self._is_over or now >= self._deadline
 
     def may_find_changes(self, now: float) -> bool:
-        """Whether any endpoint has not yet answered that the requested changes were compacted away."""
+        """Whether any endpoint may still have the changes that the call asked for.
+
+        An endpoint is ruled out once it answers that those changes were compacted.
+        """
         return not self._lacking.issuperset(self._router.order(now))
 
     def choose(self, now: float) -> int | None:
@@ -151,8 +162,8 @@ class Attempts:
         `was_sent` says whether any of these tries may have been sent.
         """
         self._may_have_effect |= was_sent
-        # Report the overdue tries to the router newest first. The current endpoint then comes last, so the client does
-        # not switch to another endpoint that is also overdue.
+        # Report the overdue tries to the router newest first, so that the failure of the current endpoint comes last.
+        # That failure makes the router switch endpoints. By then, the router knows which other endpoints to avoid.
         overdue, self.open = [one for one in reversed(self.open) if one.overdue_at <= now], []
         for one in overdue:
             self._blame(one, "slow", now)
@@ -193,9 +204,9 @@ class Attempts:
             self._is_refused = True
         elif outcome in ("denied", "outside"):
             is_second = bool(self._denying) and one.at not in self._denying
-            # "outside" means that the keys are outside the allowed prefixes. The refusing endpoint may be a replica
-            # whose own access token covers fewer keys than the client's token. So ask a second endpoint, even if the
-            # refusing endpoint has accepted the client's token before.
+            # A refusal is normally final if the endpoint has accepted the client's access token before. The exception
+            # is "outside", which means that the keys are outside the allowed prefixes. The endpoint may be a replica
+            # whose own access token covers fewer keys than the client's token, so ask a second endpoint.
             needs_witness = outcome == "outside" and not is_second and self._router.has_accepted(one.at, self._kind)
             self._is_refused |= self._router.denied(one.at, self._kind, is_second, now) and not needs_witness
             self._denying, self._denied_at = self._denying | {one.at}, min(self._denied_at, now)
@@ -210,8 +221,8 @@ class Attempts:
         overtaken = [one for one in self.open if one.began < winner.began and one.at != winner.at]
         for one in overtaken:
             self._blame(one, "slow", now)
-        # If the endpoint that served the call also returned an error earlier, the problem was cluster-wide, so no
-        # endpoint is blamed for its error.
+        # Report the endpoints that returned errors to the router as failed. Skip this if the endpoint that finally
+        # served the call had returned an error too, because the problem was then probably cluster-wide.
         if all(one.at != winner.at for one in self._suspects):
             for one in self._suspects:
                 self._blame(one, "error", now)
