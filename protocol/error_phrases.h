@@ -8,8 +8,9 @@
 
 namespace tidemark::protocol::phrases {
 
-// An error text first says what happened to the request, ending with one of these phrases. The rest
-// of the text is advice for programs, which the CLI may replace with advice for its user.
+// An error text has two parts. The first part says what happened to the request, and ends with one
+// of these phrases. The second part is advice for client programs. The CLI uses these phrases to
+// find that advice and replace it with advice for a human user.
 inline constexpr char kNothingDone[] = "nothing was done:";
 inline constexpr char kNothingDoneSentence[] = "nothing was done.";
 inline constexpr char kMayStillHappen[] = "may still happen:";
@@ -28,9 +29,9 @@ inline constexpr char kLimitCommand[] = " limit BYTES`";
 // The end of the error text that a node returns if it receives an access token but was started
 // without --tokens. A replica ignores this error from its upstream and keeps using the connection.
 inline constexpr char kWithoutTokens[] = "without --tokens";
-// Appears in an `access_denied` error if the token is valid but does not cover the key. A client
-// then asks a second endpoint, because a replica's own token may cover fewer keys than the
-// client's.
+// Appears in an `access_denied` error if the access token is valid but does not allow the key. A
+// client that gets this error tries a second endpoint. The first endpoint may be a replica whose
+// own access token allows fewer keys than the client's token does.
 inline constexpr char kOutsidePrefixes[] = "outside the prefixes";
 
 }  // namespace tidemark::protocol::phrases

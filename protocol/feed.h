@@ -65,7 +65,8 @@ struct FeedRequest {
   uint64_t window = 0;   // of kCredit: the bytes that may be unacknowledged; zero for kFeedWindow
   bool confirm = false;  // of kFreshness: asks for FreshnessOk::confirmed
   std::vector<ReplicaReport> reports;  // of kFreshness: the sender, and then the replicas below it
-  // For kSubscribe: the subscriber accepts compressed pages of keys. Only node/net uses this flag.
+  // In a kSubscribe request: whether the subscriber accepts pages of keys compressed with zstd.
+  // Only the network layer (node/net) uses this flag.
   bool zstd = false;
   bool operator==(const FeedRequest&) const = default;
 };

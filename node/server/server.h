@@ -112,8 +112,8 @@ class Server {
   bool ready() const { return applied() > Index() && has_keys() && writes_.has_writer(); }
   // False while this node has dropped its keys to load a snapshot. machine() has no keys then.
   bool has_keys() const { return node_.has_keys(); }
-  // Whether loading a snapshot has failed after the keys were dropped. The caller must then restart
-  // the node from its disk.
+  // True if the node dropped its keys to load a snapshot, and the load failed. The caller must then
+  // restart the node from its disk.
   bool must_restart() const { return !has_keys() && !loading_; }
   // Whether this node may answer from its state, which is not known to differ from the others'.
   bool sound() const {
@@ -268,7 +268,8 @@ class Server {
   std::vector<raft::ConfirmedRead> confirmed_reads_;
   std::vector<uint64_t> lost_reads_;
   std::optional<TimedSync> timed_sync_;
-  // The snapshot for which the keys were dropped, until the disk reports the result of loading it.
+  // The snapshot that the disk is loading. Set only if the node has dropped its keys to make room
+  // for that snapshot.
   std::optional<raft::Snapshot> loading_;
   Room room_;  // as the disk has last reported it
   CheckedValues last_checked_;

@@ -9,10 +9,11 @@
 
 namespace tidemark::server {
 
-// To make room for the snapshot, the node drops only its keys. The rest of the state stays as it
-// was at applied(), and is still used to check sessions, writes and membership.
+// Handles a received snapshot that does not fit in memory beside the current state. If the node
+// decides to load the snapshot, it first drops its keys to make room. The rest of the state is
+// kept, because the node still needs it to check sessions, writes and membership.
 void Server::Handle(SnapshotStored& stored) {
-  // The same snapshot was received twice, and the disk has already been told to load it.
+  // If the same snapshot was received twice, the disk has already been told to load it.
   if (loading_ == stored.snapshot) return;
   const bool load = has_keys() && consensus_.Change()->BeginLoad(node_.now(), stored.snapshot);
   out_.load_decisions.push_back({stored.snapshot, load});
@@ -37,8 +38,8 @@ void Server::Handle(SnapshotReceived& received) {
                                   : Event(SnapshotDamaged{last, std::move(received.problem)}));
     return consensus_.Change()->SnapshotRefused(received.snapshot);
   }
-  // The snapshot may be useful even if it is not ahead of the log: the log may already contain all
-  // of the snapshot's entries, committed but not yet applied.
+  // Use the snapshot if it is newer than the applied state. This can be the case even if the log
+  // already has all of the snapshot's entries, because those entries may not be applied yet.
   const raft::TermHashes hashes = HashesOf(received.machine.get());
   const bool ahead = consensus_.Change()->SnapshotInstalled(node_.now(), received.snapshot, hashes);
   const bool applies = last > applied() && !raft::Differ(hashes.At(last), raft_.log().HashAt(last));

@@ -22,8 +22,8 @@ class StoreView {
   bool has_versions() const { return keyspace_->has_versions(); }
   // False while a node has dropped its keys to load a snapshot. The rest of keyspace() stays valid.
   bool has_keys() const { return !least_need_; }
-  // The lowest index that any read must wait for. While the keys are dropped, this is the last
-  // index of the snapshot being loaded. Otherwise it is zero.
+  // No read may be served until this index is applied. The index is normally zero. If the node has
+  // dropped its keys to load a snapshot, it is the snapshot's last index.
   Index least_need() const { return least_need_; }
 
   // The token for a client that has seen everything applied here; nullopt if nothing is applied

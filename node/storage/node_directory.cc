@@ -166,10 +166,10 @@ std::vector<std::filesystem::path> DirectoriesAbove(const std::filesystem::path&
   return above;
 }
 
-// A node keeps its data in DATA_DIR/ID, so an operator may wrongly add the id to --data-dir, or
-// leave out a path component that equals the id. Returns the directories, other than `data_dir`,
-// where the data would be after such a mistake. Tries the id both as typed and in the escaped form
-// that directory names use.
+// A node keeps its data in DATA_DIR/ID. An operator may wrongly include the id in --data-dir, or
+// wrongly omit a directory named like the id. Returns the directories where the node's data would
+// really be in those cases. Directory names escape special characters, so the id is tried both with
+// and without escaping.
 std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId& node) {
   while (data_dir.size() > 1 && data_dir.ends_with('/')) data_dir.pop_back();
   const std::filesystem::path dir = data_dir;
@@ -190,7 +190,8 @@ std::vector<std::string> PlacesWithRepeatedId(std::string data_dir, const NodeId
   if (is_escaped && folder.filename() == node) places.push_back(folder.parent_path() / name);
   for (const std::filesystem::path& above : DirectoriesAbove(dir)) {
     if (above.filename() != name && above.filename() != node) continue;
-    // Skip an unreadable directory: it may just be a home directory with the same name as the node.
+    // This parent directory has the same name as the node. Skip it if it is unreadable, because it
+    // may just be some user's home directory.
     const std::filesystem::path place = above.parent_path() / name;
     if (access(place.c_str(), R_OK) == 0) places.push_back(place);
   }
@@ -206,8 +207,9 @@ bool IsShared(const std::filesystem::path& dir) {
   return !error && (status.permissions() & kShared) == kShared;
 }
 
-// Returns the directories that the operator may have meant by `data_dir`, the nearest first. Hidden
-// directories are left out, because file systems keep their snapshots there.
+// Returns the directories above and below `data_dir`, in case the operator meant one of them.
+// Hidden directories are skipped, because they may hold file system snapshots (such as .zfs) with
+// old copies of the data.
 std::vector<std::filesystem::path> DirectoriesNear(const std::string& data_dir) {
   std::vector<std::filesystem::path> near = {data_dir};
   size_t listed = 0;

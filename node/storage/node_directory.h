@@ -50,10 +50,12 @@ absl::StatusOr<std::vector<std::string>> StrayNames(const FileSystem& file_syste
 absl::StatusOr<std::vector<NodeId>> NodesWithData(FileSystem* file_system,
                                                   const std::string& data_dir);
 
-// Checks whether `data_dir` contains the node's id too many or too few times, by looking for data
-// in the directories that the operator would then have meant. Changes nothing. If such data exists
-// and the node would start empty, returns a FailedPrecondition that names the right --data-dir. If
-// the node also has data of its own, returns a warning. Without such data, returns an empty string.
+// A node keeps its data in DATA_DIR/ID. This function detects a --data-dir that wrongly includes
+// the node's id, or wrongly omits a directory named like the id. It looks for data where such a
+// mistake would leave it, and changes nothing. Returns:
+// - an empty string if there is no such data;
+// - a warning if there is such data, but the node also has data in `data_dir`;
+// - otherwise a FailedPrecondition error that names the right --data-dir.
 absl::StatusOr<std::string> CheckDataDirLevel(FileSystem* file_system, const std::string& data_dir,
                                               const NodeId& node);
 

@@ -1,8 +1,10 @@
-// An LD_PRELOAD library that pauses a node while it loads a snapshot in place, that is, after the
-// node has dropped its old keys. The pause lasts while a test holds an exclusive flock on the file
-// named by $HOLD_LOCK. The library detects the load by watching for a read of the received snapshot
-// after an fsync of that file. No other read follows an fsync, because an incomplete snapshot is
-// synced only with fdatasync.
+// An LD_PRELOAD library that pauses a node after it has dropped its keys to make room for a
+// received snapshot. The node stays paused while a test holds an exclusive flock on the file named
+// by $HOLD_LOCK.
+//
+// The library pauses the first read of the snapshot file after an fsync of that file. The node
+// calls fsync just before it drops its keys. While the file is still arriving, the node calls only
+// fdatasync.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/syscall.h>

@@ -91,7 +91,9 @@ void raft::StateView::Add(const Raft& raft) {
   digest->Add(uint64_t{installing.has_value()});
   if (installing) digest->Add(*installing);
   Add(room);
-  TM_ASSERT(command_filter == nullptr && !loading && !backpressure);  // set only by a server
+  // Only a Server sets these fields. The explorer runs Raft without a Server, so it does not hash
+  // them.
+  TM_ASSERT(command_filter == nullptr && !loading && !backpressure);
   digest->Add(uint64_t{quarantined}).Add(uint64_t{contradicted}).Add(uint64_t{blocks_election});
   digest->Add(lost.value_or(LogPosition())).Add(uint64_t{role.index()});
   std::visit([this](const auto& one) { Add(one); }, role);

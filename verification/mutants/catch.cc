@@ -116,9 +116,9 @@ simulation::Batch BatchFor(const Mutant& mutant, const Flags& flags) {
   const Workload usual = flags.control ? Workload::kDrawn : Workload::kRegisters;
   settings.workload = flags.store || mutant.store ? Workload::kStore : usual;
   if (mutant.replicas) settings.workload = Workload::kReplicas;
-  // The simulator's random options have tiny limits. Many mutants are caught only with those
-  // limits, and the checks expected to catch each mutant assume them. So only the control run,
-  // which has no mutant, may use the options of `serve`.
+  // Mutants always run with the simulator's random options, because many mutants are caught only
+  // with the tiny limits in those options. Only the control run, which has no mutant, may use the
+  // options of the `serve` command.
   if (!flags.control) settings.serve_options = false;
   settings.max_events = kMaxEvents;
   const bool calm = flags.calm || mutant.calm;

@@ -82,7 +82,8 @@ class Resilience(unittest.TestCase):
             once = {"client": opened["client"], "key": opened["key"], "seq": seq}
             return {"type": "write", "key": "last", "value": seq, "once": once}
 
-        # The node stores each write's outcome for retries. These outcomes take 3 MB of the node's 5 MB for data.
+        # The node stores the result of each write to answer retries. The results of these 20,000 writes take 3 MB of
+        # the 5 MB that the node may use for data.
         with socket.create_connection((nodes[0].host, nodes[0].client_port)) as link, link.makefile() as replies:
             for first in range(0, 20_000, 500):
                 link.sendall("".join(json.dumps({"msg_id": 1, **write(first + i)}) + "\n" for i in range(500)).encode())

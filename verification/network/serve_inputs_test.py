@@ -48,14 +48,13 @@ class PreferredLeader(Case):
         self.assertEqual(decided(first, type="transfer_leader", to="n1")["type"], "transfer_leader_ok")
         preferred.kill()
         self.start([preferred], *flags)
-        # If n3 had not restarted, the manual transfer to n1 would stay in effect for ten minutes.
+        # A manual transfer overrides --prefer-leader for ten minutes, but the restart of n3 ends the override.
         wait_for(lambda: leads(preferred), "n3 to take over again")
         self.assertEqual(decided(preferred, type="read", key="large")["value"], VALUE)
 
-        # Check that `serve` passes the peer's boot id and three options to the core. These fields are optional, so
-        # their names appear in n1's recording only if they were passed. The boot id shows whether a peer has restarted
-        # or only reconnected. This matters because a restart ends a manual leadership transfer, and a reconnection does
-        # not.
+        # Check that `serve` passes each peer's boot id and three options to the core. The core needs the boot id to
+        # tell a peer's restart from a reconnection. All four fields are optional, so their names appear in the
+        # recording of n1's inputs only if `serve` passed them.
         first.process.terminate()
         first.process.wait()
         recording = (self.stack.dir / "n1.1").read_bytes()
@@ -97,8 +96,8 @@ class MemoryGuard(Case):
         wait_for(lambda: "no longer known" in node.ask(**request).get("text", ""), "dropped values")
 
     def test_cached_read_results_count_toward_the_data_limit_before_feature_level_4(self):
-        # Create the cluster with nodes that run on stdin, which stay at cluster level 3. Then restart only n1 and n2
-        # with `serve`. The cluster's level cannot rise until n3 connects too.
+        # Keep the cluster at feature level 3. First create it with nodes that run on stdin, which stay at that level.
+        # Then restart only n1 and n2 with `serve`. The level cannot rise until n3 connects too.
         with Piped(os.path.abspath(NODE), self.stack.dir, ["n1", "n2", "n3"]) as older:
             older.start_all()
             for name in older.names:
@@ -107,7 +106,8 @@ class MemoryGuard(Case):
         self.start(upgraded, "--memory-guard", "64MiB", *PATIENT)
         node = upgraded[0]
         oldest, *_ = self.read_in_transactions(node, 30)
-        # These 10 MB would fit only if the 15 MB of values kept for retries were dropped.
+        # The node now keeps 15 MB of read results for retries, and cannot drop them at level 3. So there is no room for
+        # 10 MB of new data.
         replies = [decided(node, type="write", key=key, value=VALUE) for key in range(20)]
         self.assertEqual(replies[-1].get("reason"), "data_full")
         self.assertEqual(node.ask(type="status", meta=True)["level"], 3)

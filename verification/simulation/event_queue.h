@@ -14,27 +14,27 @@ namespace tidemark::simulation {
 enum class EventKind : uint8_t {
   kMessage,     // a message arrives at `node`; `what`: its index among the messages in flight
   kWake,        // the deadline that `node` has set is reached
-  kPersisted,   // the current sync of `node` is done; `what`: the node's boot id
-  kWorked,      // the disk of `node` has done work for a snapshot; `what`: the boot id
+  kPersisted,   // a disk sync of `node` completes; `what` is the node's boot id
+  kWorked,      // the disk of `node` completes a snapshot task; `what` is the boot id
   kTakeInbox,   // `node` ends a pause or a batch
   kRequest,     // the next client operation begins
   kArrival,     // the request of operation `what` arrives at `node`
   kReply,       // the reply of operation `what` arrives at its client
   kInjection,   // the next fault begins
   kUndo,        // fault `what` ends
-  kDirect,      // the scripted fault `what` takes its next step (directed.cc)
+  kDirect,      // the scripted fault with number `what` continues (directed.cc)
   kLook,        // `node` checks whether its disk has room again
-  kHint,        // the disk of `node` stores the commit index; `what`: the boot id
+  kHint,        // `node` saves its commit index to disk; `what` is the node's boot id
   kLaunch,      // `node` starts for the first time
   kRestart,     // `node` starts again, unless it runs or the faults have ended
-  kProgram,     // an event between a client program and `node`; `what`: the index of its details
-  kConnection,  // an event on the connections of `node`; `what`: the index of its details
+  kProgram,     // a simulated client program has an event; `what` indexes the event's details
+  kConnection,  // a connection of `node` has an event; `what` indexes the event's details
   kSlowDown,    // links or disks become permanently slow
   kPhase,       // the run enters its next phase: faults end, recovery is checked, …
-  kUpgrade,     // the next node is upgraded, or the leader learns that all are upgraded
+  kUpgrade,     // the rolling upgrade continues with the next node, or finishes (upgrade.cc)
   kGreedy,      // greedy readers begin, or send their next scan; `what`: how many
   kReplica,     // something happens to a read replica or to one of its connections
-  kGuard,       // each leader's memory guard sets a new limit; `what`: a sequence number
+  kGuard,       // each leader sets a new memory limit (kept_reads.cc); `what` counts these events
 };
 
 struct Event {

@@ -159,8 +159,8 @@ struct Plan {
   int replica_percent = 0;     // the share of the clients' requests that go to a replica
   bool feeds_as_json = false;  // replicas' messages are also converted to JSON and back
   bool as_serve = false;       // nodes get the options of `serve` (serve_plan.h)
-  // Nodes drop their keys before they load a snapshot, and writes may wait while a snapshot is
-  // taken.
+  // Simulates nodes with no spare memory. Such a node drops its keys before it loads a snapshot,
+  // and may delay writes while it takes a snapshot.
   bool short_of_memory = false;
   // Leaders have a memory guard, which limits the read results that are kept for retries.
   bool limits_kept_reads = false;

@@ -12,12 +12,12 @@
 namespace tidemark::simulation {
 namespace {
 
-// Selects the random stream that DrawServe uses. The value is chosen so that DrawServe leaves the
-// options unchanged for the seeds that tests and mutants name.
+// Selects the random number stream of DrawServe. Some tests and mutants depend on specific seeds.
+// With this value, none of those seeds gets the options of `serve`.
 constexpr uint64_t kServeStream = 134;
 
-// Copies the small size limits from `plan` into `options`. Simulated data is tiny, so with the
-// limits of `serve` no run would take a snapshot or reach the limit on answer bytes per step.
+// Copies the small size limits from `plan` into `options`. The simulated data is tiny. With the
+// default limits of `serve`, no run would ever take a snapshot or have to throttle its replies.
 void KeepSmallSizes(const Plan& plan, server::Options* options) {
   const server::Options& drawn = plan.options;
   if (plan.greedy) options->answer_bytes_per_step = drawn.answer_bytes_per_step;
@@ -46,10 +46,10 @@ void DrawServe(const Settings& settings, Plan* plan) {
   plan->as_serve = settings.serve_options.value_or(random.Between(0, 2) == 0);
   if (!plan->as_serve) return;
   server::Options options = flags::DefaultServeOptions();
-  options.bootstrap_after = Duration();  // as with --bootstrap
+  options.bootstrap_after = Duration();  // the same effect as the --bootstrap flag
   KeepSmallSizes(*plan, &options);
-  // Runs with a slow but healthy cluster check that the leader stays the same, so they must not
-  // have a preferred leader.
+  // A preferred leader causes leadership transfers. So there is none if the run simulates a slow
+  // but healthy cluster, because such a run checks that the leader never changes.
   const bool may_hand_over =
       (settings.faults & kTransfer) != 0 && plan->nodes > 1 && !(plan->slow && plan->slow->healthy);
   if (ChancePercent(&random, 50) && may_hand_over) {
@@ -59,7 +59,8 @@ void DrawServe(const Settings& settings, Plan* plan) {
   plan->limits_kept_reads = ChancePercent(&random, 50) && (settings.faults & kLimits) != 0;
   plan->short_of_memory = ChancePercent(&random, 50);
   plan->writers = {};
-  plan->launch_us.clear();  // `serve` starts at once; only nodes on stdin wait to be contacted
+  // Start all nodes at once. A delayed start models only nodes that run on stdin, not `serve`.
+  plan->launch_us.clear();
 }
 
 }  // namespace tidemark::simulation

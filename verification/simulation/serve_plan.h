@@ -7,9 +7,9 @@
 
 namespace tidemark::simulation {
 
-// Replaces the random options in `plan` with the options of `serve`. Does so for a third of the
-// seeds, unless Settings::serve_options is set. Some of these seeds also get a preferred leader or
-// a memory guard.
+// For a third of the seeds, replaces the random options in `plan` with the options of the `serve`
+// command. Settings::serve_options, if set, overrides this choice. Some of these runs also get a
+// preferred leader or simulated memory limits.
 void DrawServe(const Settings& settings, Plan* plan);
 
 }  // namespace tidemark::simulation

@@ -89,8 +89,8 @@ struct Settings {
   // Ordered by time. They turn a run into a future of its seed (futures.h).
   std::vector<Reseed> reseeds;
   Workload workload = Workload::kDrawn;
-  // Whether the nodes have the options of `serve`. If this is unset, a third of the seeds have
-  // these options.
+  // Whether the nodes use the options of the `serve` command instead of random options. If unset,
+  // the seed decides, and a third of the runs use the options of `serve`.
   std::optional<bool> serve_options;
 };
 

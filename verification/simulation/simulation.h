@@ -321,7 +321,7 @@ class Simulation {
   void TakeGreedyAnswer(Machine* machine);
   void CheckProgress(const Machine& machine);
 
-  // kept_reads.cc: the memory guard's limit for the values that are kept for retries
+  // kept_reads.cc: limits the memory for the read results that nodes keep to answer retries
   void LimitKeptReads(uint32_t ordinal);
   void CheckGuardsAnswer(const Machine& machine, const protocol::Reply& reply);
 

@@ -52,7 +52,7 @@ class MemoryDisk {
   bool snapshots_fit = true;
   bool log_readable = true;
   bool two_states_fit = true;  // if false, the node must drop its keys to load a snapshot
-  bool loads_hang = false;     // if true, a load in place waits until the test calls Load
+  bool loads_hang = false;     // if true, a node that has dropped its keys waits for a call to Load
   // Loads the snapshot that was received, and returns the inputs for the node.
   std::vector<Input> Load();
   void DamageReceived() { arriving_.bytes.resize(arriving_.bytes.size() / 2); }

@@ -1,5 +1,5 @@
-// Tests retries of writes while nodes fail and stored write outcomes are dropped. The test drops
-// the outcomes in the same way as the memory guard.
+// Nodes store the result (outcome) of each write to answer retries, and drop stored results when
+// memory is short. These tests retry writes while results are dropped and nodes fail.
 #include <cstdint>
 #include <map>
 #include <string>
@@ -30,8 +30,8 @@ class EvictedWriteResults : public ::testing::TestWithParam<uint64_t> {
     return {protocol::Txn{{{protocol::TxnOp::Kind::kAdd, Concat(seq), "1"}}}, client_.Id(seq)};
   }
   void Send(uint64_t seq) { seqs_[cluster_.Send(AnyNode(), AddOne(seq))] = seq; }
-  // Drops stored write outcomes, choosing them from the state of `node`. That state may be stale,
-  // as on a former leader.
+  // Drops some stored write results. The results to drop are chosen from the state of `node`, which
+  // may be stale, for example if `node` is a former leader.
   void DropAt(const NodeId& node) {
     const kv::WriterSet& clients = cluster_.node(node).machine().writers().clients();
     for (const protocol::WriteId& id : kv::IdsThatDropSurplus(clients, 1 + Below(300))) {

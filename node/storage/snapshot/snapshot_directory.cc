@@ -250,8 +250,8 @@ void SnapshotDirectory::AbandonReceived() {
 }
 
 // If the received snapshot does not fit in memory beside the current state, the node will drop that
-// state to make room. So the file is verified and synced here, while a failure still leaves the
-// current state intact.
+// state to make room. So verify and sync the file first. If the file is damaged, the node then
+// still has its current state.
 absl::StatusOr<bool> SnapshotDirectory::Fits(const raft::Snapshot& snapshot) {
   TM_ASSERT(receiving_ && receiving_->snapshot == snapshot);
   if (receiving_->loader->FitsInto(spare_memory_)) return true;

@@ -33,7 +33,8 @@ void SnapshotLoader::Advance(uint64_t size, uint64_t max_memory) {
   }
 }
 
-// Reads to the very end, because the last few kilobytes may decompress to most of the state.
+// Unlike Advance, this does not stop short of the end of the file. The last few kilobytes may
+// decompress to most of the state, so they matter for the answer.
 bool SnapshotLoader::FitsInto(uint64_t max_memory) {
   while (!end_ && memory_ < max_memory) ReadBlock();
   return end_.has_value();

@@ -28,11 +28,12 @@ class SnapshotLoader {
   SnapshotLoader(const SnapshotLoader&) = delete;
   SnapshotLoader& operator=(const SnapshotLoader&) = delete;
 
-  // For a file that is still being written: loads most of its first `size` bytes, but stops once
-  // the state takes about `max_memory`. An error is kept for Finish.
+  // Loads part of a file that is still being written and has `size` bytes so far. Stops shortly
+  // before `size`, or once the loaded state uses about `max_memory` bytes. Finish reports any
+  // error.
   void Advance(uint64_t size, uint64_t max_memory = UINT64_MAX);
-  // Continues loading once the file is complete. Returns false if the state reaches about
-  // `max_memory` before the end of the file.
+  // Call this once the file is complete. Loads the rest of the file, but stops and returns false if
+  // the loaded state grows to about `max_memory` bytes.
   bool FitsInto(uint64_t max_memory);
   // Loads the rest. If Advance was called, then last with the whole size.
   absl::StatusOr<LoadedSnapshot> Finish(Sorting sorting);
@@ -58,7 +59,8 @@ class SnapshotLoader {
   std::optional<SnapshotReader> reader_;
   std::optional<absl::Status> end_;  // OK at the end of the file, or the error that came first
   Batch read_;
-  // The estimated peak memory of the state, counting only the batches that have been built.
+  // The estimated peak memory use of the state built so far. Blocks that are still being processed
+  // are not counted.
   uint64_t memory_ = 0;
 
   // These belong to `building_` while it runs.

@@ -58,9 +58,9 @@ class SnapshotStore {
   // Limits the memory used to load a snapshot while it is still being received, that is, before
   // Install. There is no limit by default.
   virtual void SetSpareMemory(uint64_t bytes) = 0;
-  // Call this after the last piece. Returns whether the snapshot's state fits within the limit set
-  // by SetSpareMemory. Before returning false, verifies the file against the sender's checksum and
-  // syncs it. Returns the same errors as Install.
+  // Call this after receiving the snapshot's last piece. Returns whether the loaded snapshot fits
+  // within the limit set by SetSpareMemory. If it does not fit, the file is also checked against
+  // the sender's checksum and synced. Returns the same errors as Install.
   virtual absl::StatusOr<bool> Fits(const raft::Snapshot& snapshot) = 0;
   // Call this after the last piece. Verifies the snapshot, installs it like Finish, and returns its
   // state. DataLoss: its contents are not what the sender announced; it has been removed.

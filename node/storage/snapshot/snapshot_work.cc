@@ -95,8 +95,9 @@ absl::Status SnapshotWork::Install(const raft::Snapshot& snapshot,
   return absl::OkStatus();
 }
 
-// A node that decides to load the received snapshot has already dropped its state, and is waiting
-// for the result. So even a full disk is reported to the node as a failed load.
+// Loads or deletes the received snapshot, as the node has decided. A node that asks for the load
+// has already dropped its keys and is waiting for the result. So the node must also be told if the
+// load fails because the disk is full.
 absl::Status SnapshotWork::DoOne(const server::LoadDecision& decision,
                                  std::vector<server::Input>* news) {
   const bool is_stored = stored_ == decision.snapshot;

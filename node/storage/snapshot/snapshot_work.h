@@ -90,7 +90,8 @@ class SnapshotWork {
   bool no_room_ = false;                   // for the snapshot that is being taken
   std::optional<raft::Snapshot> taken_;    // set by its last slice
   std::optional<raft::Snapshot> refused_;  // there was no room for its pieces
-  std::optional<raft::Snapshot> stored_;   // the snapshot that awaits a LoadDecision
+  // A snapshot that has been received completely. The node has not yet decided whether to load it.
+  std::optional<raft::Snapshot> stored_;
 };
 
 }  // namespace tidemark::storage

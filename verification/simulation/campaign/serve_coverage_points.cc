@@ -11,8 +11,8 @@ bool IsPreferred(const Observation& s, const NodeId& node) {
   return std::ranges::count(s.around.plan.options.raft.preferred_leaders, node) > 0;
 }
 
-// Returns whether, in this step, a node that is not a preferred leader emits a `Transfer` event
-// whose target is a preferred leader.
+// Returns whether the observed node reports a leadership transfer to a preferred leader, and is not
+// a preferred leader itself. `Transfer` is the type of Raft event to look for.
 template <typename Transfer>
 bool TransfersToPreferred(const Observation& s) {
   return std::ranges::any_of(s.out->events, [&](const server::Event& event) {
@@ -25,8 +25,9 @@ bool HasLimitForKeptReads(const Observation& s) {
   return s.machine.server->machine().max_kept_read_bytes() != 0;
 }
 
-// Returns whether the reply says that the node has dropped a transaction's read results. For an
-// executed transaction, this is the only indefinite error that names neither a reason nor a leader.
+// Returns whether the reply says that the node has dropped a transaction's read results. That error
+// has no reason code, so it is recognized by elimination. Every other indefinite error for an
+// executed transaction names a reason or a leader.
 bool TellsOfDroppedReads(const Observation& s) {
   const auto* error = std::get_if<protocol::Error>(&s.reply->body);
   const Call& call = *s.around.clients.attempt(static_cast<uint32_t>(s.reply->to.request)).call;

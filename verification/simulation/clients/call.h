@@ -108,8 +108,8 @@ inline bool IsGreedyReader(const protocol::ClientRef& client) {
   return client.client == kGreedyReader;
 }
 
-// The client name under which the simulated memory guard sends LimitKeptReads. These requests have
-// no Call.
+// The simulated memory guard sends its LimitKeptReads requests under this client name. Unlike the
+// requests of ordinary clients, they are not tracked by a Call object.
 inline constexpr std::string_view kMemoryGuard = "memory guard";
 
 inline bool IsMemoryGuard(const protocol::ClientRef& client) {

@@ -10,8 +10,9 @@
 
 namespace tidemark::simulation {
 
-// Unlike the real memory guard, the simulated guard requests a limit even while the cluster's
-// feature level is too low for that command. The leader must refuse such a request.
+// Asks each leader to set a random limit. The real memory guard first waits until the cluster's
+// feature level supports this command. The simulation does not wait, in order to test that the
+// leader refuses the command until then.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
   Random random = Chance(settings_.seed, 135, ordinal);

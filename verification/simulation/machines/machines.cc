@@ -172,8 +172,9 @@ void Simulation::Step(Machine* machine, absl::Span<server::Input> inputs) {
   NotifyOfConnections(machine);
 }
 
-// Simulates the memory guard of a node with no spare memory. Writes must wait whenever the node is
-// keeping a key's old value for a snapshot in progress.
+// Simulates a node with no spare memory. When a key is overwritten during a snapshot, the node must
+// keep the old value for that snapshot. As long as the node keeps any such value, new writes must
+// wait.
 void Simulation::UpdateBackpressure(Machine* machine) {
   const kv::StateMachine& state = machine->server->machine();
   const bool on = state.copying() && state.data().memory().aside > 0;
@@ -212,8 +213,8 @@ void Simulation::Submit(Machine* machine, server::Output* out) {
   machine->disk.Write(out->sequence, std::move(out->records), out->log_first);
   if (machine->disk.NoteCommitted(out->committed)) PlanHint(machine);
   if (!machine->disk.idle() && !machine->disk.syncing()) BeginSync(machine);
-  // Sometimes make a snapshot load fail. That restarts the node, so it is allowed only when crash
-  // faults are enabled.
+  // Sometimes make the loading of a snapshot fail. A failed load restarts the node, so this fault
+  // is injected only if crash faults are enabled.
   const bool may_fail = phase_ == Phase::kFaults && (settings_.faults & kCrash) != 0;
   if (std::ranges::any_of(out->load_decisions, &server::LoadDecision::load) && may_fail &&
       ChancePercent(&chance_, 20)) {

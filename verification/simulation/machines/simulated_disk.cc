@@ -293,7 +293,8 @@ void SimulatedDisk::NoteInstalled(const server::Input& news) {
                    if (taken.snapshot) note(*taken.snapshot);
                  },
                  [&](const server::SnapshotReceived& installed) {
-                   // This disk never corrupts data, so only loading a snapshot in place can fail.
+                   // A null `machine` means that the load failed. This disk never corrupts data, so
+                   // a load can fail only on a node that drops its keys before loading.
                    TM_ASSERT(installed.machine != nullptr || loads_in_place_);
                    if (installed.machine != nullptr) note(installed.snapshot);
                  },

@@ -80,9 +80,8 @@ void Applications::Send(size_t application) {
 
   const bool is_bounded = one.option == Application::Option::kBounded;
   const bool is_linearizable = one.option == Application::Option::kLinearizable;
-  // A write's token, like the write's log entry, takes half a round trip to reach the far region.
-  // So a read with a token is only required to see the writes acknowledged at least half a round
-  // trip ago.
+  // A session token needs half a round trip to travel from the leader to the far region. So a read
+  // there carries the token of a write that is at least that old, and need not see newer writes.
   const Duration seen_ago = is_bounded        ? kBoundOfApplications
                             : is_linearizable ? Duration()
                                               : scenario_.round_trip / 2;

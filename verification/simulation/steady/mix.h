@@ -1,5 +1,5 @@
-// Describes a mixed workload: several applications that read in the far region in different ways,
-// and the event that makes that region fall behind the leader.
+// Describes a mixed workload, in which several applications send different kinds of reads in the
+// region far from the leader. Also describes the event that makes that region fall behind.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIX_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIX_H_
 
@@ -12,7 +12,7 @@
 
 namespace tidemark::simulation::steady {
 
-// The most bytes that a write or an answer takes on the link in addition to its values.
+// An upper bound on the size of a write or an answer on the link, not counting its values.
 inline constexpr int64_t kBytesAroundMessage = 300;
 
 struct Application {
@@ -33,14 +33,14 @@ struct Application {
   std::string name;  // also the prefix of the application's keys
   Query query = Query::kGet;
   Option option = Option::kToken;
-  int64_t keys = 1;  // a get reads one key, and the other queries read all keys
+  int64_t keys = 1;  // how many keys the application has; a batch or scan reads all of them
   int64_t value_bytes = 0;
   Duration interval;       // the average time between two reads
-  bool overloads = false;  // whether the answers need more than the link's spare bandwidth
+  bool overloads = false;  // if true, the answers need 50 to 300 % of the link's bandwidth
 
   int64_t answer_bytes() const;
   // Whether the read option explicitly asks for an answer from the upstream. Such reads are
-  // forwarded without delay, even if forwarded reads have used up their share of the link.
+  // forwarded at once. They bypass the bandwidth limit for forwarded reads.
   bool chooses_upstream() const;
   bool forbids_upstream() const { return option == Option::kWait || option == Option::kFail; }
 };
@@ -48,12 +48,12 @@ struct Application {
 struct Mix {
   enum class Backlog {
     kImport,
-    kRestart,   // the far process is down during the import
+    kRestart,   // the far follower or replica is stopped during the import, then restarted
     kSlowDisk,  // a follower lags because of its disk, although the link has spare bandwidth
   };
 
-  // Together, the applications need at most a fifth of the link's bandwidth, not counting an
-  // application that has `overloads` set.
+  // At most one application has `overloads` set. Together, the other applications need at most a
+  // fifth of the link's bandwidth.
   std::vector<Application> applications;
   int64_t writes_percent = 0;  // the share of the link's bandwidth that the writes use
   Backlog backlog = Backlog::kImport;

@@ -20,8 +20,8 @@ constexpr int64_t kTimeoutSeconds = 10;
 constexpr Duration kSlowSync = Duration::Millis(2'000);
 constexpr Duration kBetweenImports = Duration::Millis(2);
 constexpr Duration kServedWithin = Duration::Millis(3'000);
-// The latency that a read may have on an idle link, in addition to the round trips and the transfer
-// time of the answers.
+// On an idle link, a read is allowed time for its round trips and for the transfer of answers. This
+// margin is added to that time.
 constexpr Duration kIdleMargin = Duration::Millis(500);
 // The size of one message of log entries to a follower, or of one page of changes to a replica.
 constexpr int64_t kFrameBytes = 256 << 10;
@@ -55,8 +55,8 @@ class MixedRunner {
     MakeBacklog();
     if (with_reads) BeginReads(/*overloading=*/true);
     backlog_.from = began_at_ = now();
-    // A load balancer would send no reads to a restarted follower until the follower knows its
-    // leader. So the reads of the first two round trips are not checked.
+    // A restarted follower needs about two round trips to learn who the leader is. A load balancer
+    // would send the follower no reads during that time, so those reads are not checked.
     if (mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout == Layout::kFollower)
       backlog_.from = now() + scenario_.round_trip * 2;
     const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
@@ -69,18 +69,19 @@ class MixedRunner {
 
   Duration catch_up_time() const { return backlog_.to - began_at_; }
 
-  // Checks that the reads did not slow the catch-up too much. `alone` is the catch-up's duration
-  // without reads. The check is skipped if the overloading application explicitly asks for answers
-  // from the upstream, because TCP may give those answers half of the link's bandwidth.
+  // Checks that forwarded reads did not slow the catch-up too much. `alone` is how long the
+  // catch-up takes without reads. The check is skipped if an application overloads the link with
+  // reads that explicitly ask for the upstream. Such reads are not throttled, so they may take half
+  // of the link's bandwidth.
   Finding CheckCatchUp(Duration alone) const {
     const Application* const overload = Overload();
     if (overload != nullptr && overload->chooses_upstream()) return std::nullopt;
     // Reads may make the catch-up about 50 % longer. Add a margin, and time for the answers that
     // are in flight when the catch-up begins and ends.
     Duration allowed{alone.us * 17 / 10 + 2 * kSecondUs + TimeFor(2 * LargestAnswer()).us};
-    // With heavy writes, the catch-up depends on forwarded reads keeping to their share of the
-    // link. Reads that explicitly ask for the upstream may exceed that share, so allow extra time
-    // for them.
+    // Heavy writes leave little bandwidth for the catch-up. Reads that explicitly ask for the
+    // upstream are not throttled, and reduce that bandwidth further. So allow extra time in
+    // proportion to their traffic.
     if (mix_.writes_percent > 33) allowed.us += alone.us * ChosenPercent() / 10;
     if (scenario_.shape.layout == Layout::kHub) allowed.us += kHubMayAdd * kSecondUs;
     if (catch_up_time() <= allowed) return std::nullopt;
@@ -155,27 +156,28 @@ class MixedRunner {
 
   Finding Check(size_t number) const {
     const Application& one = mix_.applications[number];
-    // A restarted replica forwards every read until it has loaded the data, even a read that
-    // forbids forwarding.
+    // Some read options forbid forwarding. A restarted replica forwards even those reads until it
+    // has loaded its data, so they are not checked in runs that restart a replica.
     const bool loads =
         mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout != Layout::kFollower;
     if (one.forbids_upstream()) return loads ? std::nullopt : CheckNotForwarded(number);
-    // The latency allowed on an idle link. It includes time for other applications' answers, which
-    // may be ahead of this read's answer.
+    // The longest time that a read may take on an idle link. This includes waiting behind the
+    // answers to other applications.
     const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 +
                         TimeFor(2 * AllAnswers()).us};
     constexpr char kIdle[] = "nothing is held back on an idle link";
     if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
-    // Each time the slow follower has synced, the leader sends it a burst of entries. So an answer
-    // may also wait behind a frame of entries.
+    // The follower with the slow disk gets a burst of log entries after each disk sync. An answer
+    // may have to wait behind those entries, so allow extra time.
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return Expect(kIdle, number, backlog_, 99, Duration{idle.us + TimeFor(2 * kFrameBytes).us});
 
-    // Allow extra time if an answer is larger than a frame. Such an answer gets only half of the
-    // link's bandwidth, and delays the answers behind it.
+    // Allow extra time for an answer that is larger than one message of log entries. Such an answer
+    // gets only half of the link's bandwidth, and delays the answers behind it.
     const int64_t large = LargestAnswer() > kFrameBytes ? LargestAnswer() : 0;
-    // Also allow time for each sidecar. While a sidecar tries its fallback upstream, its feed of
-    // changes crosses the link too, and TCP gives that feed as much bandwidth as an answer.
+    // Also allow extra time for each sidecar replica. A sidecar may switch from the hub to an
+    // upstream on the other side of the link. The sidecar's replication traffic then competes with
+    // the answers for bandwidth.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
     const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
     if (Overload() == nullptr && mix_.writes_percent <= 33)
@@ -187,14 +189,15 @@ class MixedRunner {
     constexpr char kCheck[] = "no class is shut out";
     const Application& one = mix_.applications[number];
     const int64_t share = scenario_.bytes_per_second * (100 - mix_.writes_percent) / 300;
-    // The bytes per second that each application still gets if the others take all that they can.
+    // The bandwidth, in bytes per second, that each application must get even if the other
+    // applications overload the link.
     const int64_t part = share / 4 / std::ssize(mix_.applications);
     const int64_t need = one.answer_bytes() * kSecondUs / one.interval.us;
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
       return Expect(kCheck, number, backlog_, 95, within);
     if (one.answer_bytes() > part * kTimeoutSeconds) return std::nullopt;
-    // Ignore the reads that began shortly before the catch-up ended. Such reads may be served
-    // locally after the catch-up, and would let the check pass even if no read was ever forwarded.
+    // Check that at least one read was served during the catch-up. Reads that began shortly before
+    // the catch-up ended do not count, because they could succeed just by waiting for the end.
     const Duration timeout{kTimeoutSeconds * kSecondUs};
     const Served served = Count(number, {backlog_.from, backlog_.to - timeout}, timeout);
     if (served.begun < 20 || served.in_time > 0) return std::nullopt;
@@ -271,8 +274,8 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
   Finding finding = check::Violation{"start", "not all processes have become ready"};
   if (runner.Play(/*with_reads=*/true)) finding = runner.CheckApplications();
   if (!finding && scenario.mix->backlog != Mix::Backlog::kSlowDisk) {
-    // Repeat the run without reads, to get a baseline for the catch-up time. Also remove the
-    // fallback upstreams, so that switching between upstreams cannot lengthen the baseline.
+    // Repeat the run without reads, to measure how long the catch-up takes by itself. Each replica
+    // keeps only its first upstream, so that no time is lost in switching upstreams.
     Scenario plain = scenario;
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));

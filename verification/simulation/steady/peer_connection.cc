@@ -8,9 +8,9 @@
 namespace tidemark::simulation::steady {
 namespace {
 
-// On a busy connection, a new frame has to wait behind this many buffered bytes. The kernel asks
-// for more data when its socket buffer is down to half of kAheadInSystem, and the process then
-// refills its own buffer to kAheadInProcess.
+// The number of bytes that are already buffered ahead of a new message on a busy connection. This
+// models two buffers: the kernel's socket buffer, which accepts more data once it is half empty,
+// and the process's write buffer, which is kept full.
 constexpr auto kAcceptedBytes =
     static_cast<int64_t>(net::kAheadInSystem / 2 + net::kAheadInProcess);
 

@@ -71,8 +71,8 @@ void AddDisturbance(Scenario* scenario, Random* random) {
   scenario->slow_bytes_per_second = written * random->Between(40, 90) / 100;
 }
 
-// Turns the scenario into a mixed workload. The link gets at least 500 kB/s, so that a message of
-// log entries crosses it in well under the three seconds that a read may take.
+// Turns the scenario into a mixed workload. A read must be served within three seconds, even if its
+// answer waits behind a message of log entries. So the link gets at least 500 kB/s.
 void UseMix(Scenario* scenario, Random* random) {
   const int64_t link = scenario->bytes_per_second = random->Between(500, 1'000) * 1'000;
   const int64_t writes_percent =

@@ -89,8 +89,8 @@ struct Scenario {
   int64_t slow_bytes_per_second = 0;  // of kLinkIsSlow
 
   bool prefers_leader = false;  // whether the first voter is the preferred leader
-  // If set, Mix::applications replaces the readers above, and Mix::backlog replaces the
-  // disturbance.
+  // If set, the run uses this mixed workload instead of the reads and the disturbance that the
+  // fields above describe.
   std::optional<Mix> mix;
 
   // REQUIRES: there is a process with this name.

@@ -13,8 +13,8 @@
 
 namespace tidemark::simulation::steady {
 
-// The extra recovery time, in seconds, that is allowed for a hub (a replica that feeds other
-// replicas) and its sidecars, compared with a single replica.
+// A hub is a replica that feeds other replicas. A layout with a hub may take this many seconds
+// longer to recover than a layout with a single replica.
 inline constexpr int64_t kHubMayAdd = 15;
 
 struct Outcome {

@@ -50,23 +50,38 @@ TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
-// Seeds that reach rare situations in the far region. Each comment names the situation.
+// Each of these seeds produces a rare situation in the region far from the leader. A hub is a
+// replica that feeds other replicas, which are called sidecars.
 class SteadySeed : public ::testing::TestWithParam<uint64_t> {};
 INSTANTIATE_TEST_SUITE_P(
     RareSituations, SteadySeed,
-    ::testing::Values(300695,     // sidecars switch away from a hub that is catching up
-                      800162,     // the reply to a freshness check waits behind a large answer
-                      800265,     // watchers lose their place in the changes at a lagging follower
-                      1100095,    // the first round trip to a fallback upstream waits behind pages
-                      1100119,    // sidecars retry their fallback upstream while the hub loads data
-                      1100195,    // watchers fetch what they have missed during a replica's restart
-                      1102367,    // sidecars measure no writes because their hub is cut off
-                      1104183,    // the feeds of three sidecars and their hub barely fit the link
-                      1105955,    // writes take most of the link during a long catch-up
-                      1200299,    // watchers cause one backlog after another
-                      1401247,    // a hub lags while it receives an import
-                      1500943,    // sidecars with waiting reads return to a hub that is loading
-                      1700507));  // watchers fetch pages before the backlog is noticed
+    ::testing::Values(
+        // Sidecar replicas switch to another upstream while their hub is catching up.
+        300695,
+        // A reply that confirms the freshness of the data is delayed by a large answer.
+        800162,
+        // A follower lags, and its watchers can no longer resume where they stopped.
+        800265,
+        // A replica's first request to its fallback upstream is delayed by bulk data.
+        1100095,
+        // Sidecar replicas retry their fallback upstream while their hub loads its data.
+        1100119,
+        // After a replica restarts, its watchers fetch the changes that they missed.
+        1100195,
+        // The hub is cut off, so its sidecar replicas measure a write rate of zero.
+        1102367,
+        // The link is barely fast enough to replicate to a hub and three sidecars.
+        1104183,
+        // Writes use most of the link's bandwidth during a long catch-up.
+        1105955,
+        // The watchers' traffic makes the far region fall behind again and again.
+        1200299,
+        // A hub replica falls behind during a bulk import.
+        1401247,
+        // Sidecar replicas with pending reads switch back to a hub that is still loading.
+        1500943,
+        // Watchers fetch pages of changes before the backlog on the link is detected.
+        1700507));
 
 TEST_P(SteadySeed, ARandomScenarioViolatesNoInvariant) {
   const Outcome outcome = steady::Run(DrawScenario(GetParam()), GetParam());

@@ -36,8 +36,8 @@ class Users {
   void Write(std::string key, int64_t bytes);
   int64_t writes() const { return writes_; }
   int64_t acknowledged() const { return std::ssize(acknowledged_); }
-  // Returns the token of the latest write that was acknowledged at least `ago` before now. If no
-  // write is that old, returns the token of the first write.
+  // Returns the session token of the newest write whose acknowledgement is at least `ago` old. If
+  // there is no such write, returns the token of the first write.
   const protocol::Session& TokenOf(Duration ago) const;
   // REQUIRES: the writes of Fill are acknowledged.
   void Begin();

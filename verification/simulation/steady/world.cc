@@ -59,8 +59,8 @@ bool World::Start() {
     regions_.Start(replica);
     if (replica == voters && !await_ready(replica, replica + 1)) return false;
   }
-  // A far follower reports ready before it has received the keys. So also wait until the data has
-  // crossed the link, and the link is nearly idle.
+  // A follower in the far region reports that it is ready before it has received the keys. So also
+  // wait until the keys have crossed the link and the link is nearly idle.
   return await_ready(voters, all) && await([this] {
            const int64_t last = carried_.back().outward - CarriedUntil(seconds() - 1).outward;
            return last < scenario_.bytes_per_second / 10 &&

@@ -35,10 +35,12 @@ class World {
   bool Start();
   void PassSecond();
   void Log(const std::string& text);
-  // Returns the run's result with `violation`. If a read was stale, reports that violation instead.
+  // Returns the run's result, which reports `violation`. If the run had a stale read, the result
+  // reports the stale read instead.
   Outcome OutcomeWith(std::optional<check::Violation> violation) const;
-  // Returns a table with one row per second, each preceded by that second's log messages.
-  // `columns(second)` returns the caller's cells of a row, and `heading` has their titles.
+  // Returns a table with one row per simulated second. The log messages of each second appear above
+  // its row. The caller adds its own columns: `heading` has their titles, and `columns(second)`
+  // returns their cells.
   std::string Timeline(std::string_view heading,
                        const std::function<std::string(int64_t)>& columns) const;
 

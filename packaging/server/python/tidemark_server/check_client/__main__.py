@@ -20,7 +20,7 @@ def _print(line: str) -> None:
 
 
 def _run(scenario: Scenario, cluster: Cluster, command: Sequence[str], trace: Callable[[str], None]) -> tuple[str, str]:
-    """Returns the verdict and its explanation."""
+    """Runs one scenario. Returns "ok", "skipped" or "FAILED", and an explanation."""
     for node in cluster.nodes:
         node.start()  # an earlier scenario may have killed the node
     cluster.wait_until_ready()

@@ -79,8 +79,8 @@ def _expect_counted_once(trial: Trial) -> None:
 
 
 def _start_with_a_used_connection(trial: Trial, *urls: str, timeout: float = TIMEOUT) -> None:
-    """Starts the driver and makes one call, because some HTTP libraries retry a request automatically only on a reused
-    connection."""
+    """Starts the driver and makes one call to open a connection. Some HTTP libraries silently retry a failed request,
+    but only if it was sent on a reused connection."""
     trial.start(*urls, timeout=timeout)
     trial.call("put", key=trial.other_key, value=0)
 
@@ -128,7 +128,8 @@ def reply_without_token(trial: Trial) -> None:
 
 
 def _overlap(trial: Trial, meanwhile: Callable[[], object] = lambda: None) -> str:
-    """Holds back the reply to one write until a later write has returned. Returns the later write's token."""
+    """Runs two overlapping writes, and delays the first write's reply until the second write has returned. Returns the
+    second write's session token."""
     trial.start(needs="overlap")
     trial.value("put", key=trial.other_key, value="old")
     is_written, may_return, replies = threading.Event(), threading.Event(), []
@@ -141,7 +142,8 @@ def _overlap(trial: Trial, meanwhile: Callable[[], object] = lambda: None) -> st
         replies.append(reply)
         is_written.set()
         may_return.wait()
-        return replies[0]  # always the first reply, because a retry's reply might have a newer token
+        # If the client has retried, send the first reply again. The retry's own reply might have a newer token.
+        return replies[0]
 
     trial.fault = hold
     first = trial.driver.send("put", session="ada", key=trial.key, value="slow")
@@ -256,7 +258,8 @@ def unknown_at_timeout(trial: Trial) -> None:
         try:
             return _expect_unknown(trial, problem(503, 11, "no_leader"))
         except Failure:
-            # On a busy machine, the short timeout may pass before the client has sent the write.
+            # On a busy machine, the 2 s timeout may expire before the client has sent the write. In that case, try
+            # again with the longer timeout.
             if trial.naming(trial.key) or timeout == TIMEOUT:
                 raise
 
@@ -318,8 +321,8 @@ def forged_cookie(trial: Trial) -> None:
     for number, cookie in enumerate([_signed(token, "another secret"), token, f"{token}.", "none", "", "%ff.é"]):
         trial.value("verify", f"user{number}", cookie=cookie)
         trial.value("get", f"user{number}", key=trial.key)
-        # Check only the first request. Later requests may carry a valid token that the client got from a linearizable
-        # read.
+        # The cookie is invalid, so the first request must carry no token. Later requests are not checked, because the
+        # client may have got a valid token from a linearizable read by then.
         if sent := next((one.token for one in trial.requests if one.target.startswith("/v1/")), ""):
             raise Failure(f"with the cookie {cookie!r}, `get` carried the token {sent}")
         trial.requests.clear()

@@ -40,7 +40,8 @@ class Trial(contextlib.ExitStack):
         self.cluster = cluster
         self.key, self.other_key = f"{name}.a", f"{name}.b"
         self.requests: list[Request] = []
-        self.fault: Fault = Request.forward  # handles the requests that mention `self.key`
+        # A scenario replaces this function to inject faults into the requests for `self.key`.
+        self.fault: Fault = Request.forward
         self.ended = threading.Event()
         self.callback(self.ended.set)
         self._command, self._trace = command, trace
@@ -49,7 +50,8 @@ class Trial(contextlib.ExitStack):
         return self.enter_context(Proxy(upstream, self._answer))
 
     def start(self, *urls: str, needs: str = "", timeout: float = TIMEOUT) -> None:
-        """Starts the driver. By default, its only endpoint is a proxy in front of a replica that runs with --lazy."""
+        """Starts the driver with `urls` as its endpoints. The default is one proxy in front of a --lazy replica, which
+        gives the oldest answer that a session token allows."""
         self.driver = self.enter_context(contextlib.closing(Driver(self._command, self._trace)))
         endpoints = urls or [self.proxy(self.cluster.endpoints[0]).url]
         started = self.driver.send("start", endpoints=endpoints, timeout_ms=int(timeout * 1000), secret=SECRET)
