@@ -30,8 +30,9 @@ class Failback {
   // `is_preferred` means that `better` is listed before the current upstream in the configured list
   // of upstreams.
   void Observe(Candidate* better, bool is_preferred);
-  // Whether the upstream replica `hub` is advancing and is not behind the local copy, while the
-  // copy lags because the link to the fallback upstream is too slow.
+  // `hub` is a preferred upstream replica that this replica has left for a fallback. Returns true
+  // if the link to the fallback is too slow, while `hub` makes progress and is at least as up to
+  // date as this replica.
   bool Outruns(const Candidate& hub) const;
   void BeginTrial(Candidate* better);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);

@@ -39,8 +39,8 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// Whether the answer to `open` may be large. A long poll bypasses LinkShare, so it has neither a
-// size estimate (`cost`) nor a limit on its page. Such a poll always counts as large.
+// Whether the answer to `open` may be large. A long poll for changes has no size estimate (`cost`),
+// and LinkShare does not limit its answer. So a long poll always counts as large.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }
@@ -151,9 +151,10 @@ void Forwards::Send(Forward* forward) {
   onward.time_left = Duration();
   // A poll may have to begin just before this write, which takes the write's token.
   if (forward->later_write != 0) onward.from.in_session = true;
-  // Two kinds of poll must not wait for changes at the upstream. A poll without a start position
-  // needs a position at once, or a retry at another upstream would start later and miss changes. A
-  // poll that LinkShare has admitted would, by waiting, use up the limit on bytes in flight.
+  // A forwarded poll normally waits at the upstream until there are changes, with two exceptions. A
+  // poll without a start position must get a position at once. Otherwise a retry at another
+  // upstream would start later and miss changes. A poll that LinkShare tracks (one with a `cost`)
+  // must not wait either, because it would use up the limit on bytes in flight.
   if (auto* const poll = std::get_if<protocol::ChangesRequest>(&onward.body)) {
     const bool waits = !forward->LacksPosition() && !forward->cost;
     poll->max_wait = waits ? std::min(poll->max_wait, kLongestForwardedWait) : Duration();
@@ -184,8 +185,9 @@ void Forwards::Send(Forward* forward) {
   share_.Sent(static_cast<uint64_t>(forward->number), *forward->cost);
 }
 
-// While there is no upstream to route to, LinkShare keeps waiting for the answers in flight. A
-// replica often returns to the same upstream, and the answers then arrive on the old connection.
+// If the replica has no upstream at the moment, LinkShare keeps waiting for the outstanding
+// answers. The replica often returns to the same upstream, and the answers then arrive on the old
+// connection.
 void Forwards::CheckConnection() {
   const Upstream* const route = upstreams_.route();
   const auto is_of_route = [route](ConnectionId id) { return route->LaneOf(id).has_value(); };
@@ -197,10 +199,10 @@ void Forwards::LoseAllReads() {
   share_.LoseAll();
 }
 
-// `surprise` is a read that got a large answer on the connection for small reads. Similar reads on
-// that connection may be just as large, and would delay the small reads. So this swaps the roles of
-// the connections for small and large reads, and resends the small reads. Does nothing if the
-// connection for large reads already has at least as many large reads.
+// The read `surprise` got a large answer on the connection for small reads. Similar reads that are
+// outstanding on that connection may be just as large, and would delay the small reads. So the
+// connections for small and for large reads swap roles, and the small reads are sent again. The
+// swap happens only if these similar reads outnumber the reads on the connection for large reads.
 void Forwards::AvoidSimilarReads(const Forward& surprise) {
   Upstream& upstream = *surprise.upstream;
   if (upstream.Usable(Lane::kLargeReads) != Lane::kLargeReads) return;

@@ -34,8 +34,8 @@ class Forwards {
   void Handle(UpstreamReply&& input);
   void Handle(const BytesArrived& bytes);
   void Handle(const ConnectionLost& lost);
-  // Checks whether reads are now routed over a different connection. If so, tells LinkShare to stop
-  // waiting for the answers on the old connection.
+  // Call this before forwarding reads. If the replica no longer uses a connection on which it sent
+  // reads, this tells LinkShare to stop waiting for all outstanding answers.
   void CheckConnection();
   // Answers the requests whose time ends up to `until`. `problem` is that of the upstreams, if any.
   void Expire(Time until, const std::string& problem);
@@ -65,8 +65,8 @@ class Forwards {
   };
 
   void Send(Forward* forward);
-  // Call this when the answer to `surprise` was large but arrived on the connection for small
-  // reads.
+  // Call this when the read `surprise` got a large answer on the connection for small reads. Keeps
+  // similar reads on that connection from delaying the small reads.
   void AvoidSimilarReads(const Forward& surprise);
   void LoseAllReads();
   // `wake_at` is before its expiry if it is to be repeated then.
@@ -87,7 +87,7 @@ class Forwards {
   server::WaitingReads<Forward>::Queue<std::string> polls_by_client_{&open_};
   std::map<std::string, OpenWrites> writes_by_client_;
   std::vector<OpenRequest> returned_;
-  // The connections that carry the reads admitted by LinkShare.
+  // The connections on which this replica has sent reads that LinkShare tracks.
   std::set<ConnectionId> reads_connections_;
   int64_t next_unsent_ = INT64_MIN;
   uint64_t reads_ = 0;

@@ -122,15 +122,16 @@ void Freshness::Measure(Time asked_at, const protocol::FreshnessOk& answer) {
   const Duration took = store_.now() - asked_at;
   const Duration sample{took.us - std::clamp(answer.waited, Duration(), took).us};
   upstream_->idle_round_trip.Measure(store_.now(), sample);
-  // Ignore the upstream's index if its data is old. When an upstream replica is cut off from the
-  // leader, its index stops advancing, which would look like a write rate of zero.
+  // LinkShare derives the write rate from the upstream's log index. Pass no index if the upstream's
+  // data is old. The index of an upstream that is cut off from the leader stops advancing, which
+  // would look like a write rate of zero.
   const bool is_recent = answer.age && *answer.age <= kLongestInterval;
   share_.Probed(asked_at + (took - sample), sample, upstream_->idle_round_trip,
                 is_recent ? answer.position.index : 0);
   last_waited_ = took - sample;
-  // The first freshness answer after subscribing may have queued behind pages of data, which
-  // inflates `sample`. If the upstream has already answered a status request, that round trip was
-  // measured too, so start from `idle_round_trip` instead.
+  // The first reply after subscribing may have been queued behind pages of data, so `sample` may be
+  // too high as an initial value. Use `idle_round_trip` instead if an earlier status request has
+  // already measured the link.
   if (!round_trip_)
     shortest_round_trip_ = upstream_->status() ? upstream_->idle_round_trip.value() : sample;
   shortest_round_trip_ = std::min(shortest_round_trip_, sample);

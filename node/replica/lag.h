@@ -25,9 +25,9 @@ class Lag {
   // `seconds`: how long the copy may be behind without a gain, until the feed has shown its speed.
   explicit Lag(size_t seconds = kSeconds) : seconds_(seconds) {}
 
-  // Returns the Lag to use for the next subscription. The new feed gets less time to catch up if
-  // its upstream was slow before, or is a fallback. A fallback's feed may take bandwidth that the
-  // preferred upstream needs.
+  // Returns the Lag that will judge the replica's next subscription. The replica gets less time to
+  // catch up if the new upstream was slow before, or is a fallback (not the first choice). Traffic
+  // from a fallback may take bandwidth that the preferred upstream needs.
   Lag ForNextFeed(bool was_slow, bool is_fallback) const {
     Lag next(was_slow || is_fallback ? kSecondsForFallback : kSeconds);
     if (was_slow && is_fresh()) next.seconds_ = 0;
@@ -73,13 +73,15 @@ class Lag {
   static constexpr size_t kSeconds = 10;
   static constexpr size_t kSecondsForImport = 30;
   static constexpr size_t kSecondsForFallback = 3;
-  // The time limit for a fallback upstream that has already reduced or ended the copy's lag.
+  // How many seconds the replica may lag without progress on a fallback upstream, once that
+  // upstream has shown that it can reduce the lag. Until then, kSecondsForFallback applies.
   static constexpr size_t kSecondsForProvenFallback = 6;
 
-  // Returns the percentage by which the lag must shrink each second. Unless the upstream itself
-  // lags, the minimum is 1%, because a feed that barely fits its link would stay behind for many
-  // minutes. A fallback's feed may take bandwidth that the preferred upstream needs to catch up. So
-  // on a fallback the lag must also shrink by 3% or about 150 ms a second, whichever is less.
+  // Returns the percentage by which the replica's lag must shrink each second to count as progress.
+  // - If the upstream itself lags, any reduction is enough.
+  // - Otherwise at least 1% is required. A slower replica would stay behind for many minutes.
+  // - On a fallback upstream, 3% or about 150 ms is required, whichever is less. Its traffic
+  //   may take bandwidth that the preferred upstream needs to catch up.
   static int64_t PercentToGain(const Sample& now) {
     if (now.upstream_lags) return 0;
     if (!now.is_fallback || !now.age) return 1;
@@ -93,9 +95,10 @@ class Lag {
     return now.upstream_lags && now.outpaces_writes && behind_seconds_ <= kSecondsForImport;
   }
 
-  // Whether the copy is catching up fast enough. The copy's age falls only when a whole backlog has
-  // arrived, so a drop in the number of missing entries also counts as progress. A single missing
-  // entry is always tolerated, because a large entry may take arbitrarily long to arrive.
+  // Whether the replica is catching up fast enough. Progress is a drop in either the age of the
+  // data or the number of missing entries. The age alone is not enough, because it falls only after
+  // a whole backlog has arrived. A single missing entry is always tolerated, because a large entry
+  // may take arbitrarily long to arrive.
   bool Gains(const Sample& now) const {
     const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
@@ -111,7 +114,8 @@ class Lag {
   bool gains_ = false;  // by the last sample
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
-  // The seconds of lag since KeepsUp() was last true, summed over all upstreams.
+  // For how many seconds the replica has lagged since KeepsUp() was last true. The count continues
+  // when the replica switches to another upstream.
   size_t behind_seconds_ = 0;
 };
 

@@ -7,9 +7,9 @@
 namespace tidemark::replica {
 namespace {
 
-// Simulates a replica whose data is `age_ms` stale, changing by `change_ms` each second. Returns
-// the seconds until Lag reports that the feed is too slow. Returns zero if the replica catches up
-// or a minute passes first.
+// Simulates a replica whose data starts `age_ms` out of date. Each second adds `change_ms` to that
+// age. Returns the seconds until Lag reports that the replica is catching up too slowly. Returns
+// zero if the replica catches up or a minute passes first.
 int SecondsToVerdict(Lag::Sample sample, int64_t age_ms, int64_t change_ms) {
   Lag lag;
   for (int second = 1; second <= 60 && age_ms > 0; ++second, age_ms += change_ms) {

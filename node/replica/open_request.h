@@ -38,9 +38,11 @@ struct OpenRequest {
   int64_t number = 0;         // in the table where it waits
   uint64_t later_write = 0;   // its number among the LaterWrites, if it is one
   bool was_forwarded = false;
-  bool copy_may_catch_up = false;               // the local copy may yet serve the forwarded read
-  uint32_t repeats = 0;                         // how often the request has been retried
-  std::optional<server::LinkShare::Cost> cost;  // set once LinkShare has admitted the request
+  // Whether the local copy may catch up in time to serve this forwarded read after all.
+  bool copy_may_catch_up = false;
+  uint32_t repeats = 0;  // how often the request has been retried
+  // The read's estimated use of the link. Set once LinkShare has allowed forwarding the read.
+  std::optional<server::LinkShare::Cost> cost;
   std::optional<protocol::Explanation> explanation;
   std::unique_ptr<Poll> poll;  // if it asks for changes
 

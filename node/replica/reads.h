@@ -113,7 +113,8 @@ class Reads {
   server::Token watched_to_;
   Time next_recall_;
   bool expects_reload_ = false;
-  bool upstream_limited_reads_ = false;  // at the last call of ReleaseHeld
+  // The result of UpstreamLimitsReads() when ReleaseHeld last ran.
+  bool upstream_limited_reads_ = false;
   server::ReadCounters counters_;
   uint64_t total_ = 0;
   ForwardCounts forward_reasons_{};

@@ -30,18 +30,20 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 
 }  // namespace
 
-// Whether this replica leaves the throttling of forwarded reads to its upstream. It does so while
-// it receives no feed and forwards to another replica (for example, one that is still loading). The
-// reads cannot delay a feed here, and the upstream replica throttles reads on its own link.
+// Whether this replica leaves the throttling of forwarded reads to its upstream. This is the case
+// if the upstream is another replica, and this replica is receiving no data yet (for example,
+// because the upstream is still loading). The answers then compete with no replication traffic
+// here, and the upstream throttles the reads on its own link.
 bool Reads::UpstreamLimitsReads() const {
   const Upstream* const route = upstreams_.route();
   return !subscription_.receives() && route != nullptr && route->status() &&
          route->status()->role == protocol::Role::kReplica;
 }
 
-// Probes and two kinds of poll bypass LinkShare. A poll without a start position needs a position
-// promptly, and gets a short answer. A poll that waits at the upstream for a change would use up
-// LinkShare's limit on bytes in flight for seconds.
+// Three kinds of read are not throttled by LinkShare:
+// - Probes, such as health checks.
+// - Polls without a start position. The client needs a position promptly, and the answer is short.
+// - Long polls. While they wait at the upstream, they would use up the limit on bytes in flight.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);
@@ -88,8 +90,8 @@ void Reads::Hold(OpenRequest* open, const Read& read, ForwardReason reason) {
 }
 
 void Reads::ReleaseHeld() {
-  // When the upstream takes over the throttling, reconsider the reads that are already waiting
-  // here.
+  // If this replica has just started to leave throttling to its upstream, the reads that it was
+  // holding back may now be forwarded. So decide again what to do with each waiting read.
   const bool limited_before = std::exchange(upstream_limited_reads_, UpstreamLimitsReads());
   if (upstream_limited_reads_ && !limited_before) DecideAll();
   forwards_.CheckConnection();

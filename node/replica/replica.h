@@ -63,8 +63,8 @@ class Replica final : private Subscription::Listener {
   // For tests and the simulator: asserts what must be true after a step (invariants.cc).
   void CheckInvariants() const;
 
-  // Sets the size limit of the change history, overriding Options::change_history_bytes. Call it
-  // between steps.
+  // Sets the size limit of the change history, overriding Options::change_history_bytes. Call this
+  // only between calls of Step().
   void ResizeHistory(size_t bytes) {
     changes_.Resize(bytes);
     changes_.Trim();

@@ -195,9 +195,10 @@ void Subscription::FinishLoad() {
   listener_.CopyReplaced();
 }
 
-// Drops the old copy if the old and the new copy no longer fit in memory together. The old copy is
-// kept as long as possible, because it can serve reads during an outage. The memory estimate
-// assumes the worst fragmentation for the old copy, and none for the new copy.
+// During a reload, the replica holds both its old copy of the data and the new copy. This drops the
+// old copy once the two no longer fit in memory. Until then the old copy is kept, because it can
+// serve reads during an outage. The estimate assumes the worst memory fragmentation for the old
+// copy, and none for the new copy.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -279,8 +280,9 @@ void Subscription::Advance() {
   if (feed_ != 0 && upstreams_.ReachesLeader(*upstreams_.feeder()))
     reached_leader_at_ = store_.now();
   if (store_.now() >= GiveUpAt()) {
-    // An upstream that sends no page is no better than a slow one, so avoid both equally. A stale
-    // hub is exempt, because the hub sends its first page only after reaching the copy's position.
+    // If some upstream is marked as slow, also mark an upstream that has sent no page, so that it
+    // is not preferred over the slow one. Do not mark an upstream whose own data is stale: such an
+    // upstream sends its first page only after it has caught up with this replica.
     const bool sends_nothing = feed_ != 0 && !receives() && !too_old_;
     if (sends_nothing && std::ranges::any_of(upstreams_.all(), &Candidate::slow))
       upstreams_.MarkFeederAsSlow();
@@ -300,7 +302,8 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     return;
   }
   if (!receives()) {
-    // Once the first page is overdue, every second spent waiting for it counts as a second of lag.
+    // No page has arrived from this upstream yet. If the first page is overdue, report all the
+    // seconds spent waiting for it as seconds of lag.
     ++seconds_without_page_;
     for (; seconds_without_page_ > 0 && IsFirstPageOverdue(); --seconds_without_page_)
       lag_.AddBehind({.upstream_lags = too_old_});
@@ -327,9 +330,10 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
     upstreams_.Leave(Event::Kind::kUpstreamLost, "lags, and does not catch up");
 }
 
-// Whether a fallback upstream has delivered no page, although more than a page of data was written
-// since the replica subscribed. The feed is then slower than the writes. This happens when many
-// replicas lose their shared upstream and all fall back over the same link.
+// Whether a fallback upstream has taken too long to send its first page. This is the case once the
+// cluster has written more than a page of data since the replica subscribed, because the upstream
+// is then slower than the writes. It happens when many replicas lose a shared upstream and all fall
+// back over the same link. REQUIRES: no page has arrived yet.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
   return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;

@@ -66,8 +66,9 @@ class Subscription {
   bool receives() const { return credits_.received() > 0; }
   // Whether the replica is subscribed to changes for the copy that it serves, and is not loading.
   bool follows() const { return feed_ != 0 && !loads(); }
-  // Whether a page of changes has advanced the copy recently: within the last quarter of the time
-  // since subscribing. Otherwise the copy's position understates the speed of the feed.
+  // Whether the local copy has advanced recently, meaning in the last quarter of the subscription's
+  // lifetime so far. If not, a large page may be on its way, and the copy's position makes the
+  // upstream look slower than it is.
   bool HasJustAdvanced() const;
   // Those of the cluster. REQUIRES: receives().
   const Limits& limits() const { return Target()->limits(); }
@@ -124,12 +125,15 @@ class Subscription {
   bool too_old_ = false;  // its last answer about freshness was
   Time reached_leader_at_;
   Time subscribed_at_;
-  // Seconds spent waiting for the first page that have not been reported to `lag_` yet.
+  // How many seconds of waiting for the upstream's first page have not been reported to `lag_` yet.
   size_t seconds_without_page_ = 0;
   Time progress_at_;
-  Time advanced_at_;          // when a page last advanced the copy's position
-  bool gains_keys_ = false;   // whether a load has received keys since the last SampleLag
-  int64_t recent_bytes_ = 0;  // a decaying sum of the feed's bytes
+  // When a page from the upstream last advanced the position of the local copy.
+  Time advanced_at_;
+  // Whether a full load has received keys since the last call of SampleLag.
+  bool gains_keys_ = false;
+  // The bytes recently received from the upstream. The sum decays once a second.
+  int64_t recent_bytes_ = 0;
   Lag lag_;
 };
 

@@ -55,7 +55,7 @@ class Upstream {
   void SwapLanesOfReads() { std::swap(At(Lane::kReads), At(Lane::kLargeReads)); }
 
   // Records that the upstream has refused an additional connection. For the next minute, Usable()
-  // substitutes another lane for any lane that is not open.
+  // directs requests to an existing connection instead of a new one.
   void NoteRefused() { shares_until_ = port_.now() + Duration::Millis(60'000); }
   Lane Usable(Lane lane) const;
 

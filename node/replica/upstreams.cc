@@ -23,9 +23,9 @@ constexpr uint64_t kMaxDoublingsOfPatience = 2;
 constexpr Duration kReconnectsIfSuspectFor = Duration::Millis(5'000);
 constexpr Duration kStopsAvoidingIfSuspectFor = Duration::Millis(1'000);
 constexpr Duration kFirstBackoff = Duration::Millis(30'000);
-// The extra backoff before a slow upstream is tried again. It applies while another upstream can
-// reach a leader but cannot send a feed yet, such as a replica that is loading. The loading replica
-// serves reads meanwhile, and each attempt to use the slow upstream would delay the load.
+// A slow upstream is avoided for this much longer if another upstream can reach a leader. The other
+// upstream may be a replica that is still loading its data. That replica can serve reads meanwhile,
+// and each attempt to use the slow upstream would take bandwidth from the load.
 constexpr Duration kBackoffBesideLoad = Duration::Millis(30'000);
 constexpr Duration kLongestBackoff = Duration::Millis(240'000);
 constexpr Duration kForgetsBackoffAfter = Duration::Millis(600'000);

@@ -29,12 +29,16 @@ struct Probation {
   Time ends;
   uint32_t doublings = 0;  // of its length
   std::optional<Time> tried_at;
-  uint32_t bad_answers = 0;            // the number of consecutive bad answers
+  // How many freshness checks in a row the candidate upstream has failed.
+  uint32_t bad_answers = 0;
   protocol::LogIndex first_index = 0;  // the log index in the candidate's first answer
-  // Whether the index in the latest answer is above `first_index`, and not behind the local copy.
+  // Whether the candidate upstream has advanced beyond `first_index`, and is at least as up to date
+  // as this replica.
   bool is_ahead = false;
-  bool is_downstream = false;  // by its latest answer, the candidate is fed by this replica
-  bool outruns = false;        // the trial began because Failback::Outruns was true
+  // Whether the candidate's latest answer shows that it gets its data from this replica.
+  bool is_downstream = false;
+  // Whether the test subscription to this upstream was started because Failback::Outruns was true.
+  bool outruns = false;
 };
 
 struct Candidate : Upstream {
@@ -107,8 +111,8 @@ class Upstreams {
   void Denied(const std::string& why);
   void Admitted() { denied_at_.reset(); }
   void MarkFeederAsSlow();
-  // Whether the current upstream is the only one that is not marked as slow. False if there are no
-  // other upstreams.
+  // Whether all other upstreams are marked as slow, while the current upstream is not. Returns
+  // false if there are no other upstreams.
   bool OnlyOthersAreSlow() const;
 
   // For Failback. The best one is first.

@@ -237,9 +237,9 @@ void ForwardedRequests::ServeOrRefuse(const Requester& requester, const ForwardR
     postponed_[kind].push_back({requester, ask, node_.NewExpiry()});
     return;
   }
-  // Refuse the read in two cases: this node is a former leader that has dropped its keys to load a
-  // snapshot, or it has not yet applied the feature level that the read needs. The requester will
-  // ask again.
+  // This node cannot serve the read if it has dropped its keys to load a snapshot, which can happen
+  // to a former leader. It also cannot serve a read that needs a feature level that the node has
+  // not applied yet. The requester will retry after the refusal.
   if (!node_.has_keys() || (ask.needs_level_2() && !node_.has_versions()))
     return Answer(requester, NotLeader{node_.leader()});
   size_t work = 0;

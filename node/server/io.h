@@ -149,7 +149,7 @@ struct StateSlice {
   std::vector<kv::StatePart> parts;  // what they refer to is valid until the next Step
 };
 
-// The answer to SnapshotStored: tells the disk whether to load the snapshot or to delete it.
+// The server's reply to SnapshotStored. It tells the disk to load or to delete the stored snapshot.
 struct LoadDecision {
   raft::Snapshot snapshot;
   bool load = false;

@@ -70,9 +70,11 @@ class LaggingFeed : public Fixture {
 
   std::map<std::string, uint64_t> rates_;  // entries in half a second
   std::set<std::string> lagging_;          // their own data gets older and older
-  int b_has_page_every_ = 1;               // "b" sends a page every this many half seconds
+  // Upstream "b" sends one page every `b_has_page_every_` * 500 ms.
+  int b_has_page_every_ = 1;
   bool sends_keys_ = false;
-  bool hub_is_behind_ = false;  // "a" reports only the index that its slow feed has reached
+  // If true, upstream "a" reports a log index that advances much more slowly than the writes.
+  bool hub_is_behind_ = false;
 
  private:
   std::map<std::string, std::pair<Sent, uint64_t>> feeds_;

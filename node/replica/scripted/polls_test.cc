@@ -172,7 +172,8 @@ TEST_F(PollAtReplica, DoesNotWaitForACopyThatIsBeingReplaced) {
   EXPECT_EQ(Try(Poll(At(11), 0)), "forwarded after 0");
   EXPECT_EQ(Try(ChangesRequest{{.from_start = true}}), "forwarded after 0");
   EXPECT_EQ(ForwardReasons(), "no_copy=1 compacted=1") << "the copy was tried for from_start";
-  Answer(Last(kForward), ChangesUpTo(20));  // two open polls would hit the in-flight limit
+  // Answer the open poll first, or the limit on bytes in flight would hold back the next poll.
+  Answer(Last(kForward), ChangesUpTo(20));
   EXPECT_EQ(Try(Poll({}, 500)), "forwarded after 0");
   Advance(200);
   Answer(Last(kForward), ChangesUpTo(20));

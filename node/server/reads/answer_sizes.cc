@@ -17,8 +17,8 @@ constexpr int64_t kBytesAroundLine = 150;
 constexpr int64_t kBytesAroundKnownValue = 200;
 constexpr int64_t kFirstGuessForKey = 8 << 10;
 constexpr int64_t kFirstGuessForPage = 128 << 10;
-// One answer moves the guess for similar queries by at most this factor, so that an outlier does
-// not make all these queries count as large.
+// Each answer updates the expected answer size of similar queries, but by at most this factor. So a
+// single huge answer does not make all similar queries look large.
 constexpr int64_t kLargestCorrection = 4;
 constexpr size_t kKnownSizes = 2'048;
 constexpr Duration kSizeHoldsFor = Duration::Millis(30'000);
@@ -26,8 +26,8 @@ constexpr size_t kHashedBytes = 256;
 // To guess the size of a batch read or a scan, at most this many local keys are sampled.
 constexpr size_t kSampledKeys = 64;
 
-// Returns the difference between AnswerBytes and the page's size on the link. AnswerBytes counts
-// each item's size in memory, which is larger than the item's JSON.
+// Returns by how many bytes AnswerBytes overestimates the size of `page` on the network.
+// AnswerBytes counts each item's size in memory, which is larger than the item's JSON.
 int64_t OvercountOf(const protocol::Page& page) {
   return static_cast<int64_t>(page.items.size() *
                               (sizeof(protocol::PageItem) - protocol::BytesAroundItem(false)));
@@ -47,8 +47,8 @@ std::string_view FirstWord(std::string_view key) {
   return key.substr(0, end);
 }
 
-// Returns a Guess with the hash of the query, the hash of its family of similar queries, and a
-// default size for the answer.
+// Returns an initial Guess for `query`. The Guess has a default answer size, a hash of the exact
+// query, and a hash that similar queries share.
 AnswerSizes::Guess FirstGuess(const Query& query) {
   const auto of = [&](int64_t bytes, uint64_t options, std::string_view key,
                       std::string_view more = {}) {
@@ -102,8 +102,9 @@ std::optional<int64_t> SizeIn(const StoreView& store, const Query& query) {
     }
     return found > 0 ? Bytes(bytes * std::ssize(batch->keys) / found) : Bytes();
   };
-  // Only the first keys of a scan are sampled, and any number of keys may follow. So the sample is
-  // used only if it covers the whole scan, or already exceeds the default guess.
+  // The size of a scan is estimated from its first few local keys, but any number of keys may
+  // follow. So the estimate is used only if these keys are the whole result, or if they already
+  // exceed the default guess.
   const auto of_scan = [&](const protocol::Scan* scan) {
     if (scan->keys_only || scan->count_only || !store.has_versions()) return Bytes();
     const auto items = data.Select(*scan, std::min<size_t>(scan->limit, kSampledKeys));

@@ -32,7 +32,8 @@ class AnswerSizes {
     bool may_be_large = false;
     // True if neither earlier answers nor the local data give a basis for guessing the size.
     bool is_blind = false;
-    bool awaits_similar = false;  // is_blind, and a similar query is waiting for its answer
+    // True if `is_blind` is set and a similar query has been sent but not answered yet.
+    bool awaits_similar = false;
   };
 
   // Bases the guess on the first available source: the last answer to the same query, the local
@@ -44,9 +45,12 @@ class AnswerSizes {
  private:
   struct Known {
     uint64_t hash = 0;
-    int64_t bytes = 0;  // zero while a family of queries waits for its first answer
+    // The expected answer size. Zero if a query was sent but no similar query has been answered
+    // yet.
+    int64_t bytes = 0;
     Time until;
-    Time large_until;  // the family counts as having large answers until this time
+    // Until this time, similar queries are assumed to have potentially large answers.
+    Time large_until;
   };
 
   const Known* Find(Time now, uint64_t hash) const;

@@ -40,8 +40,8 @@ void Backlog::NoteQueue(Time now, bool has_queued) {
 void Backlog::NoteUpstream(Time now, Time asked_at, protocol::LogIndex index) {
   // An index of zero means that the upstream does not know the latest index.
   if (index == 0 && reached_ > 0) return;
-  // Forget the recorded upstream indexes above `index`, because a new upstream may be further
-  // behind or have a different history.
+  // A new upstream may be further behind than the previous one, or have a different history. So
+  // forget any recorded upstream index that is higher than `index`.
   while (!marks_.empty() && marks_.back().index > index) marks_.pop_back();
   if (asked_at < next_mark_ || marks_.size() == kMaxMarks) return;
   next_mark_ = asked_at + kBetweenMarks;
@@ -67,10 +67,11 @@ void Backlog::EntriesArrived(Time now, int64_t bytes, protocol::LogIndex index, 
   overdue_until_ = is_overdue ? now + kEvidenceHoldsFor : Time();
 }
 
-// A mark records the upstream's log index at one time. This samples the write rate from the bytes
-// of the entries between two consecutive marks. The sample is skipped if the entries took much
-// longer to arrive than to write, because such a burst (an import, say) is not the steady write
-// rate. Taking the median filters out the samples from the start and the end of a burst.
+// Called when this node has received all entries up to the oldest Mark (an upstream log index and
+// its time). The entries between the previous Mark and this one give a sample of the write rate.
+// The sample is skipped if the entries took much longer to arrive than to write, because that
+// indicates a burst such as an import. The write rate is the median of the latest samples, which
+// filters out the start and the end of a burst.
 void Backlog::PassFirstMark(Time now) {
   const Time at = marks_.front().at;
   marks_.pop_front();
@@ -86,13 +87,15 @@ void Backlog::PassFirstMark(Time now) {
 }
 
 int64_t Backlog::TakeSpare(Time now, int64_t bytes) {
-  // The reply to the next probe may be queued behind these bytes. So the link keeps counting as
-  // congested until a reply is prompt or the link falls silent.
+  // Earlier replies may have shown a queue on the link. While data keeps arriving, assume that the
+  // queue still exists, because the next reply may be stuck behind this data. The assumption ends
+  // when a reply arrives promptly or the link falls silent.
   if (now < queued_until_) NoteQueue(now, /*has_queued=*/true);
   const Duration elapsed = std::min(now - std::exchange(owed_at_, now), kEvidenceHoldsFor);
   if (!write_rate_) return bytes - bytes / kLinkPerAssumedWrites;
-  // Received bytes are first attributed to the ongoing writes, and only the rest is spare. Writes
-  // older than kEvidenceHoldsFor count as backlog, not as ongoing writes.
+  // `owed_to_writes_` is the number of recently written bytes that have yet to arrive. Received
+  // bytes reduce that number first, and only the rest is spare. The number covers at most the last
+  // kEvidenceHoldsFor of writes, because older writes count as backlog.
   const int64_t most = exists(now) ? *write_rate_ * kEvidenceHoldsFor.us / kMicrosPerSecond : 0;
   owed_to_writes_ = std::min(owed_to_writes_ + *write_rate_ * elapsed.us / kMicrosPerSecond, most);
   const int64_t paid = std::min(owed_to_writes_, bytes);

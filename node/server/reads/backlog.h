@@ -55,12 +55,13 @@ class Backlog {
   // than a second after the upstream reported their index.
   Time overdue_until_;
 
-  // A mark records the upstream's log index at one time. The bytes of the entries between two marks
-  // give the write rate, however late those entries arrive.
+  // A Mark records the upstream's log index at a point in time. The write rate is the size of the
+  // entries between two marks, divided by the time between the marks. So the measured rate does not
+  // depend on when the entries arrive here.
   std::deque<Mark> marks_;  // the marks whose entries have not arrived yet
   Time next_mark_;
   protocol::LogIndex reached_ = 0;
-  std::optional<Time> last_mark_;  // `at` of the last mark that was reached
+  std::optional<Time> last_mark_;  // the time of the last Mark whose entries have all arrived
   Time last_mark_reached_;
   int64_t bytes_since_mark_ = 0;
   std::deque<int64_t> rates_;  // the latest samples, in bytes a second

@@ -206,8 +206,10 @@ std::shared_ptr<void> ChangeHistory::Retire(std::shared_ptr<void> state) {
   return retired;
 }
 
-// The limit is twice the history's size, because the values copied between two calls of Trim may be
-// as large as the whole history.
+// The history refers to long values in the store, and copies a value only when its key is
+// overwritten or deleted. Returns the memory limit for these copies. The limit is twice the
+// history's size, because a whole history's worth of values may be copied between two calls of
+// Trim.
 size_t ChangeHistory::MaxCopiedBytes() const { return 2 * std::max(max_bytes_, kLargestChunk); }
 
 void ChangeHistory::Resize(size_t max_bytes) {

@@ -42,9 +42,9 @@ class ChangeHistory {
   void BeginAfter(protocol::LogIndex index);
   // Replaces everything by the changes of `other`, as far as they fit, and empties `other`.
   void TakeOver(ChangeHistory* other);
-  // Empties the history; call BeginAfter next. Returns a pointer to `state` that also owns the
-  // removed changes. Freeing the changes is slow, so it is put off until the state is freed.
-  // REQUIRES: the changes belong to `state`.
+  // Empties the history. The caller must call BeginAfter next. Freeing the removed changes is slow,
+  // so it is postponed: the returned pointer to `state` also owns the changes, and frees them along
+  // with the state. REQUIRES: this history describes `state`.
   template <typename State>
   std::shared_ptr<State> RetireWith(std::shared_ptr<State> state) {
     State* const retired = state.get();

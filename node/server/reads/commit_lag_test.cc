@@ -74,7 +74,8 @@ TEST_F(WaitFromReply, AReplyThatWasGivenUpStillRefusesAMadeUpIndex) {
 }
 
 TEST_F(WaitFromReply, ReadsThatWereServedHereKeepTheirPlacesInTheWindow) {
-  cluster_.Write("n1", "x", std::string(3'896, '1'));  // 64 answers reach the in-flight limit
+  // The value is sized so that 64 forwarded reads of it reach the limit on bytes in flight.
+  cluster_.Write("n1", "x", std::string(3'896, '1'));
   cluster_.Advance(200);
   Delay<ReadServed>(600);
   for (int round = 0; round < 2; ++round) {
@@ -139,8 +140,8 @@ TEST_F(WaitFromReply, ABoundedStalenessReadWaitsLongerIfTheLeaderIsReachable) {
 TEST_F(WaitFromReply, AForwardedWatchWithoutAStartPositionFetchesOneChange) {
   StarveN2();
   for (int i = 0; i < 20; ++i) WriteAtN1();
-  // This read makes the leader confirm that its data is fresh. As a result, the leader starts the
-  // page for the poll below at n2's index.
+  // This read makes the leader confirm that its data is fresh. The leader can then answer the watch
+  // below at once, with the changes after n2's index.
   cluster_.Ask("n1", GetWith(Within(1'000)));
   const protocol::ReplyBody reply =
       cluster_.Ask("n2", protocol::ChangesRequest{.bounds = Within(1'000)});

@@ -60,7 +60,8 @@ enum class ForwardCause {
   kOnlyUpstream,   // the read must go upstream even if the local data is up to date
 };
 
-// Returns the cause of forwarding a read whose keys this node or replica also stores locally.
+// Returns why a read is being forwarded. Applies only to reads of keys that this node or replica
+// also stores.
 inline ForwardCause CauseOfForward(const Demand& demand) {
   if (!demand.prefer_follower) return ForwardCause::kOnlyUpstream;
   const bool chose = demand.max_wait || demand.bounds->if_behind == protocol::IfBehind::kRedirect;

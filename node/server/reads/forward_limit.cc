@@ -9,8 +9,8 @@ namespace tidemark::server {
 namespace {
 
 // The retry of a forwarded read is delayed by one election timeout for every kBytesPerRetryInterval
-// bytes in flight. Otherwise the leader would build a large page again while still sending the
-// first copy.
+// bytes in flight. Otherwise a retry would make the leader build a large answer again while the
+// first answer is still being sent.
 constexpr int64_t kBytesPerRetryInterval = 128 << 10;
 
 // Limits a follower's forwarded reads with a LinkShare, and reports the follower's traffic to it.
@@ -36,8 +36,9 @@ class SharedLinkLimit final : public ForwardLimit {
       share_.Sent(read.number, cost);
       max_changes = cost.max_changes;
     }
-    // An answer may be much larger than estimated. So the retry delay is at least the time already
-    // waited (up to `longest`), which roughly doubles the delay with each try.
+    // Compute when to retry. An answer may be much larger than estimated, so the delay is at least
+    // the time that the read has already waited. This roughly doubles the delay with each try, up
+    // to `longest`.
     const Duration for_bytes =
         options.raft.election_timeout_min * (share_.bytes_in_flight() / kBytesPerRetryInterval);
     const Duration longest{options.request_timeout.us / 3};
@@ -64,8 +65,9 @@ class SharedLinkLimit final : public ForwardLimit {
     idle.Measure(node_.now(), *took);
     share_.Probed(node_.now() - *took, *took, idle, committed.value());
   }
-  // The link counts as the bottleneck only if all earlier entries are synced. Otherwise the leader
-  // may be waiting for this node's acknowledgement, which needs a sync.
+  // Reports newly received log entries to LinkShare. If this node has not synced its earlier
+  // entries, the leader may be waiting for the acknowledgement. The disk may then be the
+  // bottleneck, so `link_limits` is false.
   void EntriesArrived(Index from) override {
     if (node_.leads()) return;
     const raft::Log& log = node_.log();
@@ -73,8 +75,9 @@ class SharedLinkLimit final : public ForwardLimit {
                           /*link_limits=*/node_.raft().durable_index() >= from);
   }
   void SnapshotArrived(size_t bytes) override { share_.StateArrived(static_cast<int64_t>(bytes)); }
-  // Resets the estimates of the idle round trip only if the leader is a different node. If the same
-  // leader returns after a stall, its replies are still queued, so new estimates would be too high.
+  // Measures the idle round-trip time anew, but only if the leader is a different node. When the
+  // same leader returns after a stall, its replies are still queued, so a new measurement would be
+  // too high.
   void LeaderChanged() override {
     share_.LoseAll();
     if (node_.leader().empty() || node_.leader() == measured_leader_) return;
@@ -93,8 +96,9 @@ class SharedLinkLimit final : public ForwardLimit {
 
 }  // namespace
 
-// A node that serves on stdin (applied_bytes_per_step is zero) uses the limiter of release 0.7.
-// Such a node has no network link to share, and golden transcripts depend on its timing.
+// Recordings of releases before 0.8 are replayed with the old limiter. A node that serves requests
+// on stdin (applied_bytes_per_step is zero) also uses the old limiter. Such a node has no network
+// link to share, and the golden test transcripts depend on its timing.
 std::unique_ptr<ForwardLimit> NewForwardLimit(const NodeView* node) {
   if (node->Follows(raft::Behavior::kRelease08) && node->options().applied_bytes_per_step > 0)
     return std::make_unique<SharedLinkLimit>(node);

@@ -48,9 +48,10 @@ class ForwardLimit {
   // again, or nullopt if the read has timed out.
   virtual void Ended(uint64_t number, RequestClass kind, std::optional<Time> retry_at) = 0;
 
-  // A short reply from the leader has reported the commit index `committed`. `took` is the round
-  // trip, or nullopt if the reply was already considered lost. `confirmed` means that the leader
-  // first confirmed its leadership with a majority, which adds to the round trip.
+  // Records a short reply from the leader, which reported the commit index `committed`. `took` is
+  // the round-trip time, or nullopt if the reply was so late that it was presumed lost. `confirmed`
+  // means that the leader checked its leadership with a majority before replying, which takes
+  // longer.
   virtual void Replied(std::optional<Duration> took, bool confirmed, Index committed) = 0;
   // The log has new entries after `from`.
   virtual void EntriesArrived(Index from) = 0;

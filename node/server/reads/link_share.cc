@@ -10,74 +10,82 @@ namespace {
 
 // The upper bounds of the size classes, in bytes. The last class has no upper bound.
 constexpr std::array<int64_t, 3> kSizeClasses = {4 << 10, kLargestSmallAnswer, 256 << 10};
-// A separate size class for reads of unknown size. During a backlog, such a read is put in this
-// class and counts as large if a similar read is still unanswered. Otherwise a whole burst of large
-// values would be requested before the first answer reveals their size.
+// The size class for reads whose answer size cannot be estimated yet. During a backlog, such a read
+// is assumed to be large if a similar read is still unanswered. Otherwise a whole burst of large
+// values would be requested before the first answer revealed their size.
 constexpr int kUnknownSize = -1;
 constexpr int64_t kWindowPerUnknown = 256 << 10;
-// The bytes that a count-only scan counts against its flow's window. The answer is short, but costs
-// the upstream as much time as a page of keys.
+// A count-only scan counts as this many bytes in flight. Its answer is short, but takes the
+// upstream as long to compute as a page of keys.
 constexpr int64_t kWindowPerCount = 16 << 10;
-// A poll for changes counts at least this many bytes against its flow's window.
+// A poll for changes counts as at least this many bytes in flight.
 constexpr int64_t kWindowPerPoll = 4 << 10;
-// The size class for polls that start before this node's applied index. Catching up will not help
-// this node to serve such polls, so they are throttled only until the backlog ends, without the
-// extra delay of kDebtsOutlastBacklog.
+// A poll is a request for the changes after a given position. This size class holds the polls whose
+// position is before this node's applied index. Catching up will not help the node to serve these
+// polls, so they are throttled only until the backlog ends. Other reads stay throttled for a
+// further kDebtsOutlastBacklog.
 constexpr int kOlderThanCopy = 1;
 constexpr int64_t kSmallestPage = 32 << 10;
 constexpr int64_t kFirstGuessForChange = 16 << 10;
 
 constexpr int64_t kSmallestWindow = 256 << 10;
-// A flow's initial window is small, because the first reads are forwarded before a backlog can be
-// noticed.
+// The limit on bytes in flight starts low, because the first reads are forwarded before the node
+// can tell whether the link is congested.
 constexpr int64_t kFirstWindow = kSmallestWindow;
 constexpr int64_t kLargestWindow = 8 << 20;
-// A window grows only while its answers take at most this much longer than the idle round trip.
+// The limit on bytes in flight grows only while answers are delayed by at most this much, compared
+// with the usual round trip.
 constexpr Duration kTargetDelay = Duration::Millis(500);
-// On an idle link, a request that is unanswered for this long is waiting at the upstream or was
-// lost, so it stops counting against the window.
+// If a request is unanswered for this long although the link is idle, the request is waiting at the
+// upstream or was lost. It then no longer counts as bytes in flight.
 constexpr Duration kOverdueAfter = Duration::Millis(1'000);
-// A request also stops counting against the window if it is this old, and no request in its flow
-// has been answered for this long. This applies even on a busy link, unless an answer is arriving.
+// After this long, an unanswered request is presumed lost and no longer counts as in flight, even
+// on a busy link. The time restarts whenever another request of the same group is answered. No
+// request is presumed lost while a large answer is arriving.
 constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 
-// Answers to forwarded reads get a third of the bandwidth that the writes leave free. The node
-// catches up with the other two thirds, which takes 50% longer than without reads.
+// While a node catches up, its forwarded reads get a third of the bandwidth that ongoing writes
+// leave free. The other two thirds are left for catching up, which therefore takes 50% longer than
+// it would without reads.
 constexpr double kShareOfSpare = 1.0 / 3;
-// If the writes leave less than this fraction of the link free, the reads' share of the bandwidth
-// shrinks quadratically. On such a busy link, catching up is already slow, and the full share would
-// serve only a few of the waiting reads anyway.
+// Reads get their full share of the bandwidth only if writes leave at least this fraction of the
+// link free. Below that, the share shrinks quadratically. On such a busy link, catching up is
+// already slow, and the full share would serve only a few of the waiting reads anyway.
 constexpr double kSpareForFullShare = 0.6;
-// The free fraction of the link is estimated from the bytes received recently. The estimate starts
-// as if this many spare bytes had arrived, so that the first page of a backlog cannot dominate it.
+// The fraction of the link that writes leave free is estimated from recently received bytes. The
+// estimate starts as if this many bytes had arrived, all of them in excess of the writes. Otherwise
+// the first page of a backlog would dominate the estimate.
 constexpr int64_t kAssumedSpareBytes = 256 << 10;
 // Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
-// To allow bursts, a flow's debt may reach this many bytes plus one second of the reads' bandwidth.
+// To allow bursts, a group of reads may exceed its share of the bandwidth by this many bytes, plus
+// the bytes granted to all reads in one second.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // Reads stay throttled for this long after a backlog ends, because the local data will soon be able
 // to serve the waiting reads. Forwarding all of them at once would cause the next backlog.
 constexpr Duration kDebtsOutlastBacklog = Duration::Millis(1'000);
-// A flow's debt is remembered for this long after a backlog ends. Otherwise each new backlog would
-// allow another burst of reads.
+// Reads that exceeded their share of the bandwidth are still charged for the excess until this long
+// after a backlog ends. Otherwise each new backlog would allow another burst of reads.
 constexpr Duration kDebtsForgottenAfter = Duration::Millis(20'000);
 constexpr Duration kEarningPeriod = Duration::Millis(1'000);
-constexpr double kKeptPerPeriod = 0.75;  // the decay of recent_bytes_ and recent_spare_
+// Once per kEarningPeriod, `recent_bytes_` and `recent_spare_` are multiplied by this factor.
+constexpr double kKeptPerPeriod = 0.75;
 constexpr Duration kBetweenTicks = Duration::Millis(100);
 
-// Polls are not classified by size. A watcher's pages vary in size, so one watcher would otherwise
-// get the bandwidth of several flows.
+// Returns the size class of an answer of `bytes` bytes. The size of a poll for changes is ignored.
+// Each size class gets its own share of the bandwidth, so a watcher whose pages vary in size would
+// otherwise get several shares.
 int SizeClassOf(RequestClass kind, int64_t bytes) {
   if (kind == RequestClass::kChanges) return 0;
   return static_cast<int>(std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin());
 }
 
-// Returns how long a read may wait before newer reads go ahead of it. In strict arrival order, a
-// long overload would delay every answer until the client has given up or the local data has caught
-// up.
+// Waiting reads are normally forwarded oldest first. Returns the waiting time after which a read is
+// passed over in favor of newer reads. Otherwise, during a long overload, every answer would arrive
+// only after the client had given up or the local data had caught up.
 Duration PatienceOf(LinkShare::Cause cause) {
   return Duration::Millis(cause == LinkShare::Cause::kOnlyUpstream ? 5'000 : 2'000);
 }
@@ -106,8 +114,9 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   }
   if (const auto& since = WatchIn(query)->since; since && since->index < store_.applied().value())
     cost.flow.size_class = kOlderThanCopy;
-  // Limit the number of changes, so that the page's size is predictable. Without a limit, a page
-  // could also take longer to arrive than the poll may wait, and be fetched again and again.
+  // The read is a poll for changes. Limit the number of changes, so that the size of the answer is
+  // predictable. An unlimited answer could also arrive only after the poll has timed out, and then
+  // be requested again and again.
   const auto flow = flows_.find(cost.flow);
   const int64_t window = flow != flows_.end() ? flow->second.window : kFirstWindow;
   const bool was_busy = now() < backlog_at_ + kDebtsOutlastBacklog;
@@ -117,9 +126,9 @@ LinkShare::Cost LinkShare::CostOf(const Query& query, Cause cause) const {
   return cost;
 }
 
-// A poll without a start position bypasses Admit, and its page starts at this node's index, which
-// may be far behind. So the poll asks for only one change. The client's next poll has a position,
-// goes through Admit, and fetches the remaining changes.
+// A poll for changes that has no start position is not throttled. The upstream returns the changes
+// after this node's index, which may be far behind. So the poll asks for only one change. The
+// client's next poll has a position, is throttled as usual, and fetches the remaining changes.
 LinkShare::Cost LinkShare::CostOfPosition(const Query& query, Cause cause) const {
   Cost cost = CostOf(query, cause);
   cost.bytes = kWindowPerPoll;
@@ -157,7 +166,8 @@ void LinkShare::Cancel(uint64_t read) {
     flows_.at(waits.mapped().first).waiting.erase({waits.mapped().second, read});
 }
 
-// The size of the next read is deliberately ignored, so that even a very large read gets its turn.
+// Whether another read of this group may be forwarded now. The size of that read is deliberately
+// ignored, so that even a very large read is forwarded eventually.
 bool LinkShare::HasRoom(const FlowId& id, const Flow& flow) const {
   const bool is_old_poll = id.kind == RequestClass::kChanges && id.size_class == kOlderThanCopy;
   const bool debt_holds =
@@ -202,16 +212,17 @@ void LinkShare::Answered(uint64_t request, const AnswerSize& size) {
     bypassed_ = std::min(bypassed_ + bytes, kLargestBypassedDebt + MaxDebt());
     return;
   }
-  // Each size class has its own flow. Charge an unexpectedly large answer to the flow that matches
-  // the answer's real size, so that these bytes do not delay the small reads in the original flow.
+  // If the answer was unexpectedly large, charge its bytes to the size class that matches its real
+  // size. Charging the estimated class would delay the small reads in that class.
   charged.size_class = std::max(charged.size_class, SizeClassOf(charged.kind, bytes));
   flows_[charged].debt += bytes;
 }
 
-// While a flow fills its window, the window doubles with each round trip. The window shrinks when
-// an answer takes over kTargetDelay longer than usual, which suggests a queue. The usual time is
-// the link's idle round trip if the link was busy. If the link was idle, the usual time is the
-// flow's lowest latency, so that a slow upstream node does not shrink the window.
+// Adapts the limit on bytes in flight (the window) after an answer has arrived. A fully used window
+// doubles with each round trip. The window shrinks if the answer was more than kTargetDelay slower
+// than usual, which suggests a queue. On a busy link, "usual" is the link's idle round trip. On an
+// idle link it is the fastest recent answer in this group of reads, so that a slow upstream node
+// does not shrink the window.
 void LinkShare::AdjustWindow(const Flight& flight) {
   Flow& flow = flows_.at(flight.cost.flow);
   const Duration took = now() - flight.sent_at;
@@ -235,8 +246,9 @@ void LinkShare::Expired(uint64_t request) {
   if (!backlog_.exists(now())) Lost(request);
 }
 
-// Abandoned answers may still use the link, so during a backlog their bytes are added to their
-// flow's debt. Otherwise switching between two upstreams would get around the bandwidth limit.
+// Stops waiting for all outstanding answers. These answers may still use the link, so during a
+// backlog they are charged against the reads' share of the bandwidth. Otherwise a replica that kept
+// switching between two upstreams would get around the limit.
 void LinkShare::LoseAll() {
   for (auto& [id, flow] : flows_) {
     if (id.cause == Cause::kLag && backlog_.exists(now())) flow.debt += flow.in_flight;
@@ -264,9 +276,9 @@ void LinkShare::EntriesArrived(int64_t bytes, protocol::LogIndex index, bool lin
   backlog_.EntriesArrived(now(), bytes, index, link_limits);
 }
 
-// Forwarded reads are entitled to a share of the `bytes` just received, and this share pays off
-// their debts. The debt of unthrottled reads (`bypassed_`) is paid first, but at least a quarter of
-// the share is left for the throttled (kLag) reads.
+// Called when `bytes` bytes arrive. During a backlog, forwarded reads are granted a share of these
+// bytes, which is subtracted from the bytes charged to them (their debt). Unthrottled reads
+// (`bypassed_`) are credited first, but throttled (kLag) reads get at least a quarter of the share.
 void LinkShare::Earn(int64_t bytes) {
   Advance();
   const int64_t spare = backlog_.TakeSpare(now(), bytes);
@@ -283,8 +295,8 @@ void LinkShare::Earn(int64_t bytes) {
   PayDebts(earned - for_bypassed);
 }
 
-// Divides `bytes` equally among the flows that are in debt. What one flow does not need goes to the
-// others.
+// Credits `bytes` in equal parts to the groups of reads that are in debt, meaning that they have
+// used more than their share of the bandwidth. What one group does not need goes to the others.
 void LinkShare::PayDebts(int64_t bytes) {
   for (;;) {
     const int64_t debtors =
@@ -318,8 +330,8 @@ void LinkShare::Advance() {
   ReleaseOverdue();
 }
 
-// Stops counting overdue requests against their windows. Otherwise reads that are waiting at the
-// upstream would block other reads while the link is idle.
+// Stops counting overdue requests as bytes in flight. Otherwise reads that are waiting at the
+// upstream would block other reads, even though the link is idle.
 void LinkShare::ReleaseOverdue() {
   const bool is_quiet = now() >= arriving_at_ + kOverdueAfter;
   for (auto at = flights_.begin(); at != flights_.end();) {

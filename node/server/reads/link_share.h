@@ -1,11 +1,12 @@
 // Decides when a follower or a read replica may forward a read. The answers share a network link
 // with the log entries, and must not crowd them out (docs/internals/replicas.md, sharing a link).
 //
-// Reads with the same cause, request class and size class form a "flow", and no flow waits for
-// another. Each flow has a window that limits the bytes of its answers in flight. While the link
-// has a backlog, the bytes of each answer are also added to the flow's "debt", and a flow with too
-// much debt waits. Up to a third of the bandwidth that the writes leave free goes to paying off the
-// debts.
+// Reads are grouped by forwarding cause, request class and size class. Each group is called a
+// "flow", and is throttled separately in two ways:
+// - The flow's "window" limits the bytes of its answers in flight.
+// - While the link has a backlog, the size of each answer is added to the flow's "debt". A flow
+//   with too much debt must wait. The debts shrink as data arrives, at up to a third of the
+//   bandwidth that the writes leave free.
 #ifndef TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 #define TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 
@@ -33,7 +34,7 @@ class LinkShare {
   struct Cost {
     FlowId flow;
     AnswerSizes::Guess guess;
-    int64_t bytes = 0;                  // how much of the flow's window the read occupies
+    int64_t bytes = 0;                  // how many bytes in flight the read counts as
     uint64_t max_changes = UINT64_MAX;  // the most changes that a poll may ask for
   };
 
@@ -42,17 +43,18 @@ class LinkShare {
   ~LinkShare();
 
   Cost CostOf(const Query& query, Cause cause) const;
-  // Like CostOf, for a poll without a start position. Such a poll is urgent, so it skips Admit.
+  // Like CostOf, but for a poll for changes that has no start position. The client needs a position
+  // promptly, so the caller forwards such a poll without calling Admit.
   Cost CostOfPosition(const Query& query, Cause cause) const;
-  // Returns whether `read` may be forwarded now. Otherwise it waits until TakeNext returns it.
+  // Returns whether `read` may be forwarded now. If not, the read waits until TakeNext returns it.
   bool Admit(uint64_t read, const Cost& cost, Time arrived);
-  // Returns a waiting read that Admit would now let pass.
+  // Removes and returns a waiting read that may now be forwarded, if there is one.
   std::optional<uint64_t> TakeNext();
   // Removes the read from the waiting reads, if it is among them.
   void Cancel(uint64_t read);
 
-  // A request counts against its flow's window until it is answered, lost or overdue. Serving the
-  // read locally in the meantime does not release the request.
+  // Records that a read was forwarded. The request counts as bytes in flight until it is answered,
+  // lost or overdue, even if the read is served locally in the meantime.
   void Sent(uint64_t request, const Cost& cost);
   void Answered(uint64_t request, const AnswerSize& size);
   // Lost() stops waiting for the answer to one request. LoseAll() does so for all requests.
@@ -63,12 +65,13 @@ class LinkShare {
   void Expired(uint64_t request);
   // Call this when part of an answer has arrived, but not all of it.
   void AnswerIsArriving() { arriving_at_ = now(); }
-  // Whether the answer may still be queued on the link: the request still counts against its
-  // window, and no later probe has found the link idle.
+  // Whether the answer to `request` may still be queued on the link. This is true if the request
+  // still counts as in flight, and the link has not been seen idle since the request was sent.
   bool MayBeQueued(uint64_t request) const;
 
-  // Records a probe: a short request that was sent at `asked_at` and spent `took` on the link. Its
-  // reply reported the upstream's log index, `index`.
+  // Records the reply to a probe, which is a short request that measures the link. The probe was
+  // sent at `asked_at`, and its round trip was `took`. The reply reported the upstream's log
+  // `index`.
   void Probed(Time asked_at, Duration took, const IdleRoundTrip& idle, protocol::LogIndex index);
   // Records that the reply to a probe is late, because other bytes are ahead of it on the link.
   void ProbeIsLate() { backlog_.NoteQueue(now(), true); }
@@ -96,7 +99,7 @@ class LinkShare {
     std::set<Place> waiting;
   };
   struct Flight {
-    Cost cost;  // `cost.bytes` is zero once the request no longer counts against the window
+    Cost cost;  // `cost.bytes` is set to zero once the request no longer counts as in flight
     Time sent_at;
   };
 
@@ -119,11 +122,12 @@ class LinkShare {
   Time arriving_at_;  // when AnswerIsArriving was last called
 
   std::map<FlowId, Flow> flows_;
-  // The flow and arrival time of each waiting read.
+  // Maps the number of each waiting read to its FlowId and arrival time.
   std::map<uint64_t, std::pair<FlowId, Time>> waiting_;
   std::map<uint64_t, Flight> flights_;  // the unanswered requests, by request number
-  // The combined debt, in bytes, of reads forwarded for a cause other than kLag. Debt never delays
-  // these reads, but paying off their debt leaves less bandwidth for the kLag reads.
+  // The bytes of answers to unthrottled reads (any cause but kLag) that are still to be deducted
+  // from the reads' share of the bandwidth. These bytes never delay the unthrottled reads, but
+  // leave less bandwidth for the kLag reads.
   int64_t bypassed_ = 0;
 
   Time advanced_at_;
@@ -133,8 +137,8 @@ class LinkShare {
   Time second_ends_;
   int64_t earned_now_ = 0;
   int64_t earned_before_ = 0;
-  // Decaying sums of the bytes received during the backlog: all bytes, and the bytes that exceed
-  // the write rate.
+  // `recent_bytes_` sums all bytes received during a backlog. `recent_spare_` sums only the bytes
+  // that were not needed to keep up with ongoing writes. Both sums decay once a second.
   double recent_bytes_ = 0;
   double recent_spare_ = 0;
 };

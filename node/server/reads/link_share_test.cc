@@ -51,9 +51,9 @@ class ReadThrottling : public ::testing::Test {
     return sent;
   }
 
-  // Simulates the link, which carries the answers first and then as many log entries as fit.
-  // Throttled readers ask for up to half of the bandwidth. Unthrottled readers use `chosen_percent`
-  // of the bandwidth. Returns the percentage that the throttled readers got.
+  // Simulates a link that carries answers to reads first, and then as many log entries as fit.
+  // Throttled readers try to use half of the bandwidth. Unthrottled readers use `chosen_percent` of
+  // the bandwidth. Returns the percentage of the bandwidth that the throttled readers got.
   int64_t Run(int64_t seconds, int64_t writes_percent, int64_t chosen_percent = 0) {
     constexpr int64_t kRoom = kLink * kStepMs / 1'000;
     int64_t answered = 0;

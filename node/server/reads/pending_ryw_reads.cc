@@ -86,10 +86,11 @@ bool PendingRywReads::AwaitsReply(const OpenRead& read) const {
          !is_forwarded && !node_.leader().empty();
 }
 
-// A read should not fail as stale while the leader is responding, because the answer is only
-// delayed by a backlog on the link. If only the leader's pings arrive, the answer may be queued
-// behind a large frame, or the connection may have stalled. So with pings alone, the read waits for
-// only half of the request timeout, which leaves the client time to try another node.
+// While the leader is responding, a read should wait for the leader's answer instead of failing as
+// stale, because the answer is only delayed on the link. Sometimes only the leader's pings arrive.
+// The answer may then be queued behind a large message, or the connection may have stalled. In that
+// case the read waits for only half of the request timeout, so that the client can try another
+// node.
 bool PendingRywReads::AwaitsLeadersAnswer(const OpenRead& read) const {
   const std::optional<IfBehind>& if_behind = read.demand.bounds->if_behind;
   const bool was_forwarded = node_.options().wait_from_reply && read.asked == Asked::kServe &&

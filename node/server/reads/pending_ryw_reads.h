@@ -51,15 +51,15 @@ class PendingRywReads {
   void LeaderChanged();
   // The log may have changed, and may now have an entry that a session proves to be committed.
   void LogChanged();
-  // Call this when the node has dropped its keys to load a snapshot. Every waiting read must now
-  // wait until at least the index NodeView::least_need() is applied.
+  // Call this when the node has dropped its keys to load a snapshot. Every waiting read must then
+  // also wait until the snapshot's last index is applied.
   void KeysDropped();
   // Answers the reads whose index is applied now.
   void Advanced();
   // Answers the reads for which the node is fresh enough now.
   void BecameFresh();
-  // Resumes the reads that were waiting for their turn to be forwarded, or for writes to be
-  // answered. Returns whether there were any.
+  // Resumes the reads that the forwarding limit no longer holds back, and the reads that were
+  // waiting for a write that has now been answered. Returns false if there was nothing to resume.
   bool ForwardNext();
   // Answers the reads that earlier steps postponed because their class had spent its budget.
   void AnswerPostponed(RequestClass kind);

@@ -97,7 +97,8 @@ class ReleasedLimit final : public ForwardLimit {
   PerClass<ReadWindow> windows_;
   TokenBucket bucket_;
   size_t next_class_ = 0;
-  // Whether Expire was already called on the window of `next_class_` in this pass over the classes.
+  // Whether TakeNext has already called Expire for the class `next_class_`. Reset when TakeNext
+  // moves on to the next class.
   bool has_expired_ = false;
 };
 

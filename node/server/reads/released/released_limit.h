@@ -1,6 +1,6 @@
-// The limit on forwarded reads in releases up to 0.7. Recordings of those releases are rerun with
-// this code, so no change in this folder may alter a step's output. A node that serves on stdin
-// also uses this code, but its options turn the limits off.
+// Limits forwarded reads in the way that releases up to 0.7 did. Recordings made by those releases
+// are replayed with this code, so no change in this folder may alter the server's output. A node
+// that serves requests on stdin also uses this code, but with the limits turned off.
 #ifndef TIDEMARK_NODE_SERVER_READS_RELEASED_RELEASED_LIMIT_H_
 #define TIDEMARK_NODE_SERVER_READS_RELEASED_RELEASED_LIMIT_H_
 

@@ -16,17 +16,17 @@ namespace tidemark::server {
 // A token bucket, in bytes, that applies while the leader's replies wait in a queue.
 class TokenBucket {
  public:
-  // Resets the bucket only if the leader is a different node. If the same leader returns after a
-  // stall, its replies are still queued, so a new estimate of the idle round trip would be too
-  // high.
+  // Resets the bucket and its estimate of the idle round-trip time, but only if the leader is a
+  // different node. When the same leader returns after a stall, its replies are still queued, so a
+  // new estimate would be too high.
   void LeaderChanged(const NodeId& leader) {
     if (leader.empty() || leader == leader_) return;
     *this = {};
     leader_ = leader;
   }
-  // Records a reply from the leader. `took` is the round trip, or nullopt if the reply was already
-  // considered lost. `confirmed` means that the leader first confirmed its leadership with a
-  // majority, which adds to the round trip.
+  // Records a reply from the leader. `took` is the round-trip time, or nullopt if the reply was so
+  // late that it was presumed lost. `confirmed` means that the leader checked its leadership with a
+  // majority before replying, which takes longer.
   void Replied(Time now, std::optional<Duration> took, bool confirmed) {
     if (took) {
       // Let the estimate of the idle round trip rise slowly, so that it adapts to a slower route.
@@ -42,8 +42,9 @@ class TokenBucket {
     refilled_at_ = now;
   }
   void EntriesArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes) / kEntryBytesPerToken); }
-  // During a snapshot transfer, answers to forwarded reads may use half of the link. A snapshot has
-  // a fixed size, so the transfer finishes even at half speed.
+  // During a snapshot transfer, each received byte allows one byte of answers to forwarded reads.
+  // So the answers may use half of the link. A snapshot has a fixed size, so the transfer still
+  // finishes.
   void SnapshotArrived(uint64_t bytes) { Add(static_cast<int64_t>(bytes)); }
   bool is_full() const { return is_full_; }
 
