@@ -75,7 +75,8 @@ struct Options {
 // are zero, an entry is dropped only after a snapshot covers it.
 struct Retention {
   // Entries up to `applied` may be dropped from memory even if no snapshot covers them, but must
-  // stay on disk. The newest `resident_bytes` of the log always stay in memory.
+  // stay on disk. The newest `resident_bytes` of the log are never dropped in this way. If
+  // `resident_bytes` is zero, no entry is dropped in this way.
   Index applied;
   uint64_t resident_bytes = 0;
   // The leader keeps up to this many bytes of entries for a peer that lacks them, even if the peer

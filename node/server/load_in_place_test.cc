@@ -137,7 +137,7 @@ TEST_F(LoadInPlace, TheLoadingNodeForwardsWrites) {
   EXPECT_EQ(ValueOf(cluster_.Read("n1", "x")), "2");
 }
 
-TEST_F(LoadInPlace, TheLoadingNodeVotesButDoesNotStartElections) {
+TEST_F(LoadInPlace, ANodeThatLoadsASnapshotVotesButDoesNotStartElections) {
   BeginLoad();
   const Index last = Loader().raft().log().last_index();
   cluster_.on_send = [](const PeerMessage& message) {

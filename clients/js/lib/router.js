@@ -217,8 +217,8 @@ class Router {
       if (answer.health === "ready" && !answer.isClosed && this.#plan.isSteady(one)) return [];
     } else if (one.isUsable(now)) {
       this.#move(one, "returned", now);
-      // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark the
-      // remaining endpoints as ready, because no probe will clear their earlier failures.
+      // The client has failed back to this endpoint, and now probes only the endpoints listed before it. Mark this
+      // endpoint and those listed after it as ready, because no probe will clear their earlier failures.
       for (const later of this.#all.values()) if (later.rank >= one.rank) later.older = later.newer = 0;
     }
     return this.#plan.probed(one, answer, this.#home, (other) => this.#isUsable(other, now), now).map(({ at }) => at);
@@ -309,7 +309,7 @@ class Router {
 
   /**
    * Records that the endpoint is a lazy replica, which lags on purpose. If the client is using that replica, the client
-   * leaves it only after a failure.
+   * does not switch for lower latency or fresher data, or to spread load. The client still fails over and fails back.
    * @param {number} at
    */
   foundLazy(at) {

@@ -248,7 +248,7 @@ class Router:
             one.accepted.clear()
 
     def found_lazy(self, at: int) -> None:
-        """A lazy replica has answered. It is there to lag, so only a failure makes the client leave it."""
+        """Records that the endpoint is a lazy replica. Such a replica lags on purpose, so lag causes no switch."""
         self._is_lazy |= at == self.home
 
     def found_stale(self, at: int, now: float) -> None:

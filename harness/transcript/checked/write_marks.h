@@ -45,8 +45,9 @@ class WriteMarks {
  private:
   bool HasSeen(const std::string& node, const std::string& mark) const;
 
-  std::map<std::string, std::set<cluster::Link>> links_;    // the links that delivered each mark
-  std::map<std::string, std::vector<std::string>> bursts_;  // each node's values from NoteBurst
+  std::map<std::string, std::set<cluster::Link>> links_;  // the links that delivered each mark
+  // For each node, the values of the last burst of client writes that the node was sent.
+  std::map<std::string, std::vector<std::string>> bursts_;
   // For each link, the value of the oldest acknowledged write that the receiving node had not seen.
   // NoteBurst updates this when the sending node gets a burst of client writes.
   std::map<cluster::Link, std::string> first_missed_;

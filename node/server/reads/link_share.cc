@@ -60,8 +60,8 @@ constexpr int64_t kAssumedSpareBytes = 256 << 10;
 // Even if the writes fill the link, answers get 1/32 of all received bytes, plus 4 bytes per ms.
 constexpr int64_t kBytesPerEarnedAtLeast = 32;
 constexpr int64_t kEarnedPerMs = 4;
-// To allow bursts, a group of reads may exceed its share of the bandwidth by this many bytes, plus
-// the bytes granted to all reads in one second.
+// To allow bursts, a flow (see link_share.h) may exceed its share of the bandwidth. The excess is
+// limited to this many bytes plus one second's worth of the bandwidth granted to all reads.
 constexpr int64_t kDebtForBursts = 128 << 10;
 constexpr int64_t kLargestBypassedDebt = 1 << 20;
 // Reads stay throttled for this long after a backlog ends, because the local data will soon be able
