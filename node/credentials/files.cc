@@ -139,8 +139,8 @@ absl::StatusOr<std::string> Lifetime(const std::string& directory, const net::Au
       ") away, keep its key, and repeat this command. Then copy the new file to all nodes and "
       "clients that have the old one");
   if (end > now) return Concat("only until ", DateOf(end), ", when a CA expires", advice);
-  return absl::InvalidArgumentError(
-      Concat("a CA has expired at ", DateOf(end), ", so its certificates would not work", advice));
+  return absl::InvalidArgumentError(Concat("a CA has expired (on ", DateOf(end),
+                                           "), so its certificates would not work", advice));
 }
 
 absl::StatusOr<std::string> AlternativeNames(const std::string& hosts) {
