@@ -401,6 +401,11 @@ TEST_F(RoutedCalls, WritesSucceedDespiteANearReplicaWithReadOnlyAccess) {
 TEST_F(RoutedCalls, TheClientSkipsNodesThatDoNotYetKnowItsAccessToken) {
   Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
   EXPECT_EQ(Get().reply->endpoint, 2U);
+}
+
+TEST_F(RoutedCalls, TheClientAsksNoOtherNodeAfterItsAccessTokenIsRevoked) {
+  Begin(kOrdered, {{.denies = true}, {.denies = true}, {}, {}});
+  ASSERT_EQ(Get().reply->endpoint, 2U);
   nodes_[2].denies = true;
   core_->Handle(Disconnected{2}, now_);
   EXPECT_FALSE(Get().decided);
