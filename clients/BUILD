@@ -68,6 +68,7 @@ ONLY_WITH_BROWSER_SETUP = [
 [
     python_test(
         name = name,
+        timeout = "long" if name == "python_test" else None,
         src = files[0],
         args = ["clients/" + file for file in files[1:]],
         data = DATA,

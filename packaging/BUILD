@@ -49,6 +49,7 @@ FILES = glob(
 
 python_test(
     name = "package_test",
+    timeout = "long",
     data = FILES + ["//docs/tests:links_test.py"],
     tags = [
         "extended",

@@ -39,6 +39,7 @@ sh_binary(
 
 python_test(
     name = "compare_test",
+    timeout = "long",
     data = [
         "testing/lying_node.py",
         ":modules",

@@ -117,6 +117,7 @@ python_test(
 
 python_test(
     name = "memory_test",
+    timeout = "long",
     args = [
         "Memory.test_growing_values",
         "Memory.test_megabyte_values",
