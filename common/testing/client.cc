@@ -82,12 +82,14 @@ bool Client::Send(std::string_view bytes) {
 }
 
 std::optional<std::string> Client::Line() {
+  size_t searched = 0;
   while (true) {
-    if (const size_t end = received_.find('\n'); end != std::string::npos) {
+    if (const size_t end = received_.find('\n', searched); end != std::string::npos) {
       std::string line = received_.substr(0, end);
       received_.erase(0, end + 1);
       return line;
     }
+    searched = received_.size();
     if (!ReadSome()) return std::nullopt;
   }
 }

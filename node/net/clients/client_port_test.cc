@@ -424,11 +424,11 @@ TEST_F(ClientPortTest, ALineThatTheNodeDoesNotReadMayTakeLonger) {
   Client client(at_);
   const Client of_other_thread(at_);
   Client of_same_thread(at_);
+  // The unfinished line's timeout runs until the answer is sent, so build the answer beforehand.
+  protocol::EchoOk answer{Concat("\"", std::string(8'000'000, 'x'), "\"")};
   client.Send(Echo(1, "1") + R"({"body": )");
-  protocol::ClientRequest request = Asked(1)[0];
-  std::get<protocol::EchoRequest>(request.body).echo =
-      Concat("\"", std::string(8'000'000, 'x'), "\"");
-  AnswerEcho(request);
+  port_->Send({Asked(1)[0].from, std::move(answer)});
+  port_->Flush();
   of_same_thread.Send(R"({"body": )");
   ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
   client.Send("{\"type\": \"echo\", \"msg_id\": 2, \"echo\": 2}}\n");
