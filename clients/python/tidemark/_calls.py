@@ -64,8 +64,8 @@ class Request:
     key: str | None = None  # then `target` is only the query, which may be empty
     timeout: float = math.inf  # applies if it is shorter than the client's
     is_urgent: bool = False  # and must not wait for a free connection
-    # If true, the request's staleness bound is dropped at a lazy replica (a replica that lags on purpose). The bound
-    # would force a fresh read there, and so hide bugs that the lag is meant to expose.
+    # If true, the request's staleness bound is dropped once a lazy replica (a replica that lags on purpose) has
+    # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
     opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
     reopens: bool = False  # whether the request asks for a new client id because the previous id was rejected

@@ -1,4 +1,4 @@
-"""What a client knows about one endpoint. Each address of a configured host name is a separate endpoint."""
+"""What a client knows about one endpoint. A host name has one endpoint for each address in its preferred IP family."""
 
 import dataclasses
 import math
@@ -41,7 +41,8 @@ class Evidence:
     at: int
     rank: int  # the position of the endpoint's host in the configured list
     lot: float  # a fixed random tie-breaker, so that different clients probe different endpoints
-    # The round-trip times of the last two probes. Infinity means that the endpoint was unreachable or not ready.
+    # The round-trip times of the last two probes. Infinity means that the endpoint was unreachable or not ready, that a
+    # request to the endpoint has failed, or (in "nearest" routing mode) that the endpoint has not been probed yet.
     older: float
     newer: float
     is_probed: bool = False

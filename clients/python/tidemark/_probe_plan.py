@@ -3,6 +3,8 @@
 An endpoint is "watched" while the client keeps a probe connection to it open. Watched endpoints are probed in every
 round. Occasionally the client also probes ("visits") an unwatched endpoint. If too many endpoints are watched after
 a visit, the client stops watching the least useful endpoint.
+
+The first round is an exception, and probes all candidates. If there are at most _MAX_WATCHED, so does every round.
 """
 
 import math

@@ -30,7 +30,7 @@ class Route(NamedTuple):
 
 class Routing:
     def __init__(self, entries: Sequence[Endpoint], is_nearest: bool, clock: Callable[[], float]) -> None:
-        """`entries` has one Endpoint per configured host. Each of the host's IP addresses gets its own copy."""
+        """`entries` has one Endpoint per configured host. Each address in its preferred IP family gets a copy."""
         self._entries, self._is_nearest, self.clock = entries, is_nearest, clock
         # Workers that are forked, or that seed the module's generator, must still draw differently.
         self.router = Router(len(entries), is_nearest, random.SystemRandom().random)
@@ -45,8 +45,8 @@ class Routing:
         self._names = [entry.resolver for entry in entries if not entry.resolver.is_literal]
         # For each configured host, the IP addresses for which endpoints have been created.
         self._followed: dict[int, list[Address]] = {}
-        # The name of the node that answered each endpoint's probe. It is kept only for nodes of release 0.7, and is
-        # used to detect reads that such a node has forwarded.
+        # The name of the node that answered each endpoint's probe. It is kept only if the node reports no cluster id,
+        # as nodes of release 0.7 do, and is used to detect reads that such a node has forwarded.
         self._nodes: dict[int, str | None] = {}
         # For each endpoint that belongs to another cluster, the cluster id that has already been logged in a warning.
         self._warned: dict[int, str] = {}
@@ -78,7 +78,10 @@ class Routing:
             endpoint.close()
 
     def _close_spare(self) -> None:
-        """Closes idle connections to all endpoints but the current one, so that connections do not accumulate."""
+        """Closes idle connections to all endpoints but the current one, so that connections do not accumulate.
+
+        Probe connections stay open.
+        """
         for at, endpoint in self.endpoints.copy().items():
             if at != self.router.home:
                 endpoint.close()

@@ -8,8 +8,8 @@ session is copied to Tidemark when it is next loaded.
 
 A copy must not undo a concurrent logout or save, so each session id can have a marker key in Tidemark. A copy reads the
 marker, then reads the old store, and commits only if the marker is unchanged. The marker is set to True when the
-session is copied or deleted, and from then on the old store is ignored for that id. A save in the old store writes
-False to the marker, only to make a concurrent copy fail.
+session is copied or deleted, and from then on the old store is ignored for that id. A save that changes a session in
+the old store writes False to the marker, only to make a concurrent copy fail.
 """
 
 import contextlib
