@@ -636,7 +636,7 @@ func (r *response) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 func (r *response) flush() {
 	r.sendHeaders()
-	_ = r.body.Flush() // it fails only if the browser has gone
+	_ = r.body.Flush() // the usual cause of a failure is that the browser has gone
 }
 
 func (r *response) send(data []byte) (int, error) {

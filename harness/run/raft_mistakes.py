@@ -126,7 +126,7 @@ TRAITS = {
     "no_op": NO_OP,
     "pre_vote": PRE_VOTE,
 }
-# Combinations 1 to 6 give pairwise coverage: any two traits occur together, each without the other, and both absent.
+# The combinations give pairwise coverage: any two traits occur together, each without the other, and both absent.
 # Only one_entry and all_entries never occur together, because they exclude each other.
 COMBINATIONS = [
     (),

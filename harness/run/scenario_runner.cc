@@ -154,9 +154,9 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
           Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
-    // After any failure, start no more scenarios. Cancel the running scenarios only after a wrong
-    // answer. After another kind of failure, such as a crash, the running scenarios may still
-    // reveal the cause.
+    // With Until::kViolation, start no more scenarios after any failure. Cancel the running
+    // scenarios only after a wrong answer. After another kind of failure, such as a crash, the
+    // running scenarios may still reveal the cause.
     if (until == Until::kViolation && played.outcome.failed()) starts_more = false;
     if (until == Until::kViolation && !played.outcome.result.violations.empty()) enough = true;
     ended.push_back(std::move(played));

@@ -54,7 +54,7 @@ class ScenarioRunner {
   struct Try {
     const Scenario* scenario = nullptr;
     int number = 1;
-    Duration took = {};  // the total time of the finished tries
+    Duration took = {};  // the total time of the finished tries, without the nodes' startup
   };
 
   bool IsLimited() const { return deadline_ != Time::Never(); }

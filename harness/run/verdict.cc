@@ -117,8 +117,8 @@ bool WaitedForFollower(const Outcome& outcome, const Call& write) {
 
 // Returns whether the cluster seems to acknowledge writes only while all nodes are reachable. That
 // is assumed if a write waited for an unreachable follower, in a scenario that then could not be
-// completed. Tests with random faults do not count, because a random fault may end before even a
-// correct node replies.
+// completed, and no write was ever acknowledged while a node was unreachable. A wait in a test with
+// random faults does not count, because a random fault may end before even a correct node replies.
 bool NeedsAllNodes(const std::vector<Outcome>& outcomes) {
   bool waited = false;
   for (const Outcome& outcome : outcomes) {

@@ -20,8 +20,9 @@ struct Result {
 };
 
 // Returns a JUnit report with one test case per result. A case's class is the transcript's folder,
-// and its name is the transcript's file name, made unique if necessary. A mismatch is reported as a
-// failure. A transcript that could not be read or run is reported as an error.
+// and its name is the transcript's file name without the extension, made unique if necessary. A
+// mismatch is reported as a failure. A transcript that could not be read or run is reported as an
+// error.
 std::string JunitXml(const std::vector<Result>& results, std::string_view suite = "harness replay");
 
 // Call before the tests begin. Writes a placeholder report with a single error to `path`. If the

@@ -19,7 +19,8 @@
 namespace tidemark::transcript {
 
 // The methods return DeadlineExceeded if a step cannot be carried out, which does not mean that the
-// nodes have a bug. They return Unavailable if the nodes cannot be tested at all.
+// nodes have a bug. They return Unavailable if the nodes cannot be tested at all, or fail to
+// recover after the faults.
 class Checker final : private workload::Transport {
  public:
   // `playback` must have created its cluster (has_world), and must outlive this object.
@@ -32,7 +33,8 @@ class Checker final : private workload::Transport {
   void AwaitReplies();
   bool LastWasServed(const std::string& client) const;
   absl::Status ReadBack(const std::vector<std::string>& group);
-  // Returns an error if no request was served, because the checker then had nothing to judge.
+  // Returns an error if no request was served, because the checker then had nothing to judge. The
+  // writes that the harness adds to the transcript do not count.
   absl::Status CheckServed();
 
   workload::Trial& trial() { return trial_; }

@@ -81,8 +81,8 @@ absl::StatusOr<std::vector<std::string>> Elections::FindRoles(std::vector<std::s
     for (const std::string& from : names_) {
       for (const std::string& to : names_) {
         if (from == leader || to == leader || from == to) continue;
-        // Skip links that were used during the search for the leader: in some designs followers
-        // talk to each other even without an election.
+        // Skip links that were used in the last phase of the search, when a leader already existed:
+        // in some designs followers talk to each other even without an election.
         const auto last = last_arrival_.find({from, to});
         if (last == last_arrival_.end() || last->second < probes_.last_search())
           unused_links_.emplace_back(from, to);

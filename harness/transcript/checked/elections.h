@@ -96,8 +96,9 @@ class Elections {
   std::map<cluster::Link, Time> last_arrival_;
   std::optional<Split> split_;  // the result of the last SplitVote
   Time first_roles_at_;
-  // The links between two followers that carried no messages while the harness searched for the
-  // first leader. A later message on such a link suggests that an election has begun.
+  // The links between two followers that carried no messages while the harness identified the
+  // first leader, after that leader's election. A later message on such a link suggests that
+  // another election has begun.
   std::vector<cluster::Link> unused_links_;
   // Set by CutAfter. Called with each message that arrives, and returns true if the message's link
   // is to be cut now. Reset to null after the cut.

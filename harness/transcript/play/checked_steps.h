@@ -31,7 +31,8 @@ class CheckedSteps {
   void Do(const ReadBack& read_back);
   void Pass(Duration span) { checker().trial().Pass(span); }
 
-  // Returns whether the line is left out, because an earlier step could not be carried out.
+  // Returns whether the line is left out, because an earlier step could not be carried out or the
+  // condition of an earlier `if_served` step was false.
   bool Skips(const ScriptLine& line) const;
   // To be called before each fault of the script.
   void BeforeFault();

@@ -76,8 +76,8 @@ class Playback {
   // --- Blocks ---
 
   // Starts a new block. A block is one input line or directive of the transcript, plus the output
-  // that follows it. Call this at each input line or directive. Any output that has not been
-  // compared yet becomes part of the new block.
+  // that follows it. Call this at each input line, and at each directive that acts on the cluster
+  // or waits. Any output that has not been compared yet becomes part of the new block.
   void Anchor();
   Block& block() { return played_.blocks.back(); }
 
@@ -100,7 +100,7 @@ class Playback {
   const Script& script_;
   const PlayOptions& options_;
   std::unique_ptr<cluster::World> world_;
-  std::unique_ptr<Tracer> tracer_;  // records messages only if the script has a `check`
+  std::unique_ptr<Tracer> tracer_;  // observes the network only if the script has a `check`
   Comparer comparer_;
   Conversation conversation_;
   Played played_;
