@@ -84,7 +84,7 @@ class Attempts {
   // exactly if `plan.is_routed` is set. The router chooses every endpoint after the first.
   Attempts(AttemptsPlan plan, Time now, Router* router = nullptr, CallKind kind = CallKind::kRead);
 
-  // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new.
+  // Adds an endpoint that the call may try. REQUIRES: `endpoint` is new, or the plan is routed.
   void Add(size_t endpoint, Time now);
   // Returns an endpoint to which the request must be sent now, or nullopt if none is left. To be
   // called until it returns nullopt, after each of the following functions and at NextTime().
@@ -175,7 +175,7 @@ class Attempts {
   std::map<size_t, Time> suspects_;
   std::vector<size_t> to_renew_;
   bool has_blamed_ = false;
-  bool is_revoked_ = false;  // an endpoint has revoked access, so no other endpoint is asked
+  bool is_revoked_ = false;  // access was denied for good, so no other endpoint is asked
   int errors_ = 0;
   Time paused_until_;
 };

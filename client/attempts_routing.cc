@@ -116,9 +116,10 @@ void Attempts::NoteReply(const Asked& asked, const protocol::Reply& reply, Time 
 
 // Reports a failed connection to the router.
 //
-// A connection can fail because the node rejects the access token. The call then goes on to the
-// remaining endpoints, because several nodes may have an outdated tokens file. This differs from
-// "access denied" replies to a request, where the call gives up after the second one.
+// A connection can fail because the node rejects the access token. Unless the router considers
+// that rejection final, the call goes on to the remaining endpoints, because several nodes may have
+// an outdated tokens file. This differs from "access denied" replies to a request, where the call
+// gives up after the second one at the latest.
 void Attempts::NoteFailure(const Asked& asked, Problem::Kind kind, Time now) {
   const size_t endpoint = asked.candidate.endpoint;
   if (kind == Problem::Kind::kTooOld) return;
@@ -148,8 +149,8 @@ bool Attempts::DoubtDenial(const Reply& reply, Time now) {
 }
 
 // Returns whether the call was denied access and is now asking other endpoints only to confirm the
-// denial. This is never true of a write that may have been applied. Such a write keeps retrying at
-// all endpoints until its result is known.
+// denial. This is never true of a write after one of its attempts has ended with an unknown
+// outcome. Such a write keeps retrying in order to learn its result.
 bool Attempts::AsksWitnesses() const { return denial_ && !(plan_.is_write && result_.uncertain); }
 
 // After one endpoint has denied access, the call asks other endpoints to confirm the denial.

@@ -88,8 +88,8 @@ void ClusterChoice::Decide() {
     tally->votes += voice.votes;
     tally->rank = std::min(tally->rank, voice.rank);
   }
-  // Ties are broken by list position, so all clients with the same endpoint list choose the same
-  // cluster.
+  // Ties are broken by list position, so clients with the same endpoint list and the same probe
+  // results choose the same cluster.
   std::sort(tallies.begin(), tallies.end(), [](const Tally& a, const Tally& b) {
     return std::tie(b.votes, a.rank, a.cluster) < std::tie(a.votes, b.rank, b.cluster);
   });

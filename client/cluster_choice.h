@@ -15,7 +15,7 @@ class ClusterChoice {
  public:
   ClusterId cluster() const { return cluster_; }  // zero if there is no choice yet
   // Whether the client has committed to a cluster. Until then, writes wait, and cluster() is the
-  // one that most endpoints have reported so far.
+  // one that most endpoints have reported so far. Only endpoints that know a leader are counted.
   bool is_agreed() const { return is_agreed_; }
   // Returns the endpoint's cluster if it is not the chosen cluster, and otherwise zero.
   ClusterId Foreign(size_t at) const;

@@ -104,8 +104,8 @@ struct Call {
   // It is a read that a node serves by itself if it has what the session needs.
   bool is_token_read = false;
   bool awaits_history = false;  // the plan's timeout is also its history_timeout
-  // Writes always wait until the router has chosen a cluster. If this is true, a routed call waits
-  // for that choice even if it is not a write.
+  // Routed writes always wait until the router has chosen a cluster. If this is true, a routed call
+  // waits for that choice even if it is not a write.
   bool awaits_cluster = false;
 };
 struct CallResult {

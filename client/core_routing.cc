@@ -10,7 +10,8 @@
 namespace tidemark::client {
 namespace {
 
-// A connection that is idle for this long is closed, unless it leads to the current endpoint.
+// A connection that has been idle for this long is closed when a routed call starts, unless the
+// connection leads to the current endpoint.
 constexpr Duration kMaxIdle = Duration::Millis(10'000);
 
 bool AwaitsCluster(const Call& call) {

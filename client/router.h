@@ -125,7 +125,8 @@ class Router {
   // After one endpoint has denied access, a call asks other endpoints in case they allow it.
   // Returns the endpoints to ask, best first.
   std::vector<size_t> Witnesses(CallKind kind, Time now) const;
-  // Forgets which endpoints accepted or refused access. Call it when the access token changes.
+  // Forgets which endpoints accepted the access token, and which kinds of call were refused by two
+  // endpoints. Call it when the access token changes.
   void ForgetAccess();
 
  private:
@@ -184,7 +185,8 @@ class Router {
   Time overloaded_until_ = kLongAgo;
   Time hedge_at_ = kLongAgo;
   double chance_;  // base probability of leaving a slow endpoint at its next probe
-  // Whether the client switched to the current endpoint because the previous endpoint was slow.
+  // Whether the client switched to the current endpoint after a random decision to leave a slow
+  // endpoint. See ConsiderFleeing.
   bool has_fled_ = false;
   // If the network path to a distant endpoint is congested, the client switches to a nearby
   // endpoint even though that endpoint lags. This timer then keeps the client from leaving again

@@ -109,7 +109,7 @@ def grow(cluster: Cluster) -> None:
 
 def miss_a_snapshot(cluster: Cluster) -> float:
     """Overwrites keys and takes a snapshot while a follower is down. Returns the mean seconds per overwrite."""
-    # Write more than the leader keeps in its log, so that the stopped follower will need a snapshot.
+    # In a large run, this is more than the leader keeps in its log, so the stopped follower will need a snapshot.
     keys = cluster.keys // 10
     with cluster.phase("a follower is down, and a tenth is overwritten") as phase:
         cluster.kill(RESTARTED)

@@ -23,7 +23,7 @@ export interface ExpressStoreOptions extends StoreOptions {
   move?: { from: object; step: 1 | 2 };
 }
 
-/** The methods that express-session declares as optional. */
+/** Three of the methods that express-session declares as optional. */
 export interface AllSessions {
   length(done: (error: any, length?: number) => void): void;
   all(done: (error: any, sessions?: any[]) => void): void;

@@ -31,7 +31,7 @@ struct Request {
   size_t client = 0;
   Verb verb = Verb::kRead;
   Reading reading = Reading::kLocal;
-  std::vector<Pair> pairs;  // several pairs form a transaction; only for kWrite and kSetTtl
+  std::vector<Pair> pairs;  // only kWrite and kSetTtl take several pairs, as one transaction
   uint64_t ttl_ms = 0;      // for kWrite and kSetTtl; zero means that the keys do not expire
   std::string token;        // with kToken: that of the last reply, kept by the dialect
   int64_t index = 0;        // that of the last write, likewise

@@ -40,7 +40,7 @@ struct Plan {
   uint64_t reads = 1;      // reads after each write, for kSession
   uint64_t rate = 0;       // writes per second, for kWrite and kSession; 0 means no limit
   uint64_t first_key = 0;  // the lowest key number, for kWrite, kFill and kExpire
-  int until_eof = 0;       // if not 0, Run also stops when stdin is closed
+  int until_eof = 0;       // if not 0, Run also stops when stdin is closed, unless HasEnd() is true
 };
 
 // What the checks have found since the start.
