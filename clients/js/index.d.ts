@@ -27,8 +27,8 @@ export interface ClientOptions {
   /** For a call with all its tries: 10,000 by default. */
   timeoutMs?: number;
   /**
-   * The connection limit per address, 64 by default. Calls beyond the limit wait. `changes`, mirrors and locks use
-   * separate connections.
+   * The connection limit per address, 64 by default. Calls beyond the limit wait. Lock renewals and the long polls of
+   * `changes`, mirrors and locks do not count toward the limit.
    */
   maxConnections?: number;
   /** The staleness bound of reads in a session. By default the node's, which is 1,000. */

@@ -31,8 +31,8 @@
 
 // A try normally counts as slow after a fifth of the call's timeout. This factor extends that time to half the timeout.
 const LONG_PATIENCE = 2.5;
-// After one endpoint refuses access, the call asks a second endpoint to confirm the refusal. If the second endpoint has
-// served this kind of call before, the call waits this long for its answer, because the node may just be restarting.
+// After one endpoint refuses access, the call may ask a second endpoint to confirm the refusal. If the second endpoint
+// has served this kind of call before, it may just be restarting, so the call waits this long for its answer.
 const AWAIT_WITNESS_MS = 5000;
 // Pause after this many "busy" errors. Otherwise a long endpoint list would multiply the load on a struggling cluster.
 const ERRORS_BEFORE_PAUSE = 5;
@@ -70,7 +70,7 @@ class Attempts {
   #deniedAt = Infinity;
   /**
    * The endpoints that could not be reached when the call asked them to confirm another endpoint's refusal of access.
-   * The call does not ask them again.
+   * The call does not ask them again, unless the call is a write that may have been applied.
    * @type {Set<number> | undefined}
    */
   #unreachable;

@@ -25,7 +25,8 @@ class ClusterChoice {
   /** @type {string | undefined} */
   cluster;
   /**
-   * Whether enough endpoints have answered to choose a cluster. Until then, `cluster` is provisional and writes wait.
+   * Whether enough endpoints have answered to choose a cluster, or a write has stopped waiting for their answers. Until
+   * then, `cluster` is provisional and writes wait.
    */
   isAgreed = false;
   /** @type {Map<number, Voice>} */

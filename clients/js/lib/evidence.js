@@ -65,7 +65,7 @@ class Evidence {
     this.at = at;
     this.rank = rank;
     this.lot = lot;
-    /** The round trips of the last two probes. A probe that did not find the endpoint ready counts as Infinity. */
+    /** The round trips of the last two probes. A probe with the result "unready" or "silent" counts as Infinity. */
     this.older = this.newer = time;
   }
 

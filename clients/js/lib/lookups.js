@@ -1,7 +1,7 @@
 "use strict";
 // Queues the client's DNS lookups. Node.js runs only two lookups at a time, and an unanswered lookup can take ten
-// seconds or more. So background lookups run one at a time in the whole process, and the application can still run a
-// lookup of its own.
+// seconds or more. So background lookups normally run one at a time in the whole process, and the application can still
+// run a lookup of its own.
 
 const dns = require("node:dns");
 

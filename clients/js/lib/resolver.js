@@ -27,8 +27,8 @@ class Resolver {
   /** @type {unknown} */
   #error;
   /**
-   * After a failed lookup, probes start no new lookup until this time, and fail with the last error instead. Lookups
-   * share one queue, so a host name whose lookups keep hanging would otherwise delay all other names.
+   * If no lookup has succeeded yet, probes start no new lookup until this time, and fail with the last error instead.
+   * Lookups share one queue, so a host name whose lookups keep hanging would otherwise delay all other names.
    */
   #restsUntil = -Infinity;
 
@@ -58,8 +58,9 @@ class Resolver {
   }
 
   /**
-   * Refreshes the host's addresses before a call opens a new connection to the address `own`. Throws if the host name
-   * no longer resolves to `own`, because a node of another cluster may have taken over that address.
+   * Refreshes the host's addresses before a call opens a new connection to the address `own`. Waits only briefly for
+   * the lookup, and starts none if the last one began within AFTER_FAILURE_MS. Throws if `own` is no longer among the
+   * addresses, because a node of another cluster may have taken over that address.
    * @param {Address | undefined} own @param {number} patienceMs
    */
   async confirm(own, patienceMs) {

@@ -44,13 +44,13 @@ class Router {
   #hedgeAt = -Infinity;
   #leftSilenceAt = -Infinity;
   #overloadedUntil = -Infinity;
-  /** The probability of leaving the current endpoint if its next probe is slow. */
+  /** The base probability of leaving the current endpoint if its next probe is slow. */
   #chance = FIRST_CHANCE;
   /** Whether the client left its previous endpoint because that endpoint was slow. */
   #hasFled = false;
   /**
    * When the network path to its endpoint is congested, the client switches to a nearer endpoint that lags. Until this
-   * backoff ends, the client leaves that nearer endpoint only after a failure.
+   * backoff ends, the client does not leave that nearer endpoint for lower latency or fresher data, or to spread load.
    */
   #staying = new Backoff(2000);
   /** @type {{ms: number, isForwarded: boolean, isSlow: boolean}[]} */
@@ -155,7 +155,7 @@ class Router {
     return true;
   }
 
-  /** Returns the endpoints that a call may try, best first. @param {number} now */
+  /** Returns the endpoints that a call may try: the current one, then the others, best first. @param {number} now */
   order(now) {
     return sortedBy(this.#own(), (one) => {
       const isUsable = one.isUsable(now);
@@ -301,7 +301,7 @@ class Router {
       .map(({ at }) => at);
   }
 
-  /** Forgets which endpoints accepted or refused the access token, because the token has changed. */
+  /** Forgets which endpoints accepted the access token and which refusals were confirmed, because the token changed. */
   forgetAccess() {
     this.#deniedTwiceAt.clear();
     for (const one of this.#all.values()) one.accepted.clear();
@@ -309,7 +309,8 @@ class Router {
 
   /**
    * Records that the endpoint is a lazy replica, which lags on purpose. If the client is using that replica, the client
-   * does not switch for lower latency or fresher data, or to spread load. The client still fails over and fails back.
+   * does not switch for lower latency or fresher data, or to spread load. The client still fails over, and with the
+   * route "ordered" it still fails back.
    * @param {number} at
    */
   foundLazy(at) {

@@ -54,8 +54,9 @@ class Routing {
   /** The probes in flight. @type {Map<number, import("./connection.js").Handle>} */
   #probes = new Map();
   /**
-   * For each endpoint, the name of the node that answered the probe. Nodes of release 0.7 do not report that they have
-   * forwarded a read. The client detects forwarding by comparing this name with the node that served the read.
+   * For each endpoint that reports no cluster id, the name of the node that answered the probe. Such nodes (release
+   * 0.7) do not report that they have forwarded a read. The client detects forwarding by comparing this name with the
+   * node that served the read.
    * @type {Map<number, string | undefined>}
    */
   #nodes = new Map();
@@ -159,7 +160,7 @@ class Routing {
   /**
    * Call this when a response suggests that the endpoint's IP address now belongs to another service. Schedules a DNS
    * lookup. If the lookup is due now, also closes the idle connections. The next try then needs a new connection, and a
-   * new connection waits for the lookup.
+   * new connection waits briefly for the lookup.
    * @param {Endpoint} endpoint
    */
   doubt(endpoint) {

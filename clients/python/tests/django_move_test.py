@@ -128,7 +128,7 @@ class Move(Case):
                     ended.append(user)
                     user, data = users[at] = User(pick(servers), f"user{at}"), {"user": f"user{at}"}
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
-            # Half of the users skip this visit until all servers copy sessions to Tidemark (migration step 2).
+            # Half of the users skip this visit while any server is at step 0 or 1, so some sessions are copied late.
             for user, data in users[10:] if min(servers) < 2 else users:
                 self.assertEqual(user.visit(pick(servers), "/me"), data)
             for user in ended[-20:]:

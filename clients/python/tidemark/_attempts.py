@@ -26,8 +26,8 @@ Outcome = Literal[
 Verdict = Literal["served", "unknown", "refused", "lacks", "unavailable"]
 
 _OVERLOAD_STRETCH = 2.5
-# After one endpoint refuses access, the call asks a second endpoint to confirm the refusal. If the second endpoint has
-# served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
+# After one endpoint refuses access, the call may ask a second endpoint to confirm the refusal. If the second endpoint
+# has served this kind of call before, it may just be restarting, so the call waits this many seconds for its answer.
 _AWAIT_WITNESS = 5
 # A call pauses after this many temporary errors. Otherwise a long endpoint list would multiply the load on a cluster
 # that is already overloaded.
@@ -60,8 +60,8 @@ class Attempts:
                  random: Callable[[], float], is_urgent: bool = False) -> None:
         """`waits` is how many seconds a node may deliberately delay its answer, as in a long poll.
 
-        If a try has no answer after `waits` plus `patience` seconds, the next endpoint is asked as well. `is_urgent` is
-        for rare requests that must not wait behind a queue, such as a lock's renewal.
+        If a try has no answer after `waits` plus `patience` seconds, the next endpoint is normally asked as well.
+        `is_urgent` is for rare requests that must not wait behind a queue, such as a lock's renewal.
         """
         self._is_urgent = is_urgent
         self._router, self._kind, self._deadline, self._waits, self._random = router, kind, deadline, waits, random
@@ -79,7 +79,7 @@ class Attempts:
 
     @property
     def is_untroubled(self) -> bool:
-        """Whether exactly one try is in flight and no try has failed.
+        """Whether exactly one try is in flight and no earlier try counts as a failure of its endpoint.
 
         If that try succeeds, there is no failure to report to the router, so the client keeps its current endpoint.
         """
