@@ -30,9 +30,9 @@ class Failback {
   // `is_preferred` means that `better` is listed before the current upstream in the configured list
   // of upstreams.
   void Observe(Candidate* better, bool is_preferred);
-  // `hub` is a preferred upstream replica that this replica has left for a fallback. Returns true
-  // if the link to the fallback is too slow, while `hub` makes progress and is at least as up to
-  // date as this replica.
+  // `hub` is a preferred upstream that this replica has left for a fallback. Returns true if the
+  // link to the fallback is too slow, while `hub` makes progress and is at least as up to date as
+  // this replica. Returns false if `hub` is not a replica, or is marked as slow.
   bool Outruns(const Candidate& hub) const;
   void BeginTrial(Candidate* better);
   void EndTrial(const protocol::ReplyBody& answer, Candidate* better);

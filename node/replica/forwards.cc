@@ -39,8 +39,8 @@ bool IsLarge(const protocol::WriteRequest& write) {
           std::ranges::count(txn->ops, protocol::TxnOp::Kind::kRead, &protocol::TxnOp::kind) > 0);
 }
 
-// Whether the answer to `open` may be large. A long poll for changes has no size estimate (`cost`),
-// and LinkShare does not limit its answer. So a long poll always counts as large.
+// Whether the answer to `open` may be large. A poll that waits for changes at the upstream has no
+// size estimate (`cost`), and LinkShare does not limit its answer. So such a poll counts as large.
 bool MayBeLarge(const OpenRequest& open) {
   return open.cost ? open.cost->guess.may_be_large : open.poll && !open.LacksPosition();
 }

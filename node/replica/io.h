@@ -76,7 +76,7 @@ struct Event {
     kFollows,        // an upstream feeds this replica
     kLoaded,         // a copy is complete
     kUpstreamLost,   // it or a connection to it was left, for a reason that may pass
-    kCopyDropped,    // because of lost history, a refused access token, or a shortage of memory
+    kCopyDropped,    // for example, because of lost history or a shortage of memory
     kMisconfigured,  // an upstream is of no use until the operator acts
   };
   Kind kind = Kind::kFollows;

@@ -80,8 +80,8 @@ class Lag {
   // Returns the percentage by which the replica's lag must shrink each second to count as progress.
   // - If the upstream itself lags, any reduction is enough.
   // - Otherwise at least 1% is required. A slower replica would stay behind for many minutes.
-  // - On a fallback upstream, 3% or about 150 ms is required, whichever is less. Its traffic
-  //   may take bandwidth that the preferred upstream needs to catch up.
+  // - On a fallback upstream, 3% or about 150 ms is required, whichever is less, but at least 1%.
+  //   The fallback's traffic may take bandwidth that the preferred upstream needs to catch up.
   static int64_t PercentToGain(const Sample& now) {
     if (now.upstream_lags) return 0;
     if (!now.is_fallback || !now.age) return 1;
@@ -97,8 +97,8 @@ class Lag {
 
   // Whether the replica is catching up fast enough. Progress is a drop in either the age of the
   // data or the number of missing entries. The age alone is not enough, because it falls only after
-  // a whole backlog has arrived. A single missing entry is always tolerated, because a large entry
-  // may take arbitrarily long to arrive.
+  // a whole backlog has arrived. A single missing entry is tolerated, because a large entry may
+  // take arbitrarily long to arrive. If the upstream itself lags, only the age counts.
   bool Gains(const Sample& now) const {
     const int64_t percent = 100 - PercentToGain(now) * (std::ssize(behind_) - 1);
     const std::optional<Duration>& age = behind_.front().age;
@@ -115,7 +115,8 @@ class Lag {
   size_t lasting_seconds_ = 0;
   size_t fresh_seconds_ = 0;
   // For how many seconds the replica has lagged since KeepsUp() was last true. The count continues
-  // when the replica switches to another upstream.
+  // when the replica switches directly to another upstream. The count restarts when the replica is
+  // left without an upstream, or receives keys during a full load.
   size_t behind_seconds_ = 0;
 };
 

@@ -33,7 +33,8 @@ Cause CauseOf(const server::Demand& demand, ForwardReason reason) {
 // Whether this replica leaves the throttling of forwarded reads to its upstream. This is the case
 // if the upstream is another replica, and this replica is receiving no data yet (for example,
 // because the upstream is still loading). The answers then compete with no replication traffic
-// here, and the upstream throttles the reads on its own link.
+// here, and the upstream throttles the reads on its own link. This replica still applies its limit
+// on bytes in flight.
 bool Reads::UpstreamLimitsReads() const {
   const Upstream* const route = upstreams_.route();
   return !subscription_.receives() && route != nullptr && route->status() &&
@@ -43,7 +44,8 @@ bool Reads::UpstreamLimitsReads() const {
 // Three kinds of read are not throttled by LinkShare:
 // - Probes, such as health checks.
 // - Polls without a start position. The client needs a position promptly, and the answer is short.
-// - Long polls. While they wait at the upstream, they would use up the limit on bytes in flight.
+// - Polls that may wait at the upstream, where they would use up the limit on bytes in flight. A
+//   poll whose cause is kLag may wait there only after the upstream has reported no changes.
 bool Reads::Admit(OpenRequest* open, const Read& read, ForwardReason reason) {
   open->cost.reset();
   Cause cause = CauseOf(read.demand, reason);

@@ -197,8 +197,8 @@ void Subscription::FinishLoad() {
 
 // During a reload, the replica holds both its old copy of the data and the new copy. This drops the
 // old copy once the two no longer fit in memory. Until then the old copy is kept, because it can
-// serve reads during an outage. The estimate assumes the worst memory fragmentation for the old
-// copy, and none for the new copy.
+// serve reads during an outage. The estimate adds the memory gaps that defragmentation may leave in
+// the old copy, and assumes no gaps in the new copy.
 void Subscription::MakeRoomForLoad() {
   if (copy_ == nullptr || loading_->data().size() == 0) return;
   const uint64_t old = copy_->data().memory().present;
@@ -333,7 +333,7 @@ void Subscription::SampleLag(protocol::LogIndex upstream_index) {
 // Whether a fallback upstream has taken too long to send its first page. This is the case once the
 // cluster has written more than a page of data since the replica subscribed, because the upstream
 // is then slower than the writes. It happens when many replicas lose a shared upstream and all fall
-// back over the same link. REQUIRES: no page has arrived yet.
+// back over the same link. Returns false during a full load. REQUIRES: no page has arrived yet.
 bool Subscription::IsFirstPageOverdue() const {
   const int64_t written = share_.write_rate() * (store_.now() - subscribed_at_).ToMillis() / 1'000;
   return follows() && upstreams_.feeder()->entry() > 0 && written > kUsualPageBytes;

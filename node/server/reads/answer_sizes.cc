@@ -17,8 +17,8 @@ constexpr int64_t kBytesAroundLine = 150;
 constexpr int64_t kBytesAroundKnownValue = 200;
 constexpr int64_t kFirstGuessForKey = 8 << 10;
 constexpr int64_t kFirstGuessForPage = 128 << 10;
-// Each answer updates the expected answer size of similar queries, but by at most this factor. So a
-// single huge answer does not make all similar queries look large.
+// Once similar queries have an expected answer size, each answer changes that size by at most this
+// factor. This limits the effect of a single huge answer on the estimates for similar queries.
 constexpr int64_t kLargestCorrection = 4;
 constexpr size_t kKnownSizes = 2'048;
 constexpr Duration kSizeHoldsFor = Duration::Millis(30'000);

@@ -30,14 +30,16 @@ class AnswerSizes {
     uint64_t family = 0;
     int64_t keys = 1;  // the number of keys, if the query is a batch read
     bool may_be_large = false;
-    // True if neither earlier answers nor the local data give a basis for guessing the size.
+    // True if neither earlier answers nor the local data give a basis for guessing the size. For a
+    // scan, the local data alone is not a sufficient basis.
     bool is_blind = false;
     // True if `is_blind` is set and a similar query has been sent but not answered yet.
     bool awaits_similar = false;
   };
 
   // Bases the guess on the first available source: the last answer to the same query, the local
-  // data in `store`, or the answers to similar queries.
+  // data in `store`, or the answers to similar queries. If the last two sources are both available
+  // for a scan, the larger size is used.
   Guess GuessFor(const Query& query, const StoreView& store) const;
   void NoteAsked(Time now, const Guess& guess);
   void Note(Time now, const Guess& guess, int64_t bytes);

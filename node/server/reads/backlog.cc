@@ -11,8 +11,9 @@ namespace {
 // route.
 constexpr int64_t kTimePerRise = 1'000;
 constexpr Duration kJitter = Duration::Millis(50);
-// After a backlog is observed, the link counts as congested for this long. The time must exceed the
-// transfer time of one large frame, which can be seconds on a slow link.
+// After a backlog is observed, the link counts as congested for this long, unless a later
+// observation shows that the backlog has ended. The time must exceed the transfer time of one large
+// frame, which can be seconds on a slow link.
 constexpr Duration kEvidenceHoldsFor = Duration::Millis(3'000);
 constexpr Duration kBetweenMarks = Duration::Millis(1'000);
 constexpr size_t kMaxMarks = 1'024;

@@ -40,8 +40,8 @@ constexpr Duration kTargetDelay = Duration::Millis(500);
 // upstream or was lost. It then no longer counts as bytes in flight.
 constexpr Duration kOverdueAfter = Duration::Millis(1'000);
 // After this long, an unanswered request is presumed lost and no longer counts as in flight, even
-// on a busy link. The time restarts whenever another request of the same group is answered. No
-// request is presumed lost while a large answer is arriving.
+// on a busy link. The time restarts whenever another request of the same group is answered. On a
+// read replica, this timeout does not apply while a large answer is arriving.
 constexpr Duration kLostAfter = Duration::Millis(5'000);
 constexpr Duration kForgottenAfter = Duration::Millis(60'000);
 

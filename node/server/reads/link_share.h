@@ -2,11 +2,11 @@
 // with the log entries, and must not crowd them out (docs/internals/replicas.md, sharing a link).
 //
 // Reads are grouped by forwarding cause, request class and size class. Each group is called a
-// "flow", and is throttled separately in two ways:
+// "flow", and is throttled separately in up to two ways:
 // - The flow's "window" limits the bytes of its answers in flight.
-// - While the link has a backlog, the size of each answer is added to the flow's "debt". A flow
-//   with too much debt must wait. The debts shrink as data arrives, at up to a third of the
-//   bandwidth that the writes leave free.
+// - If the flow's cause is kLag and the link has a backlog, the size of each answer is added to the
+//   flow's "debt". A flow with too much debt must wait. The debts shrink as data arrives, normally
+//   at up to a third of the bandwidth that the writes leave free.
 #ifndef TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 #define TIDEMARK_NODE_SERVER_READS_LINK_SHARE_H_
 
