@@ -8,9 +8,9 @@
 
 namespace tidemark::protocol::phrases {
 
-// An error text has two parts. The first part says what happened to the request, and ends with one
-// of these phrases. The second part is advice for client programs. The CLI uses these phrases to
-// find that advice and replace it with advice for a human user.
+// Some error texts have two parts. The first part says what happened to the request, and ends with
+// one of these phrases. The second part is advice for client programs. The CLI uses these phrases
+// to find that advice and replace it with advice for a human user.
 inline constexpr char kNothingDone[] = "nothing was done:";
 inline constexpr char kNothingDoneSentence[] = "nothing was done.";
 inline constexpr char kMayStillHappen[] = "may still happen:";

@@ -19,8 +19,8 @@ namespace {
 // No chain of changes is nearly as long. Beyond this, two parts cause work for each other for ever.
 constexpr int kMaxRounds = 1'000;
 
-// Prefetches the values that the reads in `inputs` ask for into the CPU cache, in one batch. A
-// small state is skipped, because it is in the cache already.
+// Prefetches the values that the single-key reads in `inputs` ask for into the CPU cache, in one
+// batch. A small state is skipped, because it is in the cache already.
 void PrefetchReads(const kv::Data& data, absl::Span<const Input> inputs) {
   constexpr size_t kCachedKeys = 2'000;
   if (inputs.size() < 2 || data.size() <= kCachedKeys) return;

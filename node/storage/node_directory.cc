@@ -208,8 +208,8 @@ bool IsShared(const std::filesystem::path& dir) {
 }
 
 // Returns the directories above and below `data_dir`, in case the operator meant one of them.
-// Hidden directories are skipped, because they may hold file system snapshots (such as .zfs) with
-// old copies of the data.
+// Hidden subdirectories are skipped, because they may hold file system snapshots (such as .zfs)
+// with old copies of the data.
 std::vector<std::filesystem::path> DirectoriesNear(const std::string& data_dir) {
   std::vector<std::filesystem::path> near = {data_dir};
   size_t listed = 0;

@@ -18,7 +18,7 @@ from loopback import NODE, Node, Stack, members, wait_for
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
 NAME = "kv.test"
-# All timeouts are 100 s, because a busy machine can delay any call.
+# The client programs use a timeout of 100 s, because a busy machine can delay any call.
 PYTHON = """
 import sys, tidemark
 db, session = tidemark.Client(timeout=100), tidemark.Session("new")

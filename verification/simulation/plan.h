@@ -157,7 +157,7 @@ struct Plan {
   std::optional<GreedyPlan> greedy;
   std::vector<ReplicaPlan> replicas;
   int replica_percent = 0;     // the share of the clients' requests that go to a replica
-  bool feeds_as_json = false;  // replicas' messages are also converted to JSON and back
+  bool feeds_as_json = false;  // replicas' feed messages are also converted to JSON and back
   bool as_serve = false;       // nodes get the options of `serve` (serve_plan.h)
   // Simulates nodes with no spare memory. Such a node drops its keys before it loads a snapshot,
   // and may delay writes while it takes a snapshot.

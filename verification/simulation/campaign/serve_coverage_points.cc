@@ -26,8 +26,8 @@ bool HasLimitForKeptReads(const Observation& s) {
 }
 
 // Returns whether the reply says that the node has dropped a transaction's read results. That error
-// has no reason code, so it is recognized by elimination. Every other indefinite error for an
-// executed transaction names a reason or a leader.
+// has no reason code, so it is recognized by elimination. Other indefinite errors for an executed
+// transaction name a reason, or the leader if the node knows the leader.
 bool TellsOfDroppedReads(const Observation& s) {
   const auto* error = std::get_if<protocol::Error>(&s.reply->body);
   const Call& call = *s.around.clients.attempt(static_cast<uint32_t>(s.reply->to.request)).call;

@@ -13,6 +13,7 @@
 namespace tidemark::simulation::steady {
 
 // An upper bound on the size of a write or an answer on the link, not counting its values.
+// The answer to a batch or scan needs additional bytes for each key.
 inline constexpr int64_t kBytesAroundMessage = 300;
 
 struct Application {
@@ -39,8 +40,8 @@ struct Application {
   bool overloads = false;  // if true, the answers need 50 to 300 % of the link's bandwidth
 
   int64_t answer_bytes() const;
-  // Whether the read option explicitly asks for an answer from the upstream. Such reads are
-  // forwarded at once. They bypass the bandwidth limit for forwarded reads.
+  // Whether the read option explicitly asks for an answer from the upstream. Such reads bypass
+  // the bandwidth limit for forwarded reads, but not the limit on bytes in flight.
   bool chooses_upstream() const;
   bool forbids_upstream() const { return option == Option::kWait || option == Option::kFail; }
 };
