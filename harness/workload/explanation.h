@@ -20,8 +20,8 @@ struct Explanation {
   std::vector<size_t> calls;
   // The lines of `details` that explain the headline, not indented. May be empty.
   std::string cause;
-  // One sentence that says which answer was wrong. It is more specific than `headline`, which may
-  // give only the kind of violation.
+  // One sentence that says which answer was wrong. It is more specific than `headline` if that
+  // gives only the kind of violation. Otherwise the two are equal.
   std::string sentence = {};
 };
 

@@ -17,7 +17,7 @@ size_t LengthOfBracketedAddress(std::string_view text);
 std::string ProtectBrackets(std::string_view list);
 
 // Splits a text into durations. A duration can have several parts with decreasing units, so "1s
-// 500ms 2 s" gives "1s 500ms" and "2 s". But a text with only two space-separated parts, such as
+// 500ms 2 s" gives "1s 500ms" and "2 s". But a text with only two space-separated numbers, such as
 // "1s 500ms", always gives two durations.
 std::vector<std::string> SplitDurations(std::string_view text);
 

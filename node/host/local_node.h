@@ -59,7 +59,7 @@ class LocalNode final : private Ports {
   // Like NodeHost::Step, but may restart the node. After a restart, server() refers to a new
   // object. There are three kinds of restart:
   // - The node starts with an empty directory if its storage was rolled back and it may rejoin. The
-  //   same happens if the node was still joining, and the cluster removed it while it was down.
+  //   same happens if the node has the --join flag, and the cluster removed it while it was down.
   // - The node starts from the new cluster's first snapshot if it has bootstrapped that cluster
   //   from a backup.
   // - The node starts from its own disk if it dropped its keys to load a received snapshot, and the

@@ -1,5 +1,5 @@
-// Tracks the maximum CPU time of a single event loop step. Unlike wall-clock time, CPU time does
-// not depend on what else the machine runs.
+// Tracks the maximum CPU time of a single event loop step. Unlike wall-clock time, CPU time
+// hardly depends on what else the machine runs.
 #ifndef TIDEMARK_NODE_NET_LONGEST_STEP_H_
 #define TIDEMARK_NODE_NET_LONGEST_STEP_H_
 

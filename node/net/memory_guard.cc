@@ -128,9 +128,10 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
   return 2 * best_ - std::min(2 * best_, taken);
 }
 
-// During a snapshot, the old values of overwritten and deleted keys stay in memory (`aside`). Only
-// overwrites on a nearly full node can exceed the limit below. Deletions cannot, because each
-// deletion raises SpareMemory by at least the size of the old value.
+// During a snapshot, the old values of overwritten and deleted keys stay in memory (`aside`).
+// Overwrites can exceed the limit below once the data takes about half of the memory. Deletions
+// alone cannot while the data fits in memory, because each deletion then raises SpareMemory by at
+// least the size of the old value.
 bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
   return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
@@ -158,8 +159,8 @@ uint64_t MemoryGuard::OutcomeBytesToDrop(const Usage& usage) const {
 }
 
 // The change history should hold an eighth of the data's size, and at least `least` bytes. Growth
-// beyond `least` is limited by free memory: the results stored for retries are subtracted from
-// `room_`, and the history may take half of the rest.
+// beyond `least` is limited by free memory: twice the size of the droppable results stored for
+// retries is subtracted from `room_`, and the history may take half of the rest.
 //
 // Small changes take several times more memory than is counted for them. This is safe because
 // `room_` is only half of the free memory. The other half is either unused or reserved for a second

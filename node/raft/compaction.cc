@@ -87,7 +87,8 @@ bool Raft::Answers(const Progress& peer, int64_t timeout_count) const {
 // Returns the highest log index that may be dropped from memory without harming a snapshot
 // transfer. A peer that gets a snapshot needs the entries after that snapshot next. So the leader
 // keeps those entries while it takes the snapshot, and while the peer loads it. Both can take long,
-// and the peer reports no progress in that time.
+// and the peer reports no progress in that time. A leader that can read entries back from disk need
+// not keep them in memory.
 Index Raft::HeldForSnapshots() const {
   Index held = kEverything;
   if (!leads() || ReadsDisk()) return held;

@@ -52,11 +52,11 @@ struct Options {
   std::vector<NodeId> learners;
   // A joining node may become a voter once it has kept up with the leader for this many heartbeats.
   uint32_t heartbeats_to_catch_up = 10;
-  // Whether a member that lost its disk may rejoin the cluster under its old name. The same name is
-  // readmitted at most once per `readmit_interval`.
+  // Whether a member that lost its disk may rejoin the cluster under its old name. A leader
+  // readmits the same name at most once per `readmit_interval`.
   bool readmit = true;
   Duration readmit_interval = Duration::Millis(10'000);
-  // The highest feature level that this node supports. Only tests override the default.
+  // The highest feature level that this node supports. Lower for a node on stdin and stdout.
   Level newest_level = kNewestLevel;
   Behavior behavior = Behavior::kNewest;
   // Whether entries dropped from memory (see Retention) can be read back from disk with a LogRead.

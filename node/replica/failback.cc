@@ -106,9 +106,9 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
   using protocol::FeedRequest;
   Probation& probation = better->probation;
   const Time now = port_.now();
-  // `is_ahead` says that `better` had newer data than this replica at its last answer. The flag is
-  // used once and then cleared, because this replica may overtake `better` with the next page of
-  // changes.
+  // `is_ahead` says that `better` was advancing, and was not behind this replica at its last
+  // answer. The flag is used once and then cleared, because this replica may overtake `better` with
+  // the next page of changes.
   const bool outruns = is_preferred && Outruns(*better);
   probation.is_ahead = false;
   if (probation.bad_answers >= kBadAnswersOfOneConnection) {
@@ -130,8 +130,8 @@ void Failback::Observe(Candidate* better, bool is_preferred) {
 
 // Returns whether this replica should go back to `hub`, a preferred upstream that is itself a
 // replica. This replica now follows a fallback upstream, but its network link is too slow. If `hub`
-// still has newer data than this replica, the fallback does not help. The two probably receive
-// their changes over the same link.
+// is still not behind this replica, the fallback does not help. The two probably receive their
+// changes over the same link.
 bool Failback::Outruns(const Candidate& hub) const {
   return !hub.is_node && !hub.slow && hub.probation.is_ahead && subscription_.lag().IsDueToLink();
 }
@@ -157,8 +157,9 @@ void Failback::EndTrial(const protocol::ReplyBody& answer, Candidate* better) {
   const auto* const error = std::get_if<protocol::Error>(&answer);
   // If `better` no longer has the changes that this replica needs, a switch to `better` means
   // reloading all data. That is worthwhile in two cases. First, this replica keeps falling behind,
-  // and will need a reload anyway. Second, `better` is a replica with newer data (see Outruns). The
-  // switch then takes traffic off the slow link, and `better` serves the reads during the reload.
+  // and will need a reload anyway. Second, `better` is a replica that is not behind this one (see
+  // Outruns). The switch then takes traffic off the slow link, and `better` serves the reads during
+  // the reload.
   const bool loads = (lags() || better->probation.outruns) && error != nullptr &&
                      error->reason == protocol::Reason::kCompacted;
   // The lag may have ended meanwhile.

@@ -11,8 +11,8 @@ namespace {
 
 // The memory guard drops a client's stored outcomes by sending an empty transaction with the
 // client's id. The transaction has this sequence number, which is higher than any that a client can
-// send. The numbers must not collide: either the guard's transaction would be taken for a retry and
-// drop nothing, or the client's write would fail with seq_reused.
+// send. The numbers must not collide: whichever came second, the guard's transaction or the
+// client's write, would fail with seq_reused.
 constexpr uint64_t kSeqOfGuard = kMaxCount + 1;
 
 }  // namespace

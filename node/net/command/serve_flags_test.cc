@@ -1,4 +1,4 @@
-// Tests that each flag of `serve` sets the corresponding server option.
+// Tests that flags of `serve` set the corresponding server options.
 #include "node/net/command/serve_flags.h"
 
 #include <cstdint>

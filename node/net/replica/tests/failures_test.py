@@ -72,7 +72,7 @@ class Upstreams(FleetTest):
         (node,) = self.cluster("--change-history-bytes=1000000")
         for number in range(24):
             node.write(number, LARGE)
-        # --memory-guard=32MiB leaves 21 MiB for the data. One copy takes 12 MiB, so two copies do not fit.
+        # --memory-guard=32MiB leaves 21 MiB for the data. One copy takes 11.4 MiB, so two copies do not fit.
         replicas = [self.replica([node], f"--memory-guard={memory}") for memory in ("32MiB", "64MiB", "off")]
         below = self.replica([replicas[0]])
         for replica in replicas:
