@@ -43,7 +43,9 @@ ReplicaDriver::ReplicaDriver(const ReplicaOptions& options, Signals* signals, lo
       least_history_bytes_(options.replica.change_history_bytes),
       data_capacity_(options.data_capacity),
       replica_(options.replica, host::SystemEntropy(), Now()) {
-  if (options.history_grows && data_capacity_) memory_guard_.emplace(data_capacity_);
+  if (!options.history_grows || !data_capacity_) return;
+  // The guard expects the capacity of a node that needs memory for two copies of the data.
+  memory_guard_.emplace([this] { return data_capacity_() / 2; });
 }
 
 ReplicaDriver::~ReplicaDriver() { StopThreads(); }
@@ -118,7 +120,7 @@ void ReplicaDriver::LimitCopies(Time now) {
 
 void ReplicaDriver::ResizeHistory(Time now) {
   if (!memory_guard_ || replica_.copy() == nullptr) return;
-  MemoryGuard::Usage usage{.is_current = true};
+  MemoryGuard::Usage usage{.is_current = true, .all_load_in_place = true};
   for (const replica::Copy* const copy : {replica_.copy(), replica_.loading()}) {
     if (copy == nullptr) continue;
     const kv::MemoryUse memory = copy->data().memory();

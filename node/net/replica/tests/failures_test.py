@@ -89,18 +89,20 @@ class Upstreams(FleetTest):
         self.assertTrue(12e6 < small < 22.4e6 < large < 44.8e6, (small, large))
         self.assertIsNone(unguarded)
 
-    def test_the_change_history_grows_with_the_data_by_default(self):
+    def test_the_change_history_grows_with_the_data_by_default_while_memory_is_free(self):
         (node,) = self.cluster("--memory-guard=2GiB")
         for number in range(180):  # the history may grow to an eighth of this data, or 22 MB
             since = node.write(number, LARGE * 2)
         hub, fixed = self.replica([node]), self.replica([node], "--change-history-bytes=16MiB")
+        nearly_full = self.replica([node], "--memory-guard=312MiB")  # leaves 218 MB for the 180 MB of data
         for _ in range(19):
             session = node.write(0, LARGE * 2)
-            for one in hub, fixed:
+            for one in hub, fixed, nearly_full:
                 one.read("none", session)
         subscribe = {"type": "feed", "kind": "subscribe", "since": since, "resumes": True}
-        replies = [one.ask(**subscribe) for one in (node, hub, fixed)]
-        self.assertEqual([reply.get("reason", reply["type"]) for reply in replies], ["feed_ok", "feed_ok", "compacted"])
+        replies = [one.ask(**subscribe) for one in (node, hub, fixed, nearly_full)]
+        self.assertEqual([reply.get("reason", reply["type"]) for reply in replies],
+                         ["feed_ok", "feed_ok", "compacted", "compacted"])
 
     def test_a_write_whose_connection_breaks_is_not_sent_again(self):
         (node,) = self.cluster()
