@@ -134,7 +134,7 @@ class Transcripts(unittest.TestCase):
         patient = {**START, "args": ["--election-timeout-ms", "8000", "9000"]}
         self.assertIn("n1 did not step down", self.replay(0, [patient, *begin[1:], {"await_step_down": "$L"}]))
 
-    def test_replay_reports_a_split_vote_as_not_staged_if_a_candidate_campaigns_again(self):
+    def test_replay_reports_that_it_could_not_cause_a_split_vote_if_a_candidate_campaigns_again(self):
         split = [START, CHECK, ROLES, WRITE, {"advance_ms": 100}, {"split_vote": ["$A", "$B"]}]
         self.replay(0, [*split, {"read_back": True}], "--strict")
         late = [{"advance_ms": 5000}, {"read_back": True}]
@@ -142,7 +142,7 @@ class Transcripts(unittest.TestCase):
         old_heartbeats = [{"release": ["$L", "$A"]}, {"release": ["$L", "$B"]}]
         self.assertIn("campaigned again", self.replay(0, [*split, *old_heartbeats, *late]))
 
-    def test_replay_reports_a_split_vote_as_not_staged_if_only_one_node_campaigns(self):
+    def test_replay_reports_that_it_could_not_cause_a_split_vote_if_only_one_node_campaigns(self):
         """$A misses a write, so $B refuses $A's pre-vote, and only $B starts a real election."""
         lines = [START, CHECK, ROLES, {"partition": [["$A"]]}, WRITE, {"heal": True}, {"split_vote": ["$A", "$B"]}]
         self.assertIn("n2 and n3 did not stay candidates of one term", self.replay(0, [*lines, {"read_back": True}]))

@@ -48,8 +48,8 @@ struct Ready {
   // The snapshots that are being sent, set only when the list changes. Their files must be kept,
   // even if there are newer snapshots.
   std::optional<std::vector<Snapshot>> kept_snapshots;
-  // Set if a leader's log conflicts with an entry that this node has committed. The value is the
-  // index of the conflict. Only the first conflict is reported.
+  // Set if a leader's log conflicts with an entry that this node has committed. The logs differ
+  // at or before this index. Only the first conflict is reported.
   std::optional<Index> contradicted;
   std::vector<Event> events;  // for the operator
 

@@ -68,7 +68,7 @@ class Request:
     # answered this client. The bound would force a fresh read there, and so hide bugs that the lag is meant to expose.
     has_soft_bound: bool = False
     opens: bool = False  # whether this request obtains a client id, which is used to deduplicate writes
-    reopens: bool = False  # whether the request asks for a new client id because the previous id was rejected
+    reopens: bool = False  # whether the request asks for a client id after some earlier id was rejected
     writer: Writer | None = None  # in place of the present one
 
     def url(self, key_in_path: bool) -> str:

@@ -65,7 +65,8 @@ void Playback::Listen() {
   }
   // Report unexpected output at once if no later transcript line could match it. That is the case
   // if the transcript has no expected lines and the history checker judges all requests. The output
-  // may come from a crashed node, and then waiting for replies would only waste time.
+  // may be the report that a node has exited. Waiting for that node's replies would only waste
+  // time.
   if (script_.check && !script_.expects && !has_unchecked_request_ &&
       !conversation_.waiting().empty()) {
     Note(Mismatch::Kind::kUnexpected, line_, conversation_.waiting().front());

@@ -96,7 +96,9 @@ struct Roles {
 struct Await {
   std::string from;
   std::string to;
-  bool only_new = false;  // if true, ignores messages that are already held
+  // If true, waits for a new message even if a `hold` directive is already holding back an earlier
+  // message on this link.
+  bool only_new = false;
 };
 // The history checker judges the replies. The steps below are only for such a transcript.
 struct CheckReplies {

@@ -10,9 +10,10 @@
 
 namespace tidemark::simulation {
 
-// Asks each leader to set a random limit. The real memory guard first waits until the cluster's
-// feature level supports this command. The simulation does not wait, in order to test that the
-// leader refuses the command until then.
+// Asks each leader to set a random limit on the bytes of transaction read results that are kept for
+// retries. The real memory guard first waits until the cluster's feature level supports this
+// command. The simulation does not wait, in order to test that the leader refuses the command until
+// then.
 void Simulation::LimitKeptReads(uint32_t ordinal) {
   if (phase_ != Phase::kFaults) return;
   Random random = Chance(settings_.seed, 135, ordinal);

@@ -12,7 +12,7 @@ from ._driver import Answer, Driver, DriverError
 from ._proxy import Fault, Proxy, Reply, Request, send
 
 SECRET = "s3cret"
-TIMEOUT = 10  # the timeout of the client's calls, in seconds
+TIMEOUT = 10  # the default timeout of the client's calls, in seconds
 _START_SECONDS = 120  # long, because a command such as `go run` compiles the driver first
 _GRACE_SECONDS = 20
 
