@@ -1,6 +1,6 @@
 // A run in which several different applications read from a follower or replica that is catching up
 // in the far region. The run checks the four properties listed under "Sharing a link" in
-// docs/internals/replicas.md, as far as they apply to the workload.
+// docs/internals/replicas.md. Each property is checked only if it applies to the workload.
 #ifndef TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 #define TIDEMARK_VERIFICATION_SIMULATION_STEADY_MIXED_RUN_H_
 
