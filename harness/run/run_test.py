@@ -474,14 +474,16 @@ class Regression(Case):
     def replay(self, status: int, node: str) -> str:
         return self.harness(status, "replay", "--clock=real", "--node", node, "harness-run/failure.jsonl")
 
+    def printed_command(self, said: str) -> list[str]:
+        return shlex.split(re.search(r" (replay --clock .*)", said)[1])
+
     def leaves_a_test(self, node: str, *flags: str) -> str:
         """The command that the run prints must fail, and the transcript must pass with correct nodes."""
         said = self.verdict(1, node, *flags)
         lines = (self.folder / "harness-run/failure.jsonl").read_text().splitlines()
         self.assertLessEqual(len(lines), 30)
         self.assertIn("What went wrong", json.loads(lines[0])["note"])
-        command = shlex.split(re.search(r" (replay --clock .*)", said)[1])
-        self.assertIn("found a wrong reply", self.harness(1, *command))
+        self.assertIn("found a wrong reply", self.harness(1, *self.printed_command(said)))
         self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
         self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
         return said
@@ -538,6 +540,41 @@ class Regression(Case):
         super().serve(read, waited)""")
         self.assertIn("no short transcript", self.verdict(1, node, "--nodes=1"))
         self.assertFalse(old.exists())
+
+    def test_the_printed_command_fails_even_if_some_replays_miss_the_bug(self) -> None:
+        node = self.variant(f"""
+    def __init__(self):
+        super().__init__()
+        self.is_correct = False
+        for ticket in os.listdir("{self.folder}/correct_starts"):
+            try:
+                os.rmdir("{self.folder}/correct_starts/" + ticket)
+                self.is_correct = True
+                break
+            except FileNotFoundError:
+                pass
+    def serve(self, read, waited):
+        if not self.is_correct:
+            self.values = {{}}
+        super().serve(read, waited)""")
+        (self.folder / "correct_starts").mkdir()
+        for flags in ([], ["--jobs=1"]):
+            with self.subTest(flags):
+                said = self.verdict(1, node, "--nodes=1", *flags)
+                for ticket in "abc":
+                    (self.folder / "correct_starts" / ticket).mkdir()
+                command = self.printed_command(said)
+                self.assertRegex(self.harness(1, *command), "(?s)3 of 6 runs.*found a wrong reply")
+                self.assertEqual(command[command.index("--jobs") + 1], "1" if flags else "6")
+
+    def test_the_printed_command_replays_only_once_if_clusters_share_their_data(self) -> None:
+        node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + """
+    def serve(self, read, waited):
+        self.values = {}
+        super().serve(read, waited)""")
+        command = self.printed_command(self.verdict(1, f"{node} '{self.folder}'", "--nodes=1"))
+        self.assertNotIn("--repeat", command)
+        self.assertIn("found a wrong reply", self.harness(1, *command))
 
     def test_a_scenario_of_the_user_is_played(self) -> None:
         self.harness(0, "new", "mine", "--template=checked")
