@@ -19,14 +19,6 @@ bool IsLong(const Scenario& scenario, const ScenarioRunner& runner) {
   return transcript::SplitLines(runner.TextOf(scenario)).size() >= kMaxTestLines;
 }
 
-// Returns how many replays to recommend for a transcript that failed in `failures` of `replays`.
-// The nodes' timers are random, so even a transcript that has failed every time may pass the next
-// time. With six expected failures, the chance that all replays pass is at most about 1 in 400.
-size_t RecommendedReplays(size_t failures, size_t replays) {
-  constexpr size_t kExpectedFailures = 6;
-  return (kExpectedFailures * replays + failures - 1) / failures;
-}
-
 class TestSearch {
  public:
   explicit TestSearch(ScenarioRunner* runner) : runner_(*runner) {
@@ -42,26 +34,16 @@ class TestSearch {
     const std::string text = runner_.TextOf(scenario);
     const std::vector<Scenario> copies(std::clamp<size_t>(runner_.jobs(), 2, 6), scenario);
     RegressionTest test;
-    size_t without_verdict = 0;
     for (const PlayedScenario& played :
          runner_.Play(copies, ScenarioRunner::Until::kAllHaveEnded)) {
       ++test.replays;
-      if (played.outcome.failed() && played.outcome.result.violations.empty()) ++without_verdict;
       if (played.outcome.result.violations.empty() || ++test.failures > 1) continue;
       const workload::Explanation explanation = Explain(played.outcome.result);
       const std::string note = Concat("What went wrong in one replay: ", explanation.headline,
                                       explanation.cause.empty() ? "" : " ", explanation.cause);
       test.text = Concat(R"({"note": )", json::Json::String(note).Spaced(), "}\n", text);
     }
-    if (test.failures == 0 || (best_ && test.failures < best_->failures)) return;
-    // If clusters share files, a second replay would find the first replay's data.
-    if (!runner_.shares_files()) {
-      // A replay that the deadline cancelled counts as passed, because passing takes the longest.
-      test.repeat = RecommendedReplays(test.failures, copies.size() - without_verdict);
-      // A cluster that crashed or stalled may have competed with the others, for example for ports.
-      if (without_verdict == 0) test.jobs = std::min(copies.size(), runner_.jobs());
-    }
-    best_ = std::move(test);
+    if (test.failures > 0 && (!best_ || test.failures >= best_->failures)) best_ = std::move(test);
   }
 
   void TryShrunk(Scenario scenario) {

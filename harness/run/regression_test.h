@@ -15,9 +15,6 @@ struct RegressionTest {
   std::string text;
   size_t replays = 0;
   size_t failures = 0;
-  // The values of `harness replay --repeat` and `--jobs` that reliably show the failure again.
-  size_t repeat = 1;
-  size_t jobs = 1;
 };
 
 // Returns the transcript that failed most reliably within a minute. `origin` is the scenario of

@@ -47,7 +47,6 @@ class ScenarioRunner {
   void LimitTo(Duration limit) { deadline_ = Time() + status_.Elapsed() + limit; }
   bool OutOfTime() const;
   size_t jobs() const;
-  bool shares_files() const { return conditions_.shares_files; }
   std::string TextOf(const Scenario& scenario) const;
   transcript::PlayOptions NewPlayOptions() const;
 

@@ -155,9 +155,7 @@ void SaveRegressionTest(const Options& options, const std::optional<RegressionTe
   const std::string command =
       Concat(HarnessCommand(), " replay --clock real ",
              slow ? Concat("--timeout-ms ", options.ElectionLimit().ToMillis() / 3, " ") : "",
-             "--node ", ShellWord(AsOneWord(options.command)), " ",
-             test->repeat > 1 ? Concat("--repeat ", test->repeat, " --jobs ", test->jobs, " ") : "",
-             ShellPath(TestPath(options)));
+             "--node ", ShellWord(AsOneWord(options.command)), " ", ShellPath(TestPath(options)));
   std::printf("    %s\n", command.c_str());
 }
 
