@@ -202,7 +202,7 @@ class Runner {
     const std::optional<RegressionTest> found =
         FindRegressionTest(worst.result, test->ScenarioOf(worst), std::move(others), runner);
     test->status.Erase();
-    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found);
+    if (found || CaughtSignal() == 0) SaveRegressionTest(options_, found, conditions_.shares_files);
     has_test_ = found.has_value();
   }
 

@@ -483,7 +483,9 @@ class Regression(Case):
         lines = (self.folder / "harness-run/failure.jsonl").read_text().splitlines()
         self.assertLessEqual(len(lines), 30)
         self.assertIn("What went wrong", json.loads(lines[0])["note"])
-        self.assertIn("found a wrong reply", self.harness(1, *self.printed_command(said)))
+        command = self.printed_command(said)
+        command[command.index("--jobs") + 1] = "10"  # only to save time; these nodes use no ports
+        self.assertIn("found a wrong reply", self.harness(1, *command))
         self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
         self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
         return said
@@ -545,27 +547,27 @@ class Regression(Case):
         node = self.variant(f"""
     def __init__(self):
         super().__init__()
-        self.is_correct = False
-        for ticket in os.listdir("{self.folder}/correct_starts"):
-            try:
-                os.rmdir("{self.folder}/correct_starts/" + ticket)
-                self.is_correct = True
-                break
-            except FileNotFoundError:
-                pass
+        self.is_correct = os.listdir("{self.folder}/correct_starts")
+        if self.is_correct:
+            os.rmdir("{self.folder}/correct_starts/" + self.is_correct[0])
     def serve(self, read, waited):
         if not self.is_correct:
             self.values = {{}}
         super().serve(read, waited)""")
         (self.folder / "correct_starts").mkdir()
-        for flags in ([], ["--jobs=1"]):
-            with self.subTest(flags):
-                said = self.verdict(1, node, "--nodes=1", *flags)
-                for ticket in "abc":
-                    (self.folder / "correct_starts" / ticket).mkdir()
-                command = self.printed_command(said)
-                self.assertRegex(self.harness(1, *command), "(?s)3 of 6 runs.*found a wrong reply")
-                self.assertEqual(command[command.index("--jobs") + 1], "1" if flags else "6")
+        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
+        for ticket in "abc":
+            (self.folder / "correct_starts" / ticket).mkdir()
+        self.assertRegex(self.harness(1, *command), "(?s)7 of 10 runs.*found a wrong reply")
+
+    def test_the_printed_command_passes_a_fixed_node_that_cannot_run_twice_at_a_time(self) -> None:
+        node = self.variant("    def serve(self, read, waited): self.values = {}; super().serve(read, waited)")
+        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
+        self.variant(f"""
+    def __init__(self):
+        super().__init__()
+        os.lockf(os.open("{self.folder}/port", os.O_CREAT | os.O_RDWR), os.F_TLOCK, 0)""")
+        self.assertIn("10 runs", self.harness(0, *command))
 
     def test_the_printed_command_replays_only_once_if_clusters_share_their_data(self) -> None:
         node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + """

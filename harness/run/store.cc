@@ -146,16 +146,21 @@ void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& 
     PrintRow("nodes' files:", path("-files"));
 }
 
-void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test) {
+void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test,
+                        bool nodes_share_files) {
   if (!test) return PrintRow("the test:", "none, because no short transcript that fails was found");
   if (!Save(TestPath(options), test->text)) return;
   PrintRow("the test:", Concat(TestPath(options), " failed in ", test->failures, " of ",
                                test->replays, " replays. To replay it:"));
   const bool slow = options.ElectionLimit() > Options().ElectionLimit();
-  const std::string command =
-      Concat(HarnessCommand(), " replay --clock real ",
-             slow ? Concat("--timeout-ms ", options.ElectionLimit().ToMillis() / 3, " ") : "",
-             "--node ", ShellWord(AsOneWord(options.command)), " ", ShellPath(TestPath(options)));
+  // The nodes' timers are random, so even a transcript that has failed every time may pass once.
+  // The replays take turns, because nodes may use fixed ports. Nodes that share files get a single
+  // replay, because a second replay would find the first replay's data.
+  const char* const repeat = nodes_share_files ? "" : "--repeat 10 --jobs 1 ";
+  const std::string command = Concat(
+      HarnessCommand(), " replay --clock real ",
+      slow ? Concat("--timeout-ms ", options.ElectionLimit().ToMillis() / 3, " ") : "", "--node ",
+      ShellWord(AsOneWord(options.command)), " ", repeat, ShellPath(TestPath(options)));
   std::printf("    %s\n", command.c_str());
 }
 

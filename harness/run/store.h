@@ -21,7 +21,8 @@ void RemoveOldResults(const Options& options);
 // Prints the scenario's title, and the command that plays it alone.
 void PrintFailedScenario(const Options& options, Workload workload, const Scenario& scenario);
 void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& verdict);
-void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test);
+void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test,
+                        bool nodes_share_files);
 
 }  // namespace tidemark::run
 
