@@ -75,21 +75,22 @@ bundled_library(
 [python_test(
     name = name,
     size = "large",
-    src = "run_test.py",
+    src = src,
     args = [case],
     data = [
         "raft_mistakes.py",
+        "run_case.py",
         ":scenarios",
         "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",
     ],
     tags = [tag],
-) for name, case, tag in [
-    ("run_test", "Run", "extended"),
-    ("scenarios_test", "Scenarios", "long"),
-    ("regression_test", "Regression", "long"),
-    ("traits_test", "Traits", "long"),
+) for name, src, case, tag in [
+    ("run_test", "run_test.py", "Run", "extended"),
+    ("scenarios_test", "run_test.py", "Scenarios", "long"),
+    ("regression_test", "regression_test.py", "Regression", "long"),
+    ("traits_test", "run_test.py", "Traits", "long"),
 ]]
 
 python_test(

@@ -1,34 +1,19 @@
 #!/usr/bin/env python3
 """Runs right, wrong and broken nodes under `harness run`."""
-import itertools
-import json
 import os
-import pathlib
 import re
 import shlex
 import signal
 import subprocess
 import sys
-import tempfile
 import unittest
 import xml.etree.ElementTree
 
 sys.dont_write_bytecode = True
 import raft_mistakes
+from run_case import EXAMPLES, HARNESS, NODE, ON_DISK, Case
 
-HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
-NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
-EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
 BRIEF = ["--hold=500ms", "--time-limit=0.3"]
-
-# A node that is the right one but for these methods.
-VARIANT = """import json, os, subprocess, sys, time
-sys.path.insert(0, {examples!r})
-from right import Node
-class Variant(Node):
-{methods}
-Variant().run()
-"""
 
 SERVES_LIN_KV = """
     def handle(self, src, body):
@@ -38,18 +23,6 @@ SERVES_LIN_KV = """
         if body["type"] == "cas":
             return self.reply(body, type="error", code=11)
         self.reply(body, type="read_ok", value=self.values.get(json.dumps(body["key"])))
-"""
-
-ON_DISK = """
-    def handle(self, src, body):
-        super().handle(src, body)
-        if body["type"] == "init" and os.path.exists(self.name):
-            self.log = [json.loads(line) for line in open(self.name)]
-            self.commit()
-    def write(self, request):
-        with open(self.name, "a") as log:
-            print(json.dumps([request["key"], request["value"]]), file=log)
-        super().write(request)
 """
 
 IGNORES_ITS_TOKENS = """
@@ -123,59 +96,6 @@ def example(name: str) -> str:
     """Returns the command for an example node. It bypasses `env` and Python's `site` module, because a run starts many
     nodes, and each starts much faster that way."""
     return f"'{sys.executable}' -S '{EXAMPLES / name}'"
-
-
-class Case(unittest.TestCase):
-    def setUp(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
-
-    def file(self, name: str, text: str) -> str:
-        """It is not executable."""
-        (self.folder / name).write_bytes(text.encode())
-        return name
-
-    def variant(self, methods: str) -> str:
-        self.file("node.py", VARIANT.format(examples=str(EXAMPLES), methods=methods))
-        return f"'{sys.executable}' -B -S node.py"
-
-    def harness(self, status: int, *words: str) -> str:
-        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, timeout=280,
-                              check=False)
-        self.assertEqual(done.returncode, status, done.stderr + done.stdout)
-        self.progress = done.stderr
-        return done.stdout
-
-    def verdict(self, status: int, node: str, *flags: str, init_seconds: float = 60) -> str:
-        return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={init_seconds}", *flags)
-
-    def convicted(self, node: str, *flags: str) -> str:
-        """The verdict must name a write, and a later read of its client that carried its index."""
-        said = self.verdict(1, node, *flags)
-        write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
-        self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
-        # The run stops at the first violation, which can be of two kinds: a read returns a stale value, or a read
-        # reports an applied index below the index of the client's last write. In the second case, the read and the
-        # write may be of different keys.
-        if "says that it had not applied the client's last write" in " ".join(said.split()):
-            self.assertLess(answer["follower_applied_index"], acknowledgement["commit_index"])
-        else:
-            self.assertEqual(read["key"], write["key"])
-        self.assertGreaterEqual(read["last_write_index"], acknowledgement["commit_index"])
-        self.assertIn("read-your-writes", self.harness(1, "check", "harness-run/ryw.history"))
-        self.assertIn(write["key"], (self.folder / "harness-run/ryw.html").read_text())
-        if "did not read its own write" in said:  # the other violations have no line with a cause
-            self.expect_cause_on_page(said, "ryw")
-        return said
-
-    def expect_cause_on_page(self, said: str, workload: str) -> str:
-        """The page has the lines with which the terminal explains the verdict. Returns them."""
-        page = (self.folder / f"harness-run/{workload}.html").read_text()
-        (problem,) = json.loads(re.search(r'id="run">(.*?)</script>', page, re.DOTALL)[1])["problems"]
-        (cause,) = (line["parts"][0] for line in problem["diff"] if line["label"] == "cause")
-        self.assertIn("".join(f"  {line}\n" for line in cause.splitlines()), said)
-        return cause
 
 
 class Run(Case):
@@ -468,120 +388,6 @@ class Scenarios(Case):
         node = self.variant(f"    def __init__(self):\n        super().__init__()\n        os.mkdir('{self.folder}/once')")
         self.assertIn("FileExistsError", self.verdict(3, node, "--nodes=1", "--workload=ryw", "--only=all_restarted"))
         self.assertNotIn("share files", self.progress)
-
-
-class Regression(Case):
-    def replay(self, status: int, node: str) -> str:
-        return self.harness(status, "replay", "--clock=real", "--node", node, "harness-run/failure.jsonl")
-
-    def printed_command(self, said: str) -> list[str]:
-        return shlex.split(re.search(r" (replay --clock .*)", said)[1])
-
-    def leaves_a_test(self, node: str, *flags: str) -> str:
-        """The command that the run prints must fail, and the transcript must pass with correct nodes."""
-        said = self.verdict(1, node, *flags)
-        lines = (self.folder / "harness-run/failure.jsonl").read_text().splitlines()
-        self.assertLessEqual(len(lines), 30)
-        self.assertIn("What went wrong", json.loads(lines[0])["note"])
-        command = self.printed_command(said)
-        command[command.index("--jobs") + 1] = "10"  # only to save time; these nodes use no ports
-        self.assertIn("found a wrong reply", self.harness(1, *command))
-        self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
-        self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
-        return said
-
-    def raft(self, name: str, *traits: str) -> str:
-        """Its elections are slow, so that a busy machine causes none."""
-        return raft_mistakes.plant(name, self.folder, traits) + " 1.5"
-
-    def test_all_mistakes_can_be_planted(self) -> None:
-        for name, traits in itertools.product(raft_mistakes.MISTAKES, raft_mistakes.COMBINATIONS):
-            self.raft(name, *traits)
-            compile((self.folder / f"{name}.py").read_text(), name, "exec")
-        self.assertEqual(set(raft_mistakes.SCENARIOS), set(raft_mistakes.MISTAKES))
-
-    def test_six_raft_variants_cover_all_pairs_of_implementation_choices(self) -> None:
-        for one, other in itertools.combinations(set(raft_mistakes.TRAITS) - {"all_entries"}, 2):
-            self.assertEqual(len({(one in traits, other in traits) for traits in raft_mistakes.COMBINATIONS[1:]}), 4)
-
-    def test_the_example_raft_passes(self) -> None:
-        self.assertRegex(self.verdict(0, raft_mistakes.plant("correct", self.folder)), "(?s)PASSED  ryw.*PASSED  lin-kv")
-
-    def test_a_vote_for_a_short_log_leaves_a_test_and_blames_no_partition(self) -> None:
-        said = self.leaves_a_test(self.raft("compares_only_last_terms"), "--nemesis=partition")
-        self.assertNotIn("was cut off", said)
-
-    def test_a_deposed_leader_that_ignores_the_index_leaves_a_test(self) -> None:
-        self.leaves_a_test(self.raft("leader_ignores_the_index"), "--only=old_leader")
-
-    def test_both_rival_updates_are_shown(self) -> None:
-        (scenario,) = pathlib.Path("harness/run/scenarios").absolute().glob("*_rival_updates.jsonl")
-        said = self.harness(1, "replay", "--clock=real", "--node", self.raft("compares_before_appending"), str(scenario))
-        self.assertGreaterEqual(said.count("cas_ok"), 2)
-
-    def test_keys_are_read_back_after_a_slow_election(self) -> None:
-        wins = 'self.role, self.leader = "leader", self.name'
-        forgets = raft_mistakes.RAFT.read_text().replace(wins, wins + "; self.apply(len(self.log)); self.values = {}")
-        self.leaves_a_test(f"'{sys.executable}' {self.file('forgets.py', forgets)} 2", "--workload=lin-kv", "--nemesis=kill")
-
-    def test_a_failure_under_random_requests_leaves_a_test(self) -> None:
-        self.leaves_a_test(self.variant("""
-    def apply(self, index):
-        before = dict(self.values)
-        super().apply(index)
-        self.values.update(before)"""), "--nemesis=none")
-
-    def test_a_failure_that_does_not_come_again_leaves_no_test(self) -> None:
-        (self.folder / "harness-run").mkdir()
-        old = self.folder / self.file("harness-run/failure.jsonl", "of an earlier run")
-        node = self.variant(f"""
-    def serve(self, read, waited):
-        if not os.path.exists("{self.folder}/once"):
-            os.mkdir("{self.folder}/once")
-            self.values = {{}}
-        super().serve(read, waited)""")
-        self.assertIn("no short transcript", self.verdict(1, node, "--nodes=1"))
-        self.assertFalse(old.exists())
-
-    def test_the_printed_command_fails_even_if_some_replays_miss_the_bug(self) -> None:
-        node = self.variant(f"""
-    def __init__(self):
-        super().__init__()
-        self.is_correct = os.listdir("{self.folder}/correct_starts")
-        if self.is_correct:
-            os.rmdir("{self.folder}/correct_starts/" + self.is_correct[0])
-    def serve(self, read, waited):
-        if not self.is_correct:
-            self.values = {{}}
-        super().serve(read, waited)""")
-        (self.folder / "correct_starts").mkdir()
-        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
-        for ticket in "abc":
-            (self.folder / "correct_starts" / ticket).mkdir()
-        self.assertRegex(self.harness(1, *command), "(?s)7 of 10 runs.*found a wrong reply")
-
-    def test_the_printed_command_passes_a_fixed_node_that_cannot_run_twice_at_a_time(self) -> None:
-        node = self.variant("    def serve(self, read, waited): self.values = {}; super().serve(read, waited)")
-        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
-        self.variant(f"""
-    def __init__(self):
-        super().__init__()
-        os.lockf(os.open("{self.folder}/port", os.O_CREAT | os.O_RDWR), os.F_TLOCK, 0)""")
-        self.assertIn("10 runs", self.harness(0, *command))
-
-    def test_the_printed_command_replays_only_once_if_clusters_share_their_data(self) -> None:
-        node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + """
-    def serve(self, read, waited):
-        self.values = {}
-        super().serve(read, waited)""")
-        command = self.printed_command(self.verdict(1, f"{node} '{self.folder}'", "--nodes=1"))
-        self.assertNotIn("--repeat", command)
-        self.assertIn("found a wrong reply", self.harness(1, *command))
-
-    def test_a_scenario_of_the_user_is_played(self) -> None:
-        self.harness(0, "new", "mine", "--template=checked")
-        node = self.variant("    def may_serve(self, read): return read['key'] == 'x' or super().may_serve(read)")
-        self.assertRegex(self.leaves_a_test(node, "--nemesis=none", "--scenario=mine.jsonl"), "scenario: +mine.jsonl")
 
 
 class Traits(Case):
