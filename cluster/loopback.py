@@ -227,7 +227,8 @@ class Node:
                 connection.sendall(json.dumps({"body": {"msg_id": 1, **body}}).encode() + b"\n")
                 if not (line := lines.readline()).endswith(b"\n"):
                     raise ConnectionResetError(self.name)
-        return json.loads(line)["body"]
+        reply = json.loads(line)
+        return reply.get("body", reply)  # A compressed reply has no envelope.
 
 
 def members(nodes: Iterable[Node]) -> str:

@@ -55,7 +55,9 @@ python_test(
         "ab4b5c65/*.tar.xz",
         "b30c5f9d/*.tar.xz",
         "fbbc2ba5/*.tar.xz",
+        "316dc22c/*.tar.xz",
         "fbbc2ba5/transcripts/*.jsonl",
+        "316dc22c/transcripts/*.jsonl",
     ]) + [
         "offered.py",
         ":example",
@@ -81,6 +83,7 @@ python_test(
 python_test(
     name = "feed_test",
     data = SHARED + glob([
+        "*/compressed.tar.xz",
         "*/feed.jsonl",
         "*/feed_status.json",
     ]) + [
@@ -117,6 +120,7 @@ python_test(
             "ab4b5c65/*",
             "b30c5f9d/*",
             "fbbc2ba5/*",
+            "316dc22c/*",
             "*_lock.*",
             "*_names.*",
             "*_site.*",
@@ -159,5 +163,6 @@ python_test(
         ("rolling_b30c5f9d_test", "b30c5f9d"),
         ("rolling_426d0031_test", "426d0031"),
         ("rolling_fbbc2ba5_test", "fbbc2ba5"),
+        ("rolling_316dc22c_test", "316dc22c"),
     ]
 ]

@@ -41,5 +41,9 @@ class ChartOf07(Chart):
         self.expect_objects("replicas_chart.txt", values_file="replicas_values.yaml", reuse_values=True)
 
 
+class ChartOf08(ChartOf07):
+    release = "316dc22c"
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -1,9 +1,10 @@
 """Serves one request of a Django site that keeps its sessions in Tidemark.
 
-    django_site.py ENDPOINT COOKIE_HEADER CHANGES
+    django_site.py ENDPOINT COOKIE_HEADER CHANGES [FOLDER STEP]
 
 CHANGES is a JSON object to merge into the session, or null to log out. Prints the session and the session token that
-the request came with, and the cookies that the response sets. express_site.js does the same.
+the request came with, and the cookies that the response sets. With FOLDER, the site is at this STEP of a move from a
+store in that folder. express_site.js does the same.
 """
 
 import json
@@ -16,7 +17,7 @@ from django.http import JsonResponse
 from django.test import Client
 from django.urls import path
 
-endpoint, cookie_header, changes = sys.argv[1:]
+endpoint, cookie_header, changes, *move = sys.argv[1:]
 settings.configure(
     TIDEMARK={"endpoints": endpoint, "timeout": 60},
     SESSION_ENGINE="tidemark.django",
@@ -26,6 +27,10 @@ settings.configure(
     ALLOWED_HOSTS=["testserver"],
     ROOT_URLCONF=__name__,
 )
+if move:
+    settings.SESSION_ENGINE = "tidemark.django_move"
+    settings.CACHES = {"default": {"BACKEND": "django.core.cache.backends.filebased.FileBasedCache", "LOCATION": move[0]}}
+    settings.TIDEMARK_SESSION_MOVE = {"from": "django.contrib.sessions.backends.cache", "step": int(move[1])}
 django.setup()
 
 

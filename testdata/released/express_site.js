@@ -1,16 +1,25 @@
 "use strict";
 // Serves one request of an Express site that keeps its sessions in Tidemark. It is used like django_site.py.
 
+const fs = require("node:fs");
 const express = require("express");
 const session = require("express-session");
 const { Client } = require("../../clients/js");
 const { middleware, sessionStore } = require("../../clients/js/express");
 
-const [endpoint, cookieHeader, changes] = process.argv.slice(2);
+const [endpoint, cookieHeader, changes, oldFolder, step] = process.argv.slice(2);
 const secret = "the secret of the samples";
 const db = new Client(endpoint, { timeoutMs: 60_000 });
 const app = express();
 let token;
+
+function oldStore() {
+  const [store, file] = [new session.MemoryStore(), `${oldFolder}/express.json`];
+  if (fs.existsSync(file)) store.sessions = JSON.parse(fs.readFileSync(file, "utf8"));
+  process.on("exit", () => fs.writeFileSync(file, JSON.stringify(store.sessions)));
+  return store;
+}
+const store = sessionStore(session, db, oldFolder ? { move: { from: oldStore(), step: Number(step) } } : undefined);
 
 app.use(middleware({ secret }));
 app.use((req, _, next) => {
@@ -18,7 +27,7 @@ app.use((req, _, next) => {
   next();
 });
 app.use(session({
-  secret, store: sessionStore(session, db), resave: false, saveUninitialized: false,
+  secret, store, resave: false, saveUninitialized: false,
   cookie: { maxAge: 100 * 365 * 86_400_000 }, // so that the samples do not expire
 }));
 app.get("/", (req, res, next) => {

@@ -1,5 +1,6 @@
 """The feed works between today's programs and those of the releases, in both directions."""
 
+import base64
 import contextlib
 import json
 import socketserver
@@ -27,7 +28,8 @@ class ReleasedUpstream(socketserver.StreamRequestHandler):
                 request = message.get("body", message)
                 if reply := self.answer(request):
                     reply = reply | {"in_reply_to": request["msg_id"]}
-                    self.wfile.write(json.dumps({"src": "n1", "body": reply} if "body" in message else reply).encode() + b"\n")
+                    has_envelope = "body" in message and reply["type"] != "compressed"
+                    self.wfile.write(json.dumps({"src": "n1", "body": reply} if has_envelope else reply).encode() + b"\n")
 
     def answer(self, request):
         match request["type"], request.get("kind"):
@@ -51,6 +53,23 @@ class ReleasedUpstream(socketserver.StreamRequestHandler):
         return {"type": "error", "code": 12 if request["type"] == "feed" else 10, "text": "unknown request"}
 
 
+class CompressingUpstream(ReleasedUpstream):
+    def answer(self, request):
+        if request.get("kind") == "subscribe" and request.get("zstd"):
+            return self.server.page
+        return None if request["type"] == "feed" else super().answer(request)
+
+
+def start_upstream(test, handler, **samples):
+    """Returns the address of a stand-in for a node of a release."""
+    upstream = test.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler))
+    upstream.daemon_threads = True
+    vars(upstream).update(samples)
+    threading.Thread(target=upstream.serve_forever, daemon=True).start()
+    test.addCleanup(upstream.shutdown)
+    return "{}:{}".format(*upstream.server_address)
+
+
 class Feed(InFolder):
     transcript = HERE / "ab4b5c65/feed.jsonl"
 
@@ -58,16 +77,12 @@ class Feed(InFolder):
         self.run_program(HARNESS, "replay", "--node", NODE, self.transcript)
 
     def test_a_replica_follows_the_pages_of_the_release(self):
-        upstream = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), ReleasedUpstream))
-        upstream.daemon_threads = True
-        upstream.transcript = self.transcript
-        upstream.status = json.loads(self.transcript.with_name("feed_status.json").read_text())
-        threading.Thread(target=upstream.serve_forever, daemon=True).start()
-        self.addCleanup(upstream.shutdown)
+        status = json.loads(self.transcript.with_name("feed_status.json").read_text())
+        upstream = start_upstream(self, ReleasedUpstream, transcript=self.transcript, status=status)
         (scan,) = replies(self.transcript, "c1", "scan_ok")
         with Served(NODE, self.folder, []) as fleet:
             for name, only in ("all", {}), ("some", {"prefix": "a/"}):
-                fleet.start_replica(name, ["{}:{}".format(*upstream.server_address)], *(f"--prefix={one}" for one in only.values()))
+                fleet.start_replica(name, [upstream], *(f"--prefix={one}" for one in only.values()))
                 fleet.await_copy(name, scan["session"]["index"])
                 found = fleet.call(name, type="scan", meta=True, session=scan["session"], max_staleness_ms=600_000,
                                    if_behind="wait", **only)
@@ -81,6 +96,25 @@ class FeedWithDeltasAndReports(Feed):
 
 class FeedWithSignOffs(Feed):
     transcript = HERE / "426d0031/feed.jsonl"
+
+
+class CompressedLoad(InFolder):
+    def test_a_replica_loads_the_compressed_page_of_the_release(self):
+        known = self.unpack("316dc22c/compressed")
+        upstream = start_upstream(self, CompressingUpstream, transcript=Feed.transcript, status=known["status"], page=known["page"])
+        with Served(NODE, self.folder, []) as fleet:
+            fleet.start_replica("r1", [upstream])
+            fleet.await_copy("r1", known["scan"]["session"]["index"])
+            found = fleet.call("r1", type="scan", meta=True, session=known["scan"]["session"])
+        self.assertEqual((found["served_by"], found["items"]), ("r1", known["scan"]["items"]))
+
+    def test_a_node_sends_a_subscriber_of_the_release_a_zstd_frame_in_the_same_fields(self):
+        known = self.unpack("316dc22c/compressed")
+        with Served(NODE, self.folder, ["n1"]) as cluster:
+            cluster.start_all()
+            cluster.call("n1", type="read", key="key/0")
+            page = cluster.ask("n1", **known["request"])
+        self.assertEqual(*((list(one), one["type"], base64.b64decode(one["zstd"])[:4]) for one in (page, known["page"])))
 
 
 if __name__ == "__main__":

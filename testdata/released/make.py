@@ -377,8 +377,10 @@ def limited_reads(programs: Path, folder: Path) -> Body:
             read()
         assert limits() == 1
         client_of(programs, cluster, "backup", "backup")  # which takes a snapshot
-        for key in range(20):  # More data leaves less room for the kept values.
+        for key in range(60):  # More data leaves less room for the kept values.
             cluster.call("n1", type="write", key=key, value="v" * 500_000)
+            if limits() > 1:
+                break
         read()
         assert limits() > 1
         kept = [cluster.ask("n1", **request)["type"] == "txn_ok" for request in sent]
@@ -419,6 +421,54 @@ def saved_configurations(programs: Path, folder: Path) -> Body:
     return {}
 
 
+def moving_sessions(programs: Path, folder: Path) -> Body:
+    """Three sessions of each site at step 2 of a move. The folder `old` is the old store, which has missed the logout."""
+    known: Body = {}
+    old = folder / "old"
+    old.mkdir()
+    with Served(programs / "node", folder, ["n1"], http=True) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", type="read", key="first")
+        endpoint = cluster.address("n1", "http")
+        for site in "django", "express":
+            browsers = known[site] = {"copied": {}, "ended": {}, "idle": {}}
+            for user, cookies in browsers.items():
+                visit(site, endpoint, cookies, {"user": user}, move=(old, 1))
+            before = {path: path.read_bytes() for path in old.iterdir()}
+            visit(site, endpoint, browsers["copied"], {"theme": "dark"}, move=(old, 2))
+            visit(site, endpoint, dict(browsers["ended"]), None, move=(old, 2))
+            for path, content in before.items():
+                path.write_bytes(content)
+        cluster.stop("n1")
+    return known
+
+
+def compressed_load(programs: Path, folder: Path) -> Body:
+    """What a node answers a replica that takes compressed pages."""
+    request = {"type": "feed", "kind": "subscribe", "loads": True, "deltas": True, "zstd": True}
+    with Served(programs / "node", folder, ["n1"]) as cluster:
+        cluster.start_all("--bootstrap")
+        cluster.call("n1", type="txn", txn=[["w", f"key/{number}", "ü" * number] for number in range(100)])
+        known = {"request": request, "page": cluster.ask("n1", **request), "status": cluster.ask("n1", type="status", meta=True),
+                 "scan": cluster.call("n1", type="scan", meta=True, session={})}
+        cluster.stop("n1")
+    assert known["page"]["type"] == "compressed", known["page"]
+    return known
+
+
+def growing_lists(programs: Path, folder: Path) -> Body:
+    """The recording of a burst of appends to long lists. How many appends fit into a step depends on the lists' blocks."""
+    with Piped(programs / "node", folder, ["n1"], "--record", "recording") as cluster:
+        cluster.start_all()
+        for key in range(8):
+            cluster.call("n1", type="write", key=key, value=["v" * (900 + 100_000 * key)])
+        for number in range(400):
+            cluster.send("n1", type="txn", txn=[["append", key, "e" * number] for key in range(8)])
+        cluster.call("n1", type="write", key="late", value=1)
+    shutil.rmtree(folder / "data")
+    return {}
+
+
 def chart_objects(release: str, folder: Path, values: str = "values.yaml") -> offered.Facts:
     import chart  # Only releases with a chart need helm.
 
@@ -440,11 +490,16 @@ def listings_with_replicas(requests: list[str], commands: list[str]) -> Listings
     }
 
 
+def listings_from_0_7_on(release: str) -> Listings:
+    return {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_7),
+            "phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
+            "chart": lambda _, folder: chart_objects(release, folder),
+            "replicas_chart": lambda _, folder: chart_objects(release, folder, "replicas_values.yaml")}
+
+
 LISTINGS: dict[str, Listings] = {
-    "fbbc2ba5": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_7),
-                 "phrases": lambda programs, folder: offered.phrases(programs / "node", folder),
-                 "chart": lambda _, folder: chart_objects("fbbc2ba5", folder),
-                 "replicas_chart": lambda _, folder: chart_objects("fbbc2ba5", folder, "replicas_values.yaml")},
+    "316dc22c": listings_from_0_7_on("316dc22c"),
+    "fbbc2ba5": listings_from_0_7_on("fbbc2ba5"),
     "426d0031": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_6),
                  "chart": lambda _, folder: chart_objects("426d0031", folder)},
     "b30c5f9d": {**listings_with_replicas(offered.REQUESTS_OF_0_5, offered.COMMANDS_OF_0_5),
@@ -463,8 +518,10 @@ SAMPLES_OF_0_4 = {"single": versioned_single, "cluster": versioned_cluster, "res
                   "feeding": feeding_single, "lock": held_lock, "tokens": prefix_tokens, "web": web_sessions}
 SAMPLES_OF_0_6 = {**SAMPLES_OF_0_4, "single": dumped_backup, "backups": backup_folder,
                   "web": functools.partial(web_sessions, sites=("django", "express", "fastify"))}
+SAMPLES_OF_0_7 = {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_follower, "configurations": saved_configurations}
 SAMPLES: dict[str, dict[str, Callable[[Path, Path], Body]]] = {
-    "fbbc2ba5": {**SAMPLES_OF_0_6, "kept_reads": limited_reads, "far": far_follower, "configurations": saved_configurations},
+    "316dc22c": {**SAMPLES_OF_0_7, "moving": moving_sessions, "compressed": compressed_load, "lists": growing_lists},
+    "fbbc2ba5": SAMPLES_OF_0_7,
     "426d0031": SAMPLES_OF_0_6,
     "b30c5f9d": {**SAMPLES_OF_0_4, "backups": backup_folder},
     "ab4b5c65": SAMPLES_OF_0_4,

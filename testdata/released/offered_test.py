@@ -33,7 +33,9 @@ class Offered(InFolder):
     def test_errors_have_the_phrases_that_released_programs_search_for(self):
         released = offered.load(HERE / "fbbc2ba5/phrases.txt")
         self.assertLessEqual({phrase.replace(" ", "_") for phrase in offered.PHRASES}, set().union(*released.values()))
-        self.assertEqual(offered.dropped(released, offered.phrases(NODE, self.folder)), {})
+        today = offered.phrases(NODE, self.folder)
+        for file in HERE.glob("*/phrases.txt"):
+            self.assertEqual(offered.dropped(offered.load(file), today), {}, file)
 
     def test_a_missing_name_or_fact_would_be_noticed(self):
         self.assertEqual(offered.dropped({"kept": ["a"], "changed": ["a", "b"], "gone": ["a"]},

@@ -21,9 +21,10 @@ def run_script(name: str, *arguments: str) -> Body:
     return json.loads(subprocess.check_output([*program, HERE / name, *arguments], env=environment))
 
 
-def visit(site: str, endpoint: str, cookies: dict[str, str], changes: dict[str, Any] | None) -> Body:
+def visit(site: str, endpoint: str, cookies: dict[str, str], changes: dict[str, Any] | None,
+          move: tuple[Path, int] | None = None) -> Body:
     """Sends a request to a site, and updates `cookies` as a browser does. See django_site.py."""
     header = "; ".join(f"{name}={value}" for name, value in cookies.items())
-    response = run_script(SITES[site], endpoint, header, json.dumps(changes))
+    response = run_script(SITES[site], endpoint, header, json.dumps(changes), *map(str, move or ()))
     cookies.update(response["cookies"])
     return response

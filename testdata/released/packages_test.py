@@ -12,7 +12,7 @@ from samples import HERE, NODE, InFolder
 class Package(InFolder):
     def expect_names(self, listing, script):
         today = run_script(script)
-        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5":
+        for release in "1d17fce3", "ab4b5c65", "b30c5f9d", "426d0031", "fbbc2ba5", "316dc22c":
             released = offered.load(HERE / release / listing)
             self.assertGreater(len(released), 10)
             self.assertEqual(offered.dropped(released, today), {})
@@ -43,10 +43,21 @@ class Package(InFolder):
             visit(site, endpoint, cookies, None)
             self.assertEqual(visit(site, endpoint, stolen | {"tidemark": cookies["tidemark"]}, {})["session"], {})
 
+    def expect_move_to_go_on(self, site):
+        browsers = self.unpack("316dc22c/moving")[site]
+        with Served(NODE, self.folder, ["n1"], http=True) as cluster:
+            cluster.start_all()
+            found = {user: visit(site, cluster.address("n1", "http"), cookies, {}, move=(self.folder / "old", 2))["session"]
+                     for user, cookies in browsers.items()}
+        self.assertEqual(found, {"copied": {"user": "copied", "theme": "dark"}, "ended": {}, "idle": {"user": "idle"}})
+
 
 class Python(Package):
     def test_names(self):
         self.expect_names("python.txt", "python_names.py")
+
+    def test_the_markers_of_a_move_of_0_8_still_count(self):
+        self.expect_move_to_go_on("django")
 
     def test_django_sessions(self):
         self.expect_sessions("1d17fce3", "django")
@@ -72,13 +83,22 @@ class Python(Package):
     def test_django_sessions_of_0_7(self):
         self.expect_sessions("fbbc2ba5", "django")
 
+    def test_django_sessions_of_0_8(self):
+        self.expect_sessions("316dc22c", "django")
+
     def test_a_lock_excludes_one_of_0_7(self):
         self.expect_same_lock_keys("fbbc2ba5", "python_lock.py")
+
+    def test_a_lock_excludes_one_of_0_8(self):
+        self.expect_same_lock_keys("316dc22c", "python_lock.py")
 
 
 class JavaScript(Package):
     def test_names(self):
         self.expect_names("javascript.txt", "javascript_names.js")
+
+    def test_the_markers_of_a_move_of_0_8_still_count(self):
+        self.expect_move_to_go_on("express")
 
     def test_express_sessions(self):
         self.expect_sessions("1d17fce3", "express")
@@ -111,8 +131,14 @@ class JavaScript(Package):
     def test_express_sessions_of_0_7(self):
         self.expect_sessions("fbbc2ba5", "express")
 
+    def test_express_sessions_of_0_8(self):
+        self.expect_sessions("316dc22c", "express")
+
     def test_a_lock_excludes_one_of_0_7(self):
         self.expect_same_lock_keys("fbbc2ba5", "javascript_lock.js")
+
+    def test_a_lock_excludes_one_of_0_8(self):
+        self.expect_same_lock_keys("316dc22c", "javascript_lock.js")
 
 
 class Fastify(Package):
@@ -121,6 +147,9 @@ class Fastify(Package):
 
     def test_sessions_of_0_7(self):
         self.expect_sessions("fbbc2ba5", "fastify")
+
+    def test_sessions_of_0_8(self):
+        self.expect_sessions("316dc22c", "fastify")
 
 
 if __name__ == "__main__":

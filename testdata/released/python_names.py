@@ -10,6 +10,7 @@ from typing import Any
 import tidemark
 import tidemark.asgi
 import tidemark.django
+import tidemark.django_move
 import tidemark.wsgi
 import tidemark_server
 
@@ -52,6 +53,7 @@ EXPORTED = {
     tidemark.asgi: ["Middleware"],
     tidemark.wsgi: ["Middleware"],
     tidemark.django: ["SessionStore", "async_client", "client", "history_lost", "middleware"],
+    tidemark.django_move: ["SessionStore"],
     tidemark_server: tidemark_server.__all__,
 }
 # Importing it would need pytest.

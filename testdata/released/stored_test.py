@@ -105,8 +105,20 @@ class Directories(InFolder):
     def test_of_a_cluster_at_level_4(self):
         self.expect_versions_and_lifetimes("fbbc2ba5/cluster", THREE)
 
+    def test_of_a_single_node_of_0_8(self):
+        self.expect_versions_and_lifetimes("316dc22c/single", ["n1"])
+
+    def test_of_a_cluster_of_0_8(self):
+        self.expect_versions_and_lifetimes("316dc22c/cluster", THREE)
+
     def test_the_same_retries_get_their_values_after_a_limit_for_kept_reads(self):
-        known = self.unpack("fbbc2ba5/kept_reads")
+        self.expect_kept_reads("fbbc2ba5/kept_reads")
+
+    def test_the_same_retries_get_their_values_after_a_limit_of_0_8(self):
+        self.expect_kept_reads("316dc22c/kept_reads")
+
+    def expect_kept_reads(self, sample):
+        known = self.unpack(sample)
         self.assertEqual(set(known["kept"]), {False, True})
         self.assertIn("limit_kept_reads", self.run_program(NODE, "dump", "data"))
         self.run_program(NODE, "check-backup", "backup")
@@ -203,12 +215,18 @@ class BackupsAtLevel4(BackupsOf06):
     release = "fbbc2ba5"
 
 
+class BackupsOf08(BackupsOf06):
+    release = "316dc22c"
+
+
 class Configurations(InFolder):
+    release = "fbbc2ba5"
+
     def test_the_saved_output_of_print_config_sets_the_same_values(self):
         def settings(text):
             return {line.partition("  #")[0] for line in text.splitlines() if not line.startswith("#")}
 
-        self.unpack("fbbc2ba5/configurations")
+        self.unpack(f"{self.release}/configurations")
         for command in "serve", "replica":
             saved = settings((self.folder / f"{command}.toml").read_text())
             self.assertGreater(len(saved), 10)
@@ -217,7 +235,15 @@ class Configurations(InFolder):
                              - {line.replace('"', "").replace(" ", "") for line in today}, set())
 
 
+class ConfigurationsOf08(Configurations):
+    release = "316dc22c"
+
+
 class Transcripts(InFolder):
+    def test_with_the_directives_for_elections(self):
+        transcripts = sorted(HERE.glob("316dc22c/transcripts/*.jsonl"))
+        self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
+
     def test_of_the_scenarios_that_0_7_has_added(self):
         transcripts = sorted(HERE.glob("fbbc2ba5/transcripts/*.jsonl"))
         self.assertIn("5 passed, 0 failed", self.run_program(HARNESS, "replay", "--strict", "--node", NODE, *transcripts))
@@ -232,6 +258,24 @@ class Recordings(InFolder):
         self.unpack(sample)
         self.assertIn("same ", self.run_program(HARNESS, "rerun", "recording"))
 
+    def test_of_a_single_node_of_0_8(self):
+        self.expect_single("316dc22c/single")
+
+    def test_of_a_node_of_0_8_that_feeds_a_replica(self):
+        self.expect_single("316dc22c/feeding")
+
+    def test_of_a_node_of_0_8_that_limits_the_kept_reads(self):
+        self.expect_single("316dc22c/kept_reads")
+
+    def test_of_appends_to_long_lists(self):
+        self.expect_single("316dc22c/lists")
+
+    def test_of_a_cluster_of_0_8(self):
+        self.expect_cluster("316dc22c/cluster")
+
+    def test_of_a_follower_of_0_8_on_a_slow_link(self):
+        self.expect_far("316dc22c/far")
+
     def test_of_a_single_node_of_0_7(self):
         self.expect_single("fbbc2ba5/single")
 
@@ -245,7 +289,10 @@ class Recordings(InFolder):
         self.expect_cluster("fbbc2ba5/cluster")
 
     def test_of_a_preferred_leader_and_a_follower_on_a_slow_link(self):
-        self.unpack("fbbc2ba5/far")
+        self.expect_far("fbbc2ba5/far")
+
+    def expect_far(self, sample):
+        self.unpack(sample)
         self.assertEqual(self.run_program(HARNESS, "rerun", *(f"recordings/{name}" for name in THREE)).count("same "), 3)
 
     def test_of_a_single_node_of_0_6(self):
@@ -366,6 +413,10 @@ class RightsAndLocksOf06(RightsAndLocks):
 
 class RightsAndLocksOf07(RightsAndLocks):
     release = "fbbc2ba5"
+
+
+class RightsAndLocksOf08(RightsAndLocks):
+    release = "316dc22c"
 
 
 if __name__ == "__main__":
