@@ -1,4 +1,3 @@
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 
@@ -56,7 +55,7 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "temp_dir",
     srcs = ["temp_dir.cc"],
     hdrs = ["temp_dir.h"],
@@ -72,7 +71,7 @@ cc_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "node_program",
     srcs = [
         "node_command.cc",

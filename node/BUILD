@@ -9,12 +9,13 @@ cc_binary(
     visibility = ["//visibility:public"],
     deps = [
         ":main",
+        ":operator_commands",
         "//node/net:serve",
         "//packaging/glibc",
     ],
 )
 
-# The same without `serve`, for tools/run. Its file is called `node` too, because its messages have that name.
+# The same without `serve` and the operator's commands, for tools/run. Its file is called `node` too, because its messages have that name.
 cc_binary(
     name = "without_serve/node",
     srcs = ["without_serve.cc"],
@@ -32,28 +33,44 @@ bundled_library(
     srcs = [
         "main.cc",
         "//node/backup:commands.cc",
-        "//node/credentials:commands.cc",
-        "//node/inspect:commands.cc",
-        "//node/upgrade:command.cc",
     ],
+    hdrs = ["operator_commands.h"],
     deps = [
         "//common/base",
         "//common/process",
+        "//common/process:cli_app",
         "//node/backup:commands",
-        "//node/credentials",
         "//node/flags",
         "//node/host",
-        "//node/inspect:commands",
         "//node/logging",
         "//node/net:serve_command",
         "//node/raft:types",
         "//node/stdio",
         "//node/storage/files",
-        "//node/upgrade:command",
         "//protocol:codec",
         "//protocol:environment",
         "//third_party:absl",
         "//third_party:cli11",
     ],
     alwayslink = True,
+)
+
+bundled_library(
+    name = "operator_commands",
+    srcs = [
+        "operator_commands.cc",
+        "//node/credentials:commands.cc",
+        "//node/inspect:commands.cc",
+        "//node/upgrade:command.cc",
+    ],
+    hdrs = ["operator_commands.h"],
+    visibility = ["//node/inspect:__pkg__"],
+    deps = [
+        "//common/process:cli_app",
+        "//node/credentials",
+        "//node/inspect:commands",
+        "//node/storage/files",
+        "//node/upgrade:command",
+        "//third_party:cli11",
+    ],
 )

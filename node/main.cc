@@ -23,19 +23,17 @@
 #include "common/process/program.h"
 #include "common/process/standard_streams.h"
 #include "node/backup/commands.h"
-#include "node/credentials/commands.h"
 #include "node/flags/node_flags.h"
 #include "node/host/exit_status.h"
-#include "node/inspect/commands.h"
 #include "node/logging/log.h"
 #include "node/logging/notice.h"
 #include "node/net/serve_command.h"
+#include "node/operator_commands.h"
 #include "node/raft/types.h"
 #include "node/server/options.h"
 #include "node/stdio/auto_directory.h"
 #include "node/stdio/stdio_driver.h"
 #include "node/storage/files/file_system.h"
-#include "node/upgrade/command.h"
 #include "protocol/environment.h"
 #include "protocol/version.h"
 
@@ -259,9 +257,7 @@ int Main(int argc, char** argv) {
       NameOf(Program::kNode));
   Flags flags;
   Describe(&app, &flags);
-  const credentials::Commands credentials(&app);
-  const inspect::Commands commands(&app);
-  const upgrade::Command upgrade(&app);
+  const auto run_operator_command = AddOperatorCommands(&app);
   const backup::Commands backups(&app);
   const CLI::App* const serve =
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
@@ -284,9 +280,7 @@ int Main(int argc, char** argv) {
     app.exit(error);
     return FinishStdout(NodePrefix(), asked ? host::kExitOk : host::kExitUsage);
   }
-  std::optional<int> done = commands.Run(storage::PosixFileSystem());
-  if (!done) done = credentials.Run();
-  if (!done) done = upgrade.Run(storage::PosixFileSystem());
+  std::optional<int> done = run_operator_command();
   if (!done) done = backups.Run(storage::PosixFileSystem());
   if (done) return FinishStdout(NodePrefix(), *done);
   if (replica->parsed()) return FailUsage("replica must be the first argument");

@@ -1,5 +1,5 @@
-// Takes the place of `serve` in the node that tools/run builds. The prompt talks to its nodes on
-// stdin and stdout, so it need not wait for the compiler to get through TCP, HTTP and monitoring.
+// Takes the place of `serve` and the operator's commands in the node that tools/run builds. The
+// prompt uses none of them, so a user need not wait for the compiler to get through them.
 #include <cstdio>
 #include <string>
 #include <utility>
@@ -7,6 +7,11 @@
 
 #include "node/host/exit_status.h"
 #include "node/net/serve_command.h"
+#include "node/operator_commands.h"
+
+std::function<std::optional<int>()> tidemark::AddOperatorCommands(CLI::App* /*app*/) {
+  return [] { return std::nullopt; };
+}
 
 namespace tidemark::net {
 

@@ -77,7 +77,7 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "backup_pieces",
     srcs = ["backup_pieces.cc"],
     hdrs = ["backup_pieces.h"],

@@ -34,7 +34,6 @@ bundled_library(
         "units.h",
         "workspace_path.h",
     ],
-    copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     linkopts = ["-pthread"],
     deps = [
         "//common/base",

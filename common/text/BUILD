@@ -1,6 +1,5 @@
 # Text from outside: files, lines, and what makes it safe to show.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "merged")
 
@@ -40,7 +39,7 @@ merged(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "file_name",
     srcs = ["file_name.cc"],
     hdrs = ["file_name.h"],

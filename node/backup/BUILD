@@ -59,7 +59,7 @@ cc_library(
         "//common/text",
         "//common/text:files",
         "//node/flags",
-        "//node/inspect:commands",
+        "//node/inspect:exit_status",
         "//node/net:hello",
         "//node/storage/files",
         "//protocol:codec",

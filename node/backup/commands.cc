@@ -28,7 +28,7 @@
 #include "node/backup/backup_file.h"
 #include "node/backup/restore.h"
 #include "node/flags/timestamp.h"
-#include "node/inspect/commands.h"
+#include "node/inspect/exit_status.h"
 #include "node/net/peers/hello.h"
 #include "protocol/command_fields.h"
 #include "protocol/session_text.h"

@@ -38,18 +38,14 @@ bundled_library(
     srcs = [
         "node_flags.cc",
         "serve_options.cc",
-        "settings.cc",
         "timestamp.cc",
     ],
     hdrs = [
         "node_flags.h",
         "serve_options.h",
-        "settings.h",
         "timestamp.h",
     ],
     deps = [
-        ":config_file",
-        ":typed_lists",
         "//common/base",
         "//common/process",
         "//common/text",
@@ -62,6 +58,22 @@ bundled_library(
         "//node/storage",
         "//node/storage/wal",
         "//protocol",
+        "//third_party:absl",
+        "//third_party:cli11",
+    ],
+)
+
+bundled_library(
+    name = "settings",
+    srcs = ["settings.cc"],
+    hdrs = ["settings.h"],
+    deps = [
+        ":config_file",
+        ":typed_lists",
+        "//common/base",
+        "//common/process",
+        "//common/text",
+        "//node/logging",
         "//protocol:environment",
         "//third_party:absl",
         "//third_party:cli11",
@@ -84,6 +96,7 @@ bundled_tests(
     deps = [
         ":config_file",
         ":flags",
+        ":settings",
         "//common/base",
         "//common/text",
         "//common/text/testing:saved_forms",

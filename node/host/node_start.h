@@ -14,7 +14,7 @@
 #include "node/raft/types.h"
 #include "node/recorder/options.h"
 #include "node/server/io.h"
-#include "node/server/server.h"
+#include "node/server/options.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/node_storage.h"
 

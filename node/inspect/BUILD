@@ -50,10 +50,10 @@ cc_library(
     hdrs = ["commands.h"],
     visibility = [
         "//node:__pkg__",
-        "//node/backup:__pkg__",
         "//node/upgrade:__pkg__",
     ],
     deps = [
+        ":exit_status",
         ":inspect",
         "//common/base",
         "//common/process",
@@ -66,19 +66,19 @@ cc_library(
 )
 
 cc_library(
-    name = "commands_for_tests",
-    testonly = True,
-    srcs = ["commands.cc"],
-    deps = [":commands"],
+    name = "exit_status",
+    hdrs = ["exit_status.h"],
+    visibility = ["//node/backup:__pkg__"],
 )
 
 bundled_tests(
     name = "tests",
     size = "small",
     deps = [
-        ":commands_for_tests",
+        ":commands",
         ":inspect",
         "//common/json",
+        "//node:operator_commands",
         "//node/kv",
         "//node/kv:command",
         "//node/raft:types",

@@ -7,17 +7,11 @@
 
 #include "CLI/CLI.hpp"
 #include "node/inspect/dump.h"
+#include "node/inspect/exit_status.h"
 #include "node/inspect/export.h"
 #include "node/storage/files/file_system.h"
 
 namespace tidemark::inspect {
-
-enum ExitStatus : int {
-  kExitWell = 0,
-  kExitOutputGone = 1,
-  kExitDamaged = 3,  // or the directory cannot be read
-  kExitInUse = 5,    // a node is running there
-};
 
 class Commands {
  public:

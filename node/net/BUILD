@@ -28,7 +28,7 @@ bundled_library(
 )
 
 # Which rights an access token gives.
-cc_library(
+bundled_library(
     name = "access",
     srcs = ["clients/tokens.cc"],
     hdrs = ["clients/tokens.h"],
@@ -90,7 +90,7 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "hello",
     srcs = ["peers/hello.cc"],
     hdrs = ["peers/hello.h"],
@@ -139,7 +139,7 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "security",
     srcs = ["security.cc"],
     hdrs = ["security.h"],
@@ -222,6 +222,7 @@ bundled_library(
         "//common/text:files",
         "//common/tls",
         "//node/flags",
+        "//node/flags:settings",
         "//node/host",
         "//node/log_messages",
         "//node/logging",
@@ -259,7 +260,7 @@ cc_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "mailbox",
     srcs = ["mailbox.cc"],
     hdrs = ["mailbox.h"],

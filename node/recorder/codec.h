@@ -17,7 +17,6 @@
 #include "node/server/io.h"
 #include "node/server/options.h"
 #include "node/server/records.h"
-#include "node/server/server.h"
 
 namespace tidemark::recorder {
 

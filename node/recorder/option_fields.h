@@ -8,7 +8,6 @@
 #include "common/base/described.h"
 #include "node/raft/raft.h"
 #include "node/server/options.h"
-#include "node/server/server.h"
 #include "node/wire/peer/consensus_fields.h"
 #include "protocol/client_fields.h"
 #include "protocol/limits_fields.h"

@@ -67,6 +67,14 @@ struct Options {
   bool wait_from_reply = false;
 };
 
+struct StartParameters {
+  raft::Identity identity;  // with the boot id of this start
+  uint64_t seed = 0;        // of the random numbers: timeouts, cluster ids, stamps
+  // 64 random bits that are kept secret, like everything from which they could be computed.
+  // Together with the boot id they determine the bits of openings (OpeningBits).
+  uint64_t secret = 0;
+};
+
 }  // namespace tidemark::server
 
 #endif  // TIDEMARK_NODE_SERVER_OPTIONS_H_

@@ -37,14 +37,6 @@
 
 namespace tidemark::server {
 
-struct StartParameters {
-  raft::Identity identity;  // with the boot id of this start
-  uint64_t seed = 0;        // of the random numbers: timeouts, cluster ids, stamps
-  // 64 random bits that are kept secret, like everything from which they could be computed.
-  // Together with the boot id they determine the bits of openings (OpeningBits).
-  uint64_t secret = 0;
-};
-
 // How many requests of this node's clients are not answered yet.
 struct OpenRequests {
   size_t writes = 0;     // opens, fates and txns among them

@@ -1,8 +1,7 @@
 # Bytes and messages: the gateway stands on the rooms below, each of which knows one kind of them.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
 load("@rules_cc//cc:cc_test.bzl", "cc_test")
-load("//:tools/bundle.bzl", "bundled_tests")
+load("//:tools/bundle.bzl", "bundled_library", "bundled_tests")
 load("//:tools/moved.bzl", "moved")
 
 package(default_visibility = ["//:node_users"])
@@ -13,7 +12,7 @@ exports_files(
     visibility = ["//verification/mutants:__pkg__"],
 )
 
-cc_library(
+bundled_library(
     name = "gateway",
     srcs = ["gateway.cc"],
     hdrs = ["gateway.h"],

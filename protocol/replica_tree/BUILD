@@ -1,10 +1,10 @@
 # What `tidemark replicas` and GET /v1/replicas show.
 
-load("@rules_cc//cc:cc_library.bzl", "cc_library")
+load("//:tools/bundle.bzl", "bundled_library")
 
 package(default_visibility = ["//:protocol_users"])
 
-cc_library(
+bundled_library(
     name = "replica_tree",
     srcs = ["replica_tree.cc"],
     hdrs = ["replica_tree.h"],

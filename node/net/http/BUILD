@@ -83,7 +83,7 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "connection",
     srcs = ["http_connection.cc"],
     hdrs = ["http_connection.h"],

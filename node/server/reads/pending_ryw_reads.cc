@@ -20,7 +20,16 @@ PendingRywReads::PendingRywReads(const NodeView* node, ReplyPort* clients, PeerP
       read_index_(*read_index),
       freshness_(*freshness),
       history_(*history),
-      later_writes_(*writes) {}
+      later_writes_(*writes),
+      by_need_(&waiting_),
+      by_token_(&waiting_),
+      awaiting_entries_(&waiting_),
+      by_freshness_(&waiting_),
+      by_deadline_(&waiting_),
+      by_retry_(&waiting_),
+      by_read_id_(&waiting_),
+      by_write_(&waiting_),
+      postponed_(&waiting_) {}
 
 PendingRywReads::~PendingRywReads() = default;
 

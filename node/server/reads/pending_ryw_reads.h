@@ -200,15 +200,16 @@ class PendingRywReads {
   LaterWrites& later_writes_;
 
   WaitingReads<OpenRead> waiting_;
-  Queue<Index> by_need_{&waiting_};           // while that is not applied
-  Queue<Index> by_token_{&waiting_};          // the same for the index of the session token
-  Queue<Index> awaiting_entries_{&waiting_};  // by need: those that were not redirected
-  Queue<Moment> by_freshness_{&waiting_};
-  Queue<Time> by_deadline_{&waiting_};
-  Queue<Time> by_retry_{&waiting_};           // of the question to the leader
-  Queue<uint64_t> by_read_id_{&waiting_};     // of the round that confirms that this node leads
-  Queue<uint64_t> by_write_{&waiting_};       // PollStart::AwaitedWrite
-  Queue<RequestClass> postponed_{&waiting_};  // until a step has room for their answer
+  // An initializer here would instantiate each queue in every source that includes this header.
+  Queue<Index> by_need_;           // while that is not applied
+  Queue<Index> by_token_;          // the same for the index of the session token
+  Queue<Index> awaiting_entries_;  // by need: those that were not redirected
+  Queue<Moment> by_freshness_;
+  Queue<Time> by_deadline_;
+  Queue<Time> by_retry_;           // of the question to the leader
+  Queue<uint64_t> by_read_id_;     // of the round that confirms that this node leads
+  Queue<uint64_t> by_write_;       // PollStart::AwaitedWrite
+  Queue<RequestClass> postponed_;  // until a step has room for their answer
   size_t need_cluster_ = 0;
 
   CatchUpForecast forecast_;

@@ -4,8 +4,13 @@
 
 namespace tidemark::server {
 
-Watchers::Watchers(const StoreView* node) : node_(*node) {}
+Watchers::Watchers(const StoreView* node)
+    : node_(*node), by_time_(&all_), by_client_(&all_), evictable_(&all_), woken_(&all_) {}
 Watchers::~Watchers() = default;
+
+std::unique_ptr<Watcher> Watchers::TakeWoken() {
+  return all_.Remove(woken_.TakeUpTo(next_number_));
+}
 
 void Watchers::Add(Watcher&& incoming, Time wake_at) {
   TM_ASSERT(wake_at > node_.now());

@@ -42,7 +42,7 @@ class Watchers {
 
   bool HasWoken() const { return !woken_.empty(); }
   // REQUIRES: HasWoken().
-  std::unique_ptr<Watcher> TakeWoken() { return all_.Remove(woken_.TakeUpTo(next_number_)); }
+  std::unique_ptr<Watcher> TakeWoken();
 
   bool HasWaiting() const { return !by_time_.empty(); }
   Time deadline() const { return by_time_.deadline(); }
@@ -58,10 +58,10 @@ class Watchers {
   const StoreView& node_;
   uint64_t next_number_ = 0;
   WaitingReads<Watcher> all_;
-  WaitingReads<Watcher>::Queue<Time> by_time_{&all_};
-  WaitingReads<Watcher>::Queue<std::string> by_client_{&all_};
-  WaitingReads<Watcher>::Queue<uint64_t> evictable_{&all_};  // the oldest first
-  WaitingReads<Watcher>::Queue<uint64_t> woken_{&all_};      // in the order of waking
+  WaitingReads<Watcher>::Queue<Time> by_time_;
+  WaitingReads<Watcher>::Queue<std::string> by_client_;
+  WaitingReads<Watcher>::Queue<uint64_t> evictable_;  // the oldest first
+  WaitingReads<Watcher>::Queue<uint64_t> woken_;      // in the order of waking
   // The last clients that have left, and whether they may read.
   std::map<std::string, bool> left_;
   std::deque<std::string> left_in_order_;

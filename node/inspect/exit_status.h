@@ -1,0 +1,16 @@
+// The exit statuses of the subcommands that read a data directory or a backup.
+#ifndef TIDEMARK_NODE_INSPECT_EXIT_STATUS_H_
+#define TIDEMARK_NODE_INSPECT_EXIT_STATUS_H_
+
+namespace tidemark::inspect {
+
+enum ExitStatus : int {
+  kExitWell = 0,
+  kExitOutputGone = 1,
+  kExitDamaged = 3,  // or the directory cannot be read
+  kExitInUse = 5,    // a node is running there
+};
+
+}  // namespace tidemark::inspect
+
+#endif  // TIDEMARK_NODE_INSPECT_EXIT_STATUS_H_

@@ -1,0 +1,25 @@
+#include "node/operator_commands.h"
+
+#include <memory>
+
+#include "CLI/CLI.hpp"
+#include "node/credentials/commands.h"
+#include "node/inspect/commands.h"
+#include "node/storage/files/file_system.h"
+#include "node/upgrade/command.h"
+
+namespace tidemark {
+
+std::function<std::optional<int>()> AddOperatorCommands(CLI::App* app) {
+  const auto credentials = std::make_shared<credentials::Commands>(app);
+  const auto inspection = std::make_shared<inspect::Commands>(app);
+  const auto upgrade = std::make_shared<upgrade::Command>(app);
+  return [=] {
+    std::optional<int> status = credentials->Run();
+    if (!status) status = inspection->Run(storage::PosixFileSystem());
+    if (!status) status = upgrade->Run(storage::PosixFileSystem());
+    return status;
+  };
+}
+
+}  // namespace tidemark
