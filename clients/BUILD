@@ -73,7 +73,7 @@ ONLY_WITH_BROWSER_SETUP = [
         args = ["clients/" + file for file in files[1:]],
         data = DATA,
         needs = needs,
-        tags = ["long"] if name in ONLY_WITH_BROWSER_SETUP else [],
+        tags = ["slow"] if name in ONLY_WITH_BROWSER_SETUP else [],
     )
     for name, needs, files in [
         (
@@ -228,7 +228,7 @@ python_test(
     src = "testing/check_client_test.py",
     data = DATA + ["//packaging:server_files"],
     needs = ["node"],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(
@@ -257,7 +257,7 @@ python_test(
     for name, tags in [
         (
             "locks_test",
-            ["long"],
+            ["slow"],
         ),
         (
             "secrets_test",
@@ -275,7 +275,7 @@ python_test(
         "//docs:watching.md",
     ],
     needs = ["node"],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(
@@ -283,7 +283,7 @@ python_test(
     src = "testing/routing_test.py",
     data = DATA + ["//client_cli:without_harness"],
     needs = ["node"],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 # Tests the clients' routing and retry logic, which does no I/O, in Python, JavaScript and C++.

@@ -109,7 +109,7 @@ def golden_suite(srcs, name = "transcripts", size = "small", together = False, *
     tags = kwargs.pop("tags", [])
     for src in srcs:
         test = src.split(":")[-1][:-len(".jsonl")]
-        golden_test(name = test, src = src, size = size, tags = tags + (["manual"] if together else []), **kwargs)
+        golden_test(name = test, src = src, size = size, tags = tags + (["manual", "replayed-by-suite"] if together else []), **kwargs)
         tests.append(test)
     if together:
         golden_test(name = name, srcs = srcs, size = size, tags = tags, **kwargs)

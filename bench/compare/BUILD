@@ -44,7 +44,7 @@ python_test(
         "testing/lying_node.py",
         ":modules",
     ] + PROGRAMS,
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(

@@ -85,7 +85,7 @@ python_test(
     args = ["c++"],
     tags = [
         "external",
-        "long",
+        "slow",
     ],
     visibility = ["//docs:__pkg__"],
 )

@@ -15,5 +15,5 @@ python_test(
         "//packaging:server_files",
     ],
     needs = ["go"],
-    tags = ["long"],
+    tags = ["slow"],
 )

@@ -11,5 +11,5 @@ python_test(
         "//node",
     ],
     needs = ["next"],
-    tags = ["long"],
+    tags = ["slow"],
 )

@@ -88,9 +88,9 @@ bundled_library(
     tags = [tag],
 ) for name, src, case, tag in [
     ("run_test", "run_test.py", "Run", "extended"),
-    ("scenarios_test", "run_test.py", "Scenarios", "long"),
-    ("regression_test", "regression_test.py", "Regression", "long"),
-    ("traits_test", "run_test.py", "Traits", "long"),
+    ("scenarios_test", "run_test.py", "Scenarios", "slow"),
+    ("regression_test", "regression_test.py", "Regression", "slow"),
+    ("traits_test", "run_test.py", "Traits", "slow"),
 ]]
 
 python_test(

@@ -78,9 +78,24 @@ python_test(
     name = "summary_test",
     size = "small",
     data = [
+        "//:tools/build.sh",
+        "//:tools/progress.py",
+        "//:tools/summary.py",
         "//:tools/test",
         "//:tools/toolchain.sh",
     ],
+)
+
+python_test(
+    name = "build_tools_test",
+    size = "small",
+    data = [
+        "//:tools/bazel",
+        "//:tools/build.sh",
+        "//:tools/progress.py",
+        "//:tools/toolchain.sh",
+    ],
+    imports = ["tools"],
 )
 
 sh_test(

@@ -100,6 +100,13 @@ for programs in '' apt; do
   [[ $(wc -l <machine/said) = 1 && $(<machine/said) == *'install micromamba, mamba or conda'* ]] || fail 'expected one sentence'
 done
 
+for found in libstdc++.a /usr/lib/libstdc++.a; do
+  new_machine 1000
+  stand_in g++ <<<"echo $found"
+  run setup && fail 'it claims to have succeeded'
+  [ "$(grep -cF libstdc++.a machine/said)" = "$(grep -cv / <<<$found)" ] || fail "g++ finds $found"
+done
+
 new_machine 0 apt
 OSTYPE=darwin24 HOME=$PWD/machine PATH=$PWD/machine/bin "$tools/setup" 2>machine/said && fail 'it goes on without Linux'
 [[ ! -s machine/calls && $(<machine/said) == *'container image'* ]] || fail 'it does not point to the image'

@@ -1,4 +1,4 @@
-"""What tools/test installs, and what it makes of skipped tests. Bazel and tools/setup are stand-ins."""
+"""What tools/test installs, and what it makes of tests that have not run. Bazel and tools/setup are stand-ins."""
 import json
 import pathlib
 import shutil
@@ -9,7 +9,8 @@ import unittest
 STAND_INS = {
     "setup": 'echo "setup $*" >>calls',
     "which_bazel": "echo tools/bazel",
-    "bazel": 'echo "$*" >arguments; for word; do case $word in --build_event_json_file=*) cp events "${word#*=}" ;; esac; done',
+    "bazel": '[ "$1" != query ] || exec cat tests\n'
+             'echo "$*" >arguments; for word; do case $word in --build_event_json_file=*) cp events "${word#*=}" ;; esac; done',
 }
 SKIPPED_CASES = ["[  SKIPPED ] File.KeepsOwner (2 ms)", "OK (skipped=1)", "# skipped 2", "ℹ skipped 1", "..SKIPPED: no nginx"]
 
@@ -18,18 +19,21 @@ class Summary(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.dir / "tools").mkdir()
-        for name in "test", "toolchain.sh":
+        for name in "build.sh", "progress.py", "summary.py", "test", "toolchain.sh":
             shutil.copy(f"tools/{name}", self.dir / "tools")
         for name, text in STAND_INS.items():
             (self.dir / "tools" / name).write_text(f"#!/bin/sh\n{text}\n")
             (self.dir / "tools" / name).chmod(0o755)
 
-    def summary(self, log, *arguments, status=0):
-        """Returns what tools/test prints if the only test passes and has this log."""
+    def summary(self, log, *arguments, status=0, not_run=(), options=()):
+        """Returns what tools/test prints if one test passes with this log. `not_run` has one tag of each other test."""
+        rules = (f'<rule name="//a:{tag}"><list name="tags"><string value="{tag}"/></list></rule>' for tag in ("test", *not_run))
+        (self.dir / "tests").write_text(f"<query>{''.join(rules)}</query>")
         (self.dir / "log").write_text(f"first line\n{log}\n", encoding="utf-8")
         test = {"label": "//a:test"}
         output = {"name": "test.log", "uri": (self.dir / "log").as_uri()}
-        events = [{"id": {"testResult": test}, "testResult": {"testActionOutput": [output]}},
+        events = [{"id": {"optionsParsed": {}}, "optionsParsed": {"cmdLine": options}},
+                  {"id": {"testResult": test}, "testResult": {"testActionOutput": [output]}},
                   {"id": {"testSummary": test}, "testSummary": {"overallStatus": "PASSED"}}]
         (self.dir / "events").write_text("\n".join(map(json.dumps, events)))
         done = subprocess.run(["tools/test", *arguments], cwd=self.dir, capture_output=True, encoding="utf-8", check=False)
@@ -47,6 +51,21 @@ class Summary(unittest.TestCase):
     def test_a_skipped_test_is_listed_with_a_way_to_run_it(self):
         self.assertRegex(self.summary("SKIPPED: no Django"),
                          "(?s)^skipped: //a:test: no Django\n.*tools/test --clients.*\n1 skipped\n0 passed, 0 failed\n$")
+
+    def test_the_slow_tests_are_counted_with_a_way_to_run_them(self):
+        options = ["--test_tag_filters=-full", "--test_tag_filters=-slow,-mutant"]
+        self.assertRegex(self.summary("", not_run=["slow", "mutant", "replayed-by-suite"], options=options),
+                         "^2 slow tests were left out.*--config=full.*\n1 passed, 0 failed\n$")
+
+    def test_a_test_fails_if_no_tag_explains_why_the_test_did_not_run(self):
+        for tag in "external", "manual", "slow":
+            said = self.summary("", not_run=[tag], options=["--test_tag_filters=-long"], status=1)
+            self.assertRegex(said, f"^did not run.*//a:{tag}\nfailed: //a:{tag}\n1 passed, 1 failed\n$")
+
+    def test_tests_that_the_users_filters_leave_out_are_counted(self):
+        for option in "--test_size_filters=small", "--test_tag_filters=test", "--test_tag_filters=-external":
+            self.assertEqual(self.summary("", not_run=["external"], options=[option]),
+                             "1 test was left out by your filters\n1 passed, 0 failed\n")
 
     def test_a_test_with_a_skipped_case_passes(self):
         self.assertEqual(self.summary("\n".join(SKIPPED_CASES)), "1 passed, 0 failed\n")

@@ -132,7 +132,7 @@ python_test(
         ],
         needs = [framework],
         # `tools/test --clients` does not install Fastify.
-        tags = ["long"] if framework == "fastify" else [],
+        tags = ["slow"] if framework == "fastify" else [],
     )
     for language, framework in [
         ("Python", "django"),

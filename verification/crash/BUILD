@@ -98,7 +98,7 @@ cc_test(
         "--step=10",
     ],
     data = ["//node"],
-    tags = ["long"],
+    tags = ["slow"],
     deps = [":eio"],
 )
 
@@ -117,7 +117,7 @@ cc_test(
     size = "medium",
     srcs = ["enospc_test.cc"],
     data = ["//node"],
-    tags = ["long"],
+    tags = ["slow"],
     deps = [
         ":crash",
         "//cluster",
@@ -154,7 +154,7 @@ cc_binary(
     (
         "failing_calls_test",
         "large",
-        "long",
+        "slow",
         ["--per-kind=2"],
     ),
     ("failing_calls_full_test", "enormous", "full", []),
@@ -184,7 +184,7 @@ cc_binary(
 ) for name, tag, args in [
     (
         "load_in_place_test",
-        "long",
+        "slow",
         ["LoadInPlace.test_a_node_recovers_all_keys_if_the_snapshot_is_damaged_during_the_load"],
     ),
     ("load_in_place_full_test", "full", []),

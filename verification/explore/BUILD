@@ -99,7 +99,7 @@ cc_library(
 cc_test(
     name = "carried_out_test",
     size = "medium",
-    tags = ["long"],
+    tags = ["slow"],
     deps = [":carried_out"],
 )
 
@@ -140,7 +140,7 @@ cc_library(
 cc_test(
     name = "searches_test",
     size = "medium",
-    tags = ["long"],
+    tags = ["slow"],
     deps = [":searches"],
 )
 

@@ -21,7 +21,7 @@ cc_test(
     name = "reads_test",
     size = "medium",
     srcs = ["reads_test.cc"],
-    tags = ["long"],
+    tags = ["slow"],
     deps = [
         ":model",
         "//third_party:gtest_main",

@@ -315,7 +315,7 @@ sh_test(
     size = "medium",
     srcs = [":catch"],
     args = ["--control"],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 # Does the steps of a recorded node again with a mutant of its state machine.
@@ -346,7 +346,7 @@ sh_test(
         ":rerun",
         "//node",
     ],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 sh_binary(

@@ -77,7 +77,7 @@ sh_test(
     ],
     tags = [
         "external",  # it may have been skipped
-        "long",
+        "slow",
     ],
     visibility = ["//harness/network:__pkg__"],
 )
@@ -90,7 +90,7 @@ python_test(
         "//client_cli",
         "//node",
     ],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(
@@ -103,7 +103,7 @@ python_test(
         "//node",
     ],
     needs = ["node"],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(
@@ -112,7 +112,7 @@ python_test(
         "//cluster:loopback.py",
         "//node",
     ],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(
@@ -128,8 +128,8 @@ python_test(
         "//node",
     ],
     tags = [
-        "long",
         "no-sanitizers",
+        "slow",
     ],
 )
 
@@ -164,7 +164,7 @@ python_test(
         "//node",
         "//testdata/released:nodes.py",
     ],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(

@@ -249,7 +249,7 @@ cc_test(
         "60",
     ],
     shard_count = 4,
-    tags = ["long"],
+    tags = ["slow"],
     deps = [
         ":campaign",
         ":simulation",

@@ -1,0 +1,91 @@
+"""How the tools run Bazel: progress, the number of jobs, and the disk cache. Bazel and the compiler are stand-ins."""
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+from progress import Progress
+
+GIB = 1 << 30
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, text):
+        path = self.dir / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"{text}\n")
+        path.chmod(0o755)
+        return path
+
+    def shell(self, command):
+        environment = {"PATH": f"{self.dir}/bin:{os.environ['PATH']}", "HOME": self.dir}
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", f"root=$PWD bazel=bazel; . tools/build.sh; {command}"],
+                              env=environment, capture_output=True, text=True, check=False)
+
+
+class WithoutATerminal(InFolder):
+    def test_the_latest_progress_is_shown_twice_a_minute_even_while_bazel_is_silent(self):
+        progress = Progress()
+        self.assertEqual(progress.feed(b"Loading: \n[1 / 1,200] Compiling a.cc\n[2 / 1,2", 1), b"")
+        self.assertEqual(progress.feed(b"00] Compiling b.cc; 7s linux-sandbox\n", 29), b"")
+        self.assertEqual([progress.feed(b"", second) for second in (30, 59, 60)],
+                         [b"0:30 [2 / 1,200] Compiling b.cc\n", b"", b"1:00 [2 / 1,200] Compiling b.cc\n"])
+
+    def test_a_start_with_nothing_to_build_is_silent(self):
+        said = (b"Starting local Bazel server and connecting to it...\nLoading: 0 packages loaded\n    currently loading: a\n"
+                b"Analyzing: target //a\n[0 / 1] [Prepa] stable-status.txt\nINFO: Build completed successfully, 1 total action\n")
+        self.assertEqual(Progress().feed(said, 5), b"")
+
+    def test_errors_and_the_exit_status_pass_through(self):
+        self.write("bin/bazel", "#!/bin/sh\necho result; printf 'Loading: \\nERROR: a.cc\\nno newline' >&2; exit 3")
+        done = self.shell("run_bazel build")
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (3, "result\n", "ERROR: a.cc\nno newline"))
+
+
+class Jobs(InFolder):
+    def test_jobs_are_limited_only_if_the_memory_is_too_small_for_the_cores(self):
+        for cores, mib, option in (16, 8000, "--jobs=5"), (16, 300, "--jobs=1"), (16, 32000, ""), (2, 4000, ""):
+            self.assertEqual(self.shell(f"job_limit {cores} {mib}").stdout.strip(), option)
+
+    def test_the_limit_gives_way_to_the_users_own(self):
+        self.write("bin/bazel", '#!/bin/sh\necho "$@"')
+        self.write("bin/nproc", "#!/bin/sh\necho 100000")
+        self.assertRegex(self.shell("run_bazel build --jobs=auto").stdout, r"^build --jobs=\d+ .*--jobs=auto$")
+        self.write(".bazelrc", "build --jobs=1")
+        self.assertEqual(self.shell("run_bazel build").stdout, "build --color=no --curses=no\n")
+
+    def test_the_smallest_limit_of_the_machine_and_the_cgroups_counts(self):
+        self.write("proc/meminfo", "MemTotal: 16777216 kB\nMemAvailable: 8388608 kB")
+        self.write("proc/self/cgroup", "4:memory:/old\n0::/outer/inner")
+        for file, limit, mib in [("outer/inner/memory.max", "max", 8192), ("outer/memory.max", 4 * GIB, 4096),
+                                 ("memory.max", 3 * GIB, 3072), ("memory/old/memory.limit_in_bytes", GIB, 1024)]:
+            self.write(f"sys/fs/cgroup/{file}", limit)
+            self.assertEqual(self.shell('available_memory_mib "$HOME"').stdout, f"{mib}\n")
+
+
+class DiskCache(InFolder):
+    def cache_of(self, compiler):
+        self.write("bin/bazel", '#!/bin/sh\nif [ "$1" = --version ]; then echo bazel 4.2.3; else cat "${1#*=}"; fi')
+        self.write("bin/gcc", f"#!/bin/sh\necho {compiler}")
+        return pathlib.Path(re.search("--disk_cache=(.*)'", self.shell("tools/bazel build --config=ci").stdout)[1])
+
+    def test_each_compiler_has_a_cache_of_its_own(self):
+        self.assertEqual(self.cache_of("12.2.0"), self.cache_of("12.2.0"))
+        self.assertNotEqual(self.cache_of("12.2.0"), self.cache_of("14.2.0"))
+
+    def test_the_files_that_were_used_least_recently_are_removed_above_the_bound(self):
+        files = [self.write(self.cache_of(compiler) / "cas" / name, "") for compiler, name in ((12, "a"), (14, "b"), (14, "c"))]
+        for used, file in enumerate(files):
+            os.truncate(file, 3 * GIB)  # sparse
+            os.utime(file, (used, 0))
+        self.cache_of(14)
+        self.assertEqual([file.exists() for file in files], [False, True, True])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+# How tools/run, tools/test and tools/release start a build. They set `root` and `bazel`, and source this file.
+: "${root:?}" "${bazel:?}"
+
+# available_memory_mib [ROOT]: the machine's available memory, or the limit of a cgroup around this process if that is less.
+available_memory_mib() {
+  local mib controllers group file bytes
+  mib=$(awk '/^MemAvailable:/ { print int($2 / 1024) }' "${1:-}/proc/meminfo")
+  while IFS=: read -r _ controllers group; do
+    [[ ${controllers:-memory} == memory ]] || continue
+    group+=/
+    while [[ $group == /* ]]; do
+      group=${group%/*}
+      for file in "${1:-}/sys/fs/cgroup/$controllers$group"/memory.{max,limit_in_bytes}; do
+        if [ -r "$file" ] && read -r bytes <"$file" && [[ $bytes == [0-9]* ]] && ((bytes >> 20 < mib)); then
+          mib=$((bytes >> 20))
+        fi
+      done
+    done
+  done < <(cat "${1:-}/proc/self/cgroup" 2>/dev/null)
+  echo "$mib"
+}
+
+# job_limit CORES MIB: Bazel starts a compiler for each core. Prints --jobs if the memory is too small for that many.
+job_limit() {
+  local for_bazel=500 for_compiler=1400
+  local jobs=$((($2 - for_bazel) / for_compiler))
+  ((jobs >= $1)) || echo "--jobs=$((jobs > 0 ? jobs : 1))"
+}
+
+# run_bazel COMMAND ARGUMENT...: a --jobs in the arguments or in a bazelrc of the user takes precedence over the limit.
+run_bazel() {
+  local jobs=''
+  grep -qsE '^[^#]*--jobs' "$root/user.bazelrc" "${HOME:-}/.bazelrc" || jobs=$(job_limit "$(nproc)" "$(available_memory_mib '')")
+  if [ -t 2 ]; then
+    "$bazel" "$1" ${jobs:+"$jobs"} "${@:2}"
+  else
+    { "$bazel" "$1" ${jobs:+"$jobs"} --color=no --curses=no "${@:2}" 2>&1 >&3 3>&- | python3 "$root/tools/progress.py" >&2; } 3>&1
+  fi
+}
