@@ -368,8 +368,9 @@ class Caller {
     const withStale = request.staleIfErrorMs !== undefined && began >= endpoint.lacksStaleUntil;
     const one = { attempt, endpoint, slots, byPath, withStale, wasLazy: this.isLazy };
     // A node may have refused the client id because the address now belongs to another cluster. So before asking for a
-    // new client id, check which cluster the endpoint belongs to.
-    const needsCheck = router.needsCheck(at, began) || (request.reopens === true && router.hasCluster);
+    // new client id, check which cluster the endpoint belongs to. Do the same after a change of the IP family.
+    const isDoubtful = request.reopens === true || endpoint.checkedTurn !== endpoint.resolver.fallbacks.turn;
+    const needsCheck = router.needsCheck(at, began) || (isDoubtful && router.hasCluster);
     tries.start(one, this.#adapted(request, one), headers, needsCheck);
   }
 

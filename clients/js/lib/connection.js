@@ -15,6 +15,7 @@ const { ResponseParser } = require("./response_parser.js");
  * @typedef {object} Handle with which the owner of an exchange follows it
  * @property {() => unknown} [onSend] if it is given, the timeout begins anew once there is a connection
  * @property {() => unknown} [onTimeout] if it is given, the exchange stays open after its timeout
+ * @property {boolean} [isDialing] is set by the exchange while the machine has not accepted a new connection
  * @property {() => boolean} [cancel] is set by the exchange, and returns whether the request may have arrived
  */
 
@@ -22,6 +23,10 @@ class Connection {
   /** When its last response came, or 0. */
   idleSince = 0;
   isClosed = false;
+  /** The address of the host name that the socket has reached. @type {string | undefined} */
+  address;
+  /** The value of `Fallbacks.turn` when the connection was opened. */
+  turn = 0;
   #socket;
   #onIdle;
   // Until then the socket gets no byte. That is the proof that a request was not sent, whatever the runtime buffers.

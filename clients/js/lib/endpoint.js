@@ -24,6 +24,8 @@ class Endpoint {
   address;
   /** The counts of failed reads and of failed writes. */
   failures = [0, 0];
+  /** The value of `Fallbacks.turn` when a call last checked the endpoint's cluster. */
+  checkedTurn = 0;
   /** Until this time, the client assumes that the endpoint does not support the route /v1/key. */
   usesPathsUntil = 0;
   /** Until this time, the client assumes that the endpoint does not support the parameter stale_if_error_ms. */
@@ -102,12 +104,14 @@ class Endpoint {
     if (kept) return kept.exchange(text, request, timeoutMs, handle);
     // If the node's certificate fails verification, reload the CA file. If the file has changed, a new connection may
     // work, so set `wasKept`. That flag normally marks a reused connection that broke, and makes the caller retry.
-    return this.#connect(!request.isProbe, timeoutMs, tls).exchange(text, request, timeoutMs, handle).then((result) =>
+    const connection = this.#connect(!request.isProbe, timeoutMs, handle, tls);
+    return connection.exchange(text, request, timeoutMs, handle).then((result) =>
       ("error" in result && result.untrusted && this.#trust?.renew(tls) ? { ...result, wasKept: true } : result));
   }
 
   #takeIdle() {
     for (let connection; (connection = this.#idle.pop()); connection.close()) {
+      if (!this.resolver.fallbacks.isCurrent(this.address, connection)) continue;
       if (!connection.isClosed && Date.now() - connection.idleSince < IDLE_MS) return connection;
     }
     return undefined;
@@ -118,19 +122,34 @@ class Endpoint {
     if (this.#idle.push(connection) > this.#maxConnections || this.#isRetired) this.#idle.shift()?.close();
   };
 
-  /** @param {boolean} isUrgent @param {number} patienceMs @param {object} [tls] */
-  #connect(isUrgent, patienceMs, tls) {
+  /**
+   * @param {boolean} isUrgent @param {number} patienceMs @param {import("./connection.js").Handle} handle
+   * @param {object} [tls]
+   */
+  #connect(isUrgent, patienceMs, handle, tls) {
+    const { fallbacks } = this.resolver;
+    /** @type {import("./resolver.js").Address[]} */
+    let candidates = [];
+    let { turn } = fallbacks;
     const find = async () => {
       if (isUrgent) await this.resolver.confirm(this.address, patienceMs);
-      return this.resolver.candidates(this.address, isUrgent, this.failures[0] + this.failures[1]);
+      ({ turn } = fallbacks);
+      return (candidates = await this.resolver.candidates(this.address, isUrgent));
     };
     /** @type {import("node:net").LookupFunction} */
     const lookup = (_, { all }, done) => void find().then(
       (found) => (all ? done(null, found) : done(null, found[0].address, found[0].family)), (error) => done(error, ""));
     const options = { host: this.#host, port: this.#port, lookup, autoSelectFamily: true };
-    if (this.#url.protocol !== "https:") return new Connection(net.connect(options), "connect", this.#keep);
-    const servername = net.isIP(this.#host) ? undefined : this.#host;
-    return new Connection(connectTls({ ...options, servername, ...tls }), "secureConnect", this.#keep);
+    const [isSecure, servername] = [this.#url.protocol === "https:", net.isIP(this.#host) ? undefined : this.#host];
+    const socket = isSecure ? connectTls({ ...options, servername, ...tls }) : net.connect(options);
+    const connection = new Connection(socket, isSecure ? "secureConnect" : "connect", this.#keep);
+    handle.isDialing = true;
+    socket.once("connect", () => {
+      const reached = candidates.find(({ address }) => address === socket.remoteAddress);
+      [handle.isDialing, connection.address, connection.turn] = [false, reached?.address, turn];
+      if (reached === candidates[0]) fallbacks.reachedFirstChoice(turn);
+    });
+    return connection;
   }
 }
 

@@ -3,6 +3,7 @@
 
 const { isIP } = require("node:net");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { Fallbacks } = require("./fallbacks.js");
 const { lookUp } = require("./lookups.js");
 
 /** @typedef {import("node:dns").LookupAddress} Address */
@@ -13,6 +14,7 @@ const MAX_HOLD_MS = 250;
 class Resolver {
   /** The host's addresses, all of one IP family. A failed lookup leaves them unchanged. @type {Address[]} */
   addresses = [];
+  fallbacks = new Fallbacks();
   /** When the next lookup is due. Initially never, because the first lookup happens on demand. */
   dueAt = Infinity;
   askedAt = -Infinity;
@@ -20,8 +22,6 @@ class Resolver {
   onEnd = () => {};
   #host;
   #family;
-  /** The host's addresses of the IP family (IPv4 or IPv6) that `addresses` does not use. @type {Address[]} */
-  #fallbacks = [];
   /** @type {{ended: Promise<void>, start: () => void} | undefined} */
   #pending;
   /** @type {unknown} */
@@ -77,17 +77,13 @@ class Resolver {
   }
 
   /**
-   * Returns the addresses to try for a new connection. The first is `own`, or the host's first address if `own` is
-   * undefined. The addresses of the other IP family (IPv4 or IPv6) follow as fallbacks.
+   * Returns the addresses to try for a new connection of the endpoint `own`, by default the host's first one.
    * @param {Address | undefined} own @param {boolean} isUrgent whether a call is waiting for the result
-   * @param {number} failures how often the endpoint has failed. The fallbacks are rotated by this number, so that the
-   *   client does not keep choosing a fallback that accepts connections and then hangs.
    */
-  async candidates(own, isUrgent, failures) {
+  async candidates(own, isUrgent) {
     if (!this.addresses.length && (isUrgent || performance.now() >= this.#restsUntil)) await this.lookUp(isUrgent);
     if (!this.addresses.length) throw this.#error;
-    const place = Math.max(this.addresses.findIndex(({ address }) => address === own?.address), 0);
-    return [own ?? this.addresses[0], ...this.#fallbacks.map((_, i, all) => all[(i + place + failures) % all.length])];
+    return this.fallbacks.candidates(own ?? this.addresses[0]);
   }
 
   /** Starts a DNS lookup, or joins the lookup in progress. The promise never rejects. @param {boolean} isUrgent */
@@ -115,8 +111,7 @@ class Resolver {
     if (!found.length) throw new Error("the name has no address");
     const { family } = found.find((one) => one.family === this.addresses[0]?.family) ?? found[0];
     this.addresses = found.filter((one) => one.family === family);
-    // Sort the fallback addresses, because a DNS server may return them in a different order each time.
-    this.#fallbacks = found.filter((one) => one.family !== family).sort((a, b) => a.address.localeCompare(b.address));
+    this.fallbacks.assign(this.addresses, found.filter((one) => one.family !== family));
   }
 }
 

@@ -151,6 +151,14 @@ class Routing {
     this.hurry(endpoint);
   }
 
+  /**
+   * Counts a failed request against the IP family that the endpoint's name uses.
+   * @param {Endpoint} endpoint @param {number} began
+   */
+  fallBack({ resolver, address }, began) {
+    resolver.fallbacks.failed(address, began, performance.now());
+  }
+
   /** Schedules an early DNS lookup of the endpoint's name. @param {Endpoint} endpoint */
   hurry({ resolver }) {
     resolver.hurry();
@@ -290,6 +298,7 @@ class Routing {
     const endpoint = this.#forProbes.get(at) ?? this.endpoint(at).twin(undefined);
     endpoint.address = this.endpoint(at).address;
     this.#forProbes.set(at, endpoint);
+    const began = performance.now();
     let sentAt = 0;
     const probe = { onSend: () => (sentAt = performance.now()) };
     this.#probes.set(at, probe);
@@ -306,10 +315,11 @@ class Routing {
       const answer = answerOf(result, this.#isNearest, performance.now() - sentAt);
       this.#nodes.set(at, answer.cluster ? undefined : nodeIn(result.body) ?? this.#nodes.get(at));
       this.#conclude(at, { ...answer, isClosed: !endpoint.hasConnection });
+      if (answer.health === "unready" && !endpoint.hasConnection) this.fallBack(this.endpoint(at), began);
     } else if (result.wasKept && !result.timedOut && !isRepeated) {
       this.#probe(at, true);
     } else {
-      ++endpoint.failures[0];
+      this.fallBack(this.endpoint(at), began);
       if (at === this.router.home) this.hurry(endpoint);
       this.#conclude(at, { health: "silent", ms: Infinity });
     }

@@ -18,6 +18,9 @@
  * @typedef {Start & import("./connection.js").Handle} Try
  */
 
+// If an address has not accepted a connection after this time, the name's next address is tried, as in net.connect.
+const DIAL_MS = 250;
+
 class Tries {
   /** The oldest first. @type {Try[]} */
   open = [];
@@ -45,6 +48,10 @@ class Tries {
   /** Returns the endpoint to ask now, if any. @param {number} now */
   choose(now) {
     const slow = this.open.at(-1);
+    if (slow && this.#attempts.nextAt === slow.attempt.began + DIAL_MS && now < slow.attempt.overdueAt) {
+      const hasOther = this.open.length < slow.endpoint.resolver.addresses.length;
+      if (!slow.isDialing || !hasOther) return void (this.#attempts.nextAt = slow.attempt.overdueAt);
+    }
     if (slow && this.#routing.awaitsLookup(slow.endpoint, now - slow.attempt.began)) {
       return void (this.#attempts.nextAt = now + 5);
     }
@@ -52,6 +59,7 @@ class Tries {
     const at = this.#attempts.choose(now);
     if (at === undefined) return undefined;
     if (!this.#routing.endpoints.has(at)) return void this.#attempts.skip(at, now);
+    this.#fallBackIfOverdue(now);
     // If an earlier try at this endpoint is still unanswered, its connection may be dead, so use a new connection.
     if (this.open.some((one) => one.attempt.at === at)) this.#renew([at]);
     return at;
@@ -101,6 +109,9 @@ class Tries {
     const overdueMs = Math.round(one.attempt.overdueAt - one.attempt.began);
     const exchange = needsCheck ? this.#checked(one, request, headers, overdueMs)
       : one.endpoint.exchange(request, headers, overdueMs, one);
+    if (one.isDialing && !one.endpoint.resolver.isLiteral) {
+      this.#attempts.nextAt = Math.min(one.attempt.overdueAt, one.attempt.began + DIAL_MS);
+    }
     exchange.then((result) => {
       one.result = result;
       if (this.open.includes(one)) this.#wake?.();
@@ -140,13 +151,16 @@ class Tries {
    * @param {Try} one @param {import("./attempts.js").Outcome} outcome @param {boolean} mayHaveEffect
    * @param {number} retryAfterMs
    */
-  ended({ attempt }, outcome, mayHaveEffect, retryAfterMs) {
+  ended({ attempt, endpoint }, outcome, mayHaveEffect, retryAfterMs) {
+    if (outcome === "served") endpoint.resolver.fallbacks.served();
+    else if (["broken", "untrusted", "busy"].includes(outcome)) this.#routing.fallBack(endpoint, attempt.began);
     const attempts = this.#attempts;
     this.#renew(this.#routing.change((now) => attempts.ended(attempt, outcome, mayHaveEffect, retryAfterMs, now)));
   }
 
   /** Ends all tries. */
   giveUp() {
+    this.#fallBackIfOverdue(performance.now());
     const wasSent = this.close();
     this.#renew(this.#routing.change((now) => this.#attempts.abandon(wasSent, now)));
   }
@@ -157,6 +171,13 @@ class Tries {
     for (let one; (one = this.open.pop()); one.slots?.release()) wasSent = (one.cancel?.() ?? true) || wasSent;
     this.#timed = undefined;
     return wasSent;
+  }
+
+  /** @param {number} now */
+  #fallBackIfOverdue(now) {
+    for (const { endpoint, attempt } of this.open) {
+      if (now >= attempt.overdueAt) this.#routing.fallBack(endpoint, attempt.began);
+    }
   }
 
   /** @param {number[]} failed */
@@ -174,12 +195,13 @@ class Tries {
     /** @type {import("./connection.js").Handle} */
     const check = { onTimeout: one.onTimeout };
     one.cancel = () => (check.cancel?.(), false);
-    const { signal, inBackground } = request;
+    const [{ signal, inBackground }, { turn }] = [request, one.endpoint.resolver.fallbacks];
     try {
       const result = await one.endpoint.exchange({ method: "GET", target: "/readyz", signal, inBackground }, {},
         overdueMs, check);
       if ("error" in result) return { ...result, sent: false };
       if (!this.#routing.checked(one.attempt.at, result)) throw new Error("it is not of this client's cluster");
+      one.endpoint.checkedTurn = turn;
       if (!this.open.includes(one) || signal?.aborted) throw new Error("the call has ended");
       return one.endpoint.exchange(request, headers, overdueMs, one);
     } catch (error) {

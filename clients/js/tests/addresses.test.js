@@ -8,6 +8,7 @@ const { once } = require("node:events");
 const { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const http = require("node:http");
 const https = require("node:https");
+const net = require("node:net");
 const { tmpdir } = require("node:os");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -18,6 +19,7 @@ const { CUT, Queue, never, problem } = require("./support.js");
 const BUSY = problem(503, 11);
 const BODIES = { GET: "1", PUT: '{"commit_index": 2}', POST: '{"client": 1, "key": "00"}' };
 const served = ({ method }) => ({ status: 200, body: BODIES[method] });
+const overIpv6 = ({ address }) => ({ address: `::ffff:${address}`, family: 6 });
 const naming = (cluster) => (request) => (request.url !== "/readyz" ? served(request)
   : { status: 200, headers: { "Tidemark-Cluster": cluster.repeat(8), "Tidemark-Leader": "n1" } });
 
@@ -164,6 +166,64 @@ test("the client tries a third address if the IPv6 address fails and the first I
   [all.found, hung.answer] = [[{ address: "::ffff:127.87.0.3", family: 6 }, hung, working], never];
   await all.client("ordered").get("k");
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
+});
+
+for (const [how, answer, count, route] of [
+  ["closes the connection", () => CUT, 1, "ordered"], ["hangs", never, 1, "nearest"],
+  ["cannot serve", () => BUSY, 3, "ordered"],
+]) {
+  test(`the client changes to IPv4 if each IPv6 address ${how}`, async (t) => {
+    const all = await world(t, 2 * count);
+    const [broken, db] = [all.nodes.slice(0, count), all.client(route)];
+    for (const node of broken) node.answer = answer;
+    all.found = [...broken.map(overIpv6), ...all.nodes.slice(count)];
+    await db.put("k", 1);
+    await db.close();
+    await db.get("k");
+    assert.deepEqual(broken.map(({ calls }) => calls), Array(count).fill(1));
+  });
+}
+
+test("two concurrent failures do not lead back to the failed IP family", async (t) => {
+  const all = await world(t, 2);
+  const [[broken, working], db, second] = [all.nodes, all.client("ordered"), new Queue()];
+  all.found = [overIpv6(broken), working];
+  broken.answer = async () => (await (broken.calls === 1 ? second.get() : second.put()), CUT);
+  await Promise.all([db.get("k"), db.put("k", 1)]);
+  assert.equal(broken.calls, 2);
+});
+
+test("no other node answers the probes of an address that is down", async (t) => {
+  const all = await world(t, 3);
+  const [[working, ...fallbacks], db] = [all.nodes, all.client("nearest")];
+  all.found = [overIpv6(working), ...fallbacks];
+  await db.get("k");
+  all.found.push(overIpv6({ address: "127.87.0.4" }));
+  await all.readsUntil(db, () => working.seen.length > working.calls + 5, 1000);
+  assert.deepEqual(fallbacks.map(({ seen }) => seen.length), [0, 0]);
+});
+
+test("no write goes to another cluster after a change of the IP family", async (t) => {
+  const all = await world(t, 3);
+  const [[foreign, ...ours], db] = [all.nodes, all.client("nearest")];
+  t.mock.method(process, "emitWarning", () => {});
+  [all.found, foreign.answer] = [[...ours.map(overIpv6), foreign, ours[1]], naming("b")];
+  for (const node of ours) node.answer = naming("a");
+  await db.put("k", 1);
+  const isBusy = ({ method }) => method === "PUT" && !foreign.seen.length;
+  for (const node of ours) node.answer = (one) => (isBusy(one) ? BUSY : naming("a")(one));
+  await db.put("k", 2);
+  assert.equal(foreign.calls, 0);
+});
+
+test("a call does not wait until its try is overdue if the first address accepts no connection", async (t) => {
+  const all = await world(t, 2);
+  const db = new Client(all.name, { timeoutMs: 3_600_000 });
+  t.after(() => db.close());
+  // This socket stays unconnected, like one to a machine that is off.
+  t.mock.method(net, "connect", ({ host, lookup }) => (lookup(host, {}, () => {}), new net.Socket()), { times: 1 });
+  const hang = sleep(20_000, "the call still waits", { ref: false });
+  assert.equal(await Promise.race([db.get("k"), hang]), 1);
 });
 
 test("a client is left with at most five probe connections after probing every endpoint", async (t) => {

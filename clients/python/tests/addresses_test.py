@@ -1,10 +1,12 @@
 """Tests host names with several addresses, endpoints that belong to another cluster, and replacing the CA file."""
 
+import concurrent.futures
 import contextlib
 import shutil
 import socket
 import ssl
 import subprocess
+import threading
 import time
 import unittest
 from unittest import mock
@@ -19,6 +21,11 @@ NAME = "localhost:1"  # nodes accept "localhost" in the Host header
 
 def calls(proxy):
     return sum(one.path != "/readyz" for one in proxy.seen)
+
+
+def over_ipv6(proxy):
+    """Returns the proxy's address as the IPv6 result of a lookup."""
+    return socket.AF_INET6, 0, 0, "", ("::ffff:127.0.0.1", proxy.server_port, 0, 0)
 
 
 def naming(cluster):
@@ -151,6 +158,41 @@ class Names(Case):
         self.client(NAME, timeout=10).get(self.key)
         self.assertEqual((calls(hung), calls(working)), (1, 1))
 
+    def test_the_client_changes_to_ipv4_if_all_ipv6_addresses_accept_connections_and_fail(self):
+        for count, route, answer in (1, "ordered", CUT), (1, "nearest", bare(502)), (3, "ordered", problem(503, 11)):
+            with self.subTest(count=count, route=route):
+                broken, working = ([self.proxy() for _ in range(count)] for _ in range(2))
+                for one in broken:
+                    one.meddle = lambda _, answer=answer: answer
+                self.found, db = [*map(over_ipv6, broken), *working], self.client(NAME, route=route, timeout=20)
+                db.put(self.key, 1)
+                db.close()
+                self.assertEqual((db.get(self.key), list(map(calls, broken))), (1, [1] * count))
+
+    def test_the_client_changes_to_ipv4_if_the_ipv6_address_hangs(self):
+        hung, never = self.proxy(), self.gate()
+        self.found, hung.meddle = [over_ipv6(hung), self.proxy()], lambda _: never.wait() and CUT
+        self.client(NAME, timeout=10).get(self.key)
+        self.assertEqual(calls(hung), 1)
+
+    def test_two_concurrent_failures_do_not_lead_back_to_the_failed_ip_family(self):
+        broken, both = self.proxy(), threading.Barrier(2, timeout=20)
+        self.found, broken.meddle = [over_ipv6(broken), self.proxy()], lambda _: (both.wait(), CUT)[1]
+        db = self.client(NAME, timeout=20)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(db.get, "ab"))
+        db.close()
+        db.get(self.key)
+        self.assertEqual(calls(broken), 2)
+
+    def test_no_other_node_answers_the_probes_of_an_address_that_is_down(self):
+        working, fallbacks = self.proxy(), [self.proxy(), self.proxy()]
+        self.found, db = [over_ipv6(working), *fallbacks], self.client(NAME, route="nearest")
+        db.get(self.key)
+        self.found.append((socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)))
+        self.reads_until(db, lambda: len(working.seen) > calls(working) + 5, step=1)
+        self.assertEqual([one.seen for one in fallbacks], [[], []])
+
     def test_a_client_with_many_endpoints_keeps_at_most_five_probe_connections(self):
         self.found = [self.proxy() for _ in range(9)]
         db = self.client(NAME, route="nearest")
@@ -204,6 +246,26 @@ class AsyncNames(Names):
 
 
 class Certificates(Case):
+    def test_the_client_connects_over_ipv4_if_the_ipv6_address_has_a_wrong_certificate(self):
+        folder, real = self.enterContext(type(STACK)()).dir, socket.getaddrinfo
+        wrong, right = self.proxy(), self.proxy()
+        for name, proxy in ("wrong", wrong), ("right", right):
+            subprocess.run([nodes.NODE, "certs", folder / name, "n1=localhost"], check=True, capture_output=True)
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(folder / name / "n1-client.pem", folder / name / "n1-client.key")
+            proxy.get_request = lambda proxy=proxy, context=context: (
+                context.wrap_socket(proxy.socket.accept()[0], server_side=True), ("", 0))
+
+        def read_with_ipv4_port(port):
+            db = self.client(NAME, ca=folder / "right/client-ca.pem")
+            found = [over_ipv6(wrong), (socket.AF_INET, 0, 0, "", ("127.0.0.1", port))]
+            with mock.patch("socket.getaddrinfo", lambda host, *more, **named: (
+                    found if host == "localhost" else real(host, *more, **named))):
+                db.get(self.key)
+
+        read_with_ipv4_port(right.server_port)
+        self.assertRaisesRegex(tidemark.Unavailable, "CERTIFICATE", read_with_ipv4_port, STACK.port())
+
     def test_the_client_keeps_its_old_ca_if_the_reloaded_file_is_invalid(self):
         folder = self.enterContext(type(STACK)()).dir
         contexts = {}

@@ -440,8 +440,10 @@ class Caller:
                 url = re.sub(r"(?<=[?&])max_staleness_ms=[0-9]+&?", "", url).rstrip("?&")
             exchange = endpoint.exchange(request.method, url, headers, request.body, deadline)
             # `reopens` means that a node rejected the client id that deduplicates writes, and this request asks for a
-            # new id. The rejection may have come from a different cluster, so check the cluster id first.
-            if routing.router.needs_check(at, now) or (request.reopens and routing.router.has_cluster):
+            # new id. The rejection may have come from a different cluster, so check the cluster id first. An address of
+            # the other IP family may lead to a different cluster too.
+            is_doubtful = request.reopens or endpoint.checked_turn != endpoint.resolver.fallbacks.turn
+            if routing.router.needs_check(at, now) or (is_doubtful and routing.router.has_cluster):
                 exchange = routing.check(at, endpoint, deadline, exchange)
             return Try(attempts.begin(at, now), endpoint, permits, key_in_path, was_lazy, Task(exchange))
         except BaseException:

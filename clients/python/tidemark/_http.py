@@ -15,7 +15,8 @@ import urllib.parse
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._resolver import Address, Resolver
+from ._fallbacks import Address
+from ._resolver import Resolver
 from ._steps import Ready, Steps, T, is_ready
 from ._trust import Trust
 from ._waiting import Semaphore
@@ -56,6 +57,9 @@ class Broken(NamedTuple):
 
 
 class _Connection:
+    address: Address
+    turn: int  # the value of `Fallbacks.turn` when the connection was opened
+
     def __init__(self, sock: socket.socket, deadline: float) -> None:
         self.sock = sock
         self.deadline = deadline
@@ -190,16 +194,6 @@ class _TlsConnection(_Connection):
         return bool(self._incoming.pending or self._tls.pending()) or super().has_input()
 
 
-def _take_kept(idle: collections.deque[tuple[float, _Connection]]) -> _Connection | None:
-    while True:
-        try:
-            since, connection = idle.pop()
-        except IndexError:
-            return None
-        if time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
-            return connection
-
-
 class Endpoint:
     """One address of a node or a load balancer, with this process's connections to that address."""
 
@@ -225,7 +219,7 @@ class Endpoint:
         self.permits = Semaphore(self._max_connections)
         self.failures = [0, 0]  # counts of failed reads and of failed writes
         self.lacks_key_route_until = 0.0
-        self._turn = 0  # which address to try first, as an index into the list from `resolver.candidates`
+        self.checked_turn = 0  # the value of `Fallbacks.turn` when a call last checked the endpoint's cluster
 
     def twin(self, address: Address | None) -> "Endpoint":
         """Returns a copy of this endpoint for `address`, with separate connections."""
@@ -253,7 +247,7 @@ class Endpoint:
             head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n"
         request = head.encode("ascii") + b"\r\n" + (body or b"")
         idle = self._idle
-        connection = _take_kept(idle)
+        connection = self._take_kept()
         was_kept, keeps = connection is not None, False
         try:
             # Before a new connection, check that DNS still lists the address. Probes, which pass `on_send`, skip this.
@@ -277,24 +271,36 @@ class Endpoint:
             elif connection:
                 connection.sock.close()
 
+    def _take_kept(self) -> _Connection | None:
+        while True:
+            try:
+                since, connection = self._idle.pop()
+            except IndexError:
+                return None
+            is_current = self.resolver.fallbacks.is_current(self.address, connection.address, connection.turn)
+            if is_current and time.monotonic() - since < _IDLE_SECONDS and not connection.has_input():
+                return connection
+
     def _connect(self, deadline: float) -> Steps[_Connection]:
         yield from self.resolver.find(time.monotonic(), deadline)
-        candidates = self.resolver.candidates(self.address, sum(self.failures))
-        first = self._turn % len(candidates)
-        *others, last = candidates[first:] + candidates[:first]
-        try:
-            for address in others:
-                try:
-                    return (yield from self._connect_trusting(address, deadline))
-                except (TimeoutError, ssl.SSLCertVerificationError):
-                    raise
-                except OSError:
-                    pass
-            return (yield from self._connect_trusting(last, deadline))
-        except (TimeoutError, GeneratorExit):
-            # Start with the next address next time, because this address's IP family may be unreachable.
-            self._turn = first + 1
-            raise
+        fallbacks, own = self.resolver.fallbacks, self.address or self.resolver.addresses[0]
+        turn, began, errors = fallbacks.turn, time.monotonic(), list[OSError]()
+        for address in fallbacks.candidates(own):
+            try:
+                connection = yield from self._connect_trusting(address, deadline)
+            except (TimeoutError, GeneratorExit):  # an application may cancel each call before its try is overdue
+                fallbacks.failed(own, began, time.monotonic())
+                raise
+            except OSError as error:
+                errors.append(error)
+                continue
+            connection.address, connection.turn = address, turn
+            if not errors:
+                fallbacks.reached_first_choice(turn)
+            errors.clear()  # their tracebacks would keep the connection open until the garbage collector runs
+            return connection
+        # A refused certificate says more than that nobody listens in the other IP family.
+        raise next((one for one in errors if isinstance(one, ssl.SSLCertVerificationError)), errors[-1])
 
     def _connect_trusting(self, address: Address, deadline: float) -> Steps[_Connection]:
         context = self._trust.context if self._trust else None

@@ -54,6 +54,7 @@ class Probe:
         # the garbage collector runs.
         sent_at: list[float] = []
         self.endpoint, self._patience, self._clock, self._sent_at = endpoint, patience, clock, sent_at
+        self.began = clock()
         self.task: Task[Response | Broken] = Task(
             endpoint.exchange("GET", "/readyz", {}, None, math.inf, on_send=lambda: sent_at.append(clock())))
         self.advanced_at = self.unanswered_at = clock()

@@ -7,9 +7,9 @@ import socket
 import threading
 from typing import Any
 
+from ._fallbacks import Address, Fallbacks
 from ._steps import PerProcess, Steps, Wait, may_start_threads
 
-Address = tuple[int, tuple[Any, ...]]  # the IP family and the socket address
 _Lookup = concurrent.futures.Future[Exception | None]
 _LOOK_UP_EVERY, _AFTER_FAILURE = 50, 1
 _MAX_HOLD = 0.25
@@ -21,7 +21,7 @@ class Resolver:
         # All calls share the lookup that is under way, so a name server that hangs takes only one thread.
         self._pending = PerProcess(dict[str, _Lookup])
         self.addresses: list[Address] = []  # all of the same IP family; kept after a failed lookup
-        self._fallbacks: list[Address] = []  # the addresses of the other IP family
+        self.fallbacks = Fallbacks()
         self.asked_at = -math.inf
         self.due_at = math.inf  # a name is first looked up when a connection needs it
         with contextlib.suppress(OSError, UnicodeError):
@@ -43,14 +43,6 @@ class Resolver:
         """Moves the next lookup earlier, because an address has failed and may have been replaced."""
         if self.addresses and not self.is_literal:
             self.due_at = min(self.due_at, self.asked_at + _AFTER_FAILURE)
-
-    def candidates(self, address: Address | None, failures: int) -> list[Address]:
-        """Returns the addresses to try: `address` (by default the host's first), then those of the other IP family."""
-        addresses, fallbacks = self.addresses, self._fallbacks
-        place = addresses.index(address) if address in addresses else 0
-        # Rotate the fallback addresses after each failure, so that an address that hangs is not always tried first.
-        first = (place + failures) % max(len(fallbacks), 1)
-        return [address or addresses[0], *fallbacks[first:], *fallbacks[:first]]
 
     def find(self, now: float, deadline: float) -> Steps[None]:
         """Looks up the name and waits for the result, unless its addresses are already known."""
@@ -106,6 +98,6 @@ class Resolver:
             raise OSError("the name has no address")
         families = [family for family, _ in found]
         family = self.addresses[0][0] if self.addresses and self.addresses[0][0] in families else families[0]
-        # Sorted, so that the order of the DNS answer does not change which fallback is tried first.
-        self._fallbacks = sorted(one for one in found if one[0] != family)
-        self.addresses = [one for one in found if one[0] == family]
+        addresses = [one for one in found if one[0] == family]
+        self.fallbacks.assign(addresses, [one for one in found if one[0] != family])
+        self.addresses = addresses

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from ._evidence import MARGIN
+from ._fallbacks import Address
 from ._http import Broken, Endpoint, Headers, Response
 from ._probe import Probe, answer_of, node_of
-from ._resolver import Address
 from ._router import Reason, Router
 from ._steps import Pause, Steps, Task, Wait, any_of
 
@@ -135,6 +135,11 @@ class Routing:
             endpoint.close()
             self.hurry(endpoint)
 
+    def fall_back(self, endpoint: Endpoint, began: float) -> None:
+        """Counts a failed request against the IP family that the endpoint's name uses."""
+        with self._lock:
+            endpoint.resolver.fallbacks.failed(endpoint.address, began, self.clock())
+
     def hurry(self, endpoint: Endpoint) -> None:
         """Schedules an early DNS lookup of the endpoint's name."""
         endpoint.resolver.hurry()
@@ -164,6 +169,7 @@ class Routing:
 
         Fails without sending the request if the endpoint belongs to another cluster.
         """
+        turn = endpoint.resolver.fallbacks.turn
         result = yield from endpoint.exchange("GET", "/readyz", {}, None, deadline)
         if isinstance(result, Broken):
             return result._replace(sent=False)
@@ -173,6 +179,7 @@ class Routing:
         self._warn()
         if not is_usable:
             return Broken(ConnectionError("it is not of this client's cluster"), sent=False, was_kept=False)
+        endpoint.checked_turn = turn
         return (yield from exchange)
 
     def prepare(self, writes: bool, patience: float, deadline: float) -> Steps[None]:
@@ -285,7 +292,6 @@ class Routing:
         answer = probe.answer(self._is_nearest, is_exact)
         if answer.health == "ready":
             self._settle_at = min(self._settle_at, now + MARGIN)
-        probe.endpoint.failures[0] += answer.health == "silent"
         if answer.health == "silent" and at == self.router.home:
             probe.endpoint.resolver.hurry()
         with self.changing() as router:
@@ -294,6 +300,8 @@ class Routing:
             for needless in router.probed(at, answer, now):
                 if needless in self._for_probes:
                     self._for_probes[needless].close()
+        if answer.health in ("silent", "unready") and not probe.endpoint.has_connection:
+            self.fall_back(self.endpoints.get(at, probe.endpoint), probe.began)
         self._warn()
 
     def _warn(self) -> None:

@@ -50,6 +50,7 @@ class Tries:
                 attempts.skip(at, now)
             if at is None or not (endpoint := routing.endpoints.get(at)):
                 return None
+        self._fall_back_if_overdue(now)
         if any(one.endpoint is endpoint for one in self.open):
             # This call's earlier request to the endpoint is still unanswered. The cause may be a stuck connection and
             # not the node, so use a new connection.
@@ -123,6 +124,10 @@ class Tries:
         elif one.endpoint.resolver.asked_at >= one.attempt.began:
             # A DNS lookup started while this request was in flight. Make the next call check the lookup's result.
             routing.look_at = min(routing.look_at, now)
+        if outcome == "served":
+            one.endpoint.resolver.fallbacks.served()
+        elif outcome in ("broken", "untrusted", "busy"):
+            routing.fall_back(one.endpoint, one.attempt.began)
         if outcome == "served" and attempts.is_untroubled:
             attempts.ended(one.attempt, outcome, False, 0, now)  # the usual case needs no lock
             return
@@ -133,6 +138,7 @@ class Tries:
 
     def give_up(self) -> None:
         """Cancels all tries that are still in flight."""
+        self._fall_back_if_overdue(self._routing.clock())
         was_sent = False
         for one in self.open:
             one.task.expire()
@@ -148,6 +154,11 @@ class Tries:
             self._drop()
         if self._is_watching:
             self.stop_watching()
+
+    def _fall_back_if_overdue(self, now: float) -> None:
+        for one in self.open:
+            if now >= one.attempt.overdue_at:
+                self._routing.fall_back(one.endpoint, one.attempt.began)
 
     def _drop(self) -> None:
         while self.open:
