@@ -1,5 +1,6 @@
 """Runs the Go client's own tests and check_client, and checks that Go and Python servers can share a cookie."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -14,12 +15,13 @@ import nodes
 import tidemark
 import tidemark.wsgi
 from checking import check_client
-from loopback import in_background
+from loopback import in_background, wait_for
 from stack import Stack
 
 HERE = pathlib.Path(__file__).absolute().parent
 STACK = Stack()
 SOURCE = STACK.dir / "go"
+README_SITE = f"127.0.0.1:{STACK.port()}"
 
 
 def go(*arguments, **variables):
@@ -33,6 +35,7 @@ def setUpModule():
     shutil.copytree(HERE, SOURCE)
     (SOURCE / "readme").mkdir()
     example = re.search(r"```go\n(.*?)```", (HERE / "README.md").read_text(), re.DOTALL)[1]
+    example = example.replace("127.0.0.1:7410", nodes.single(STACK).endpoints[0]).replace("127.0.0.1:8080", README_SITE)
     (SOURCE / "readme/main.go").write_text(example)
     go("build", "-o", f"{STACK.dir}/", "./...")
 
@@ -74,6 +77,18 @@ class Go(unittest.TestCase):
         endpoint, ca, token = nodes.guarded(STACK)
         go("test", "-vet=off", ".", LAZY_URL=f"http://{nodes.lazy(STACK)}", TLS_URL=f"https://{endpoint}", TLS_CA=ca,
            TLS_TOKEN=token, PAGE=str(HERE.parents[1] / "docs/any-language.md"))
+
+    def test_the_readmes_example_runs_without_any_environment_variable(self):
+        site = self.enterContext(subprocess.Popen([STACK.dir / "readme"], env={}))
+        self.addCleanup(site.kill)
+
+        def page():
+            self.assertIsNone(site.poll())
+            with contextlib.suppress(OSError):
+                return visit(README_SITE)
+
+        wait_for(page)
+        self.assertEqual(page()[0], "visit 2\n")
 
     def test_the_go_client_passes_the_client_conformance_check(self):
         status, said = check_client(STACK.dir / "driver")

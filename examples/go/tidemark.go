@@ -20,6 +20,7 @@ import (
 	"math/rand"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"reflect"
 	"regexp"
@@ -27,6 +28,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 )
@@ -62,9 +64,9 @@ type Config struct {
 
 // Client is safe for concurrent use. Create one for the whole process.
 type Client struct {
-	config  Config
-	http    http.Client
-	opening chan struct{} // a semaphore, so that only one call at a time fetches the client id
+	config    Config
+	endpoints []*endpoint
+	opening   chan struct{} // a semaphore, so that only one call at a time fetches the client id
 
 	mu      sync.Mutex // guards the fields below, and those of each clientID
 	id      *clientID
@@ -95,9 +97,12 @@ func New(config Config) (*Client, error) {
 	}
 	config.AccessToken = strings.TrimSpace(config.AccessToken)
 	c := &Client{config: config, opening: make(chan struct{}, 1)}
-	c.http.Transport = &http.Transport{TLSClientConfig: config.TLS, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute}
-	// Do not follow redirects. If a proxy redirected a write, net/http would repeat the write or turn it into a GET.
-	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	for _, address := range config.Endpoints {
+		e := &endpoint{url: strings.TrimSuffix(address, "/"), tls: config.TLS, timeout: config.Timeout / 5,
+			lookUp: net.DefaultResolver.LookupHost, failedAt: map[string]time.Time{}}
+		e.pool.Store(e.newPool())
+		c.endpoints = append(c.endpoints, e)
+	}
 	return c, nil
 }
 
@@ -176,32 +181,52 @@ func keyTarget(key string, ttl time.Duration) string {
 
 func encode(value any) ([]byte, error) {
 	body, err := json.Marshal(value)
-	if err == nil && !(utf8.Valid(body) && isUTF8(reflect.ValueOf(value))) {
+	// json.Marshal writes U+FFFD in place of invalid bytes, but the value may also contain that character itself.
+	isSuspect := bytes.Contains(body, []byte(`\ufffd`)) || bytes.Contains(body, []byte("\ufffd"))
+	if !utf8.Valid(body) || isSuspect && !isUTF8(reflect.ValueOf(value), map[reference]bool{}) {
 		return nil, errors.New("tidemark: JSON would damage a string that is not UTF-8; store it as []byte")
 	}
 	return body, err
 }
 
-// isUTF8 returns whether all strings in v that json.Marshal would write are valid UTF-8.
-func isUTF8(v reflect.Value) bool {
+// reference identifies the target of a pointer, a map or a slice.
+type reference struct {
+	kind    reflect.Type
+	address uintptr
+	length  int
+}
+
+// isUTF8 returns whether all strings in v that json.Marshal could write are valid UTF-8. It follows each reference only
+// once, because a value with its own MarshalJSON may be cyclic.
+func isUTF8(v reflect.Value, seen map[reference]bool) bool {
+	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
+		target := reference{v.Type(), v.Pointer(), 0}
+		if kind == reflect.Slice {
+			target.length = v.Len()
+		}
+		if seen[target] {
+			return true
+		}
+		seen[target] = true
+	}
 	ok := true
 	switch v.Kind() {
 	case reflect.String:
 		ok = utf8.ValidString(v.String())
 	case reflect.Pointer, reflect.Interface:
-		ok = isUTF8(v.Elem())
+		ok = isUTF8(v.Elem(), seen)
 	case reflect.Slice, reflect.Array:
 		for i := 0; ok && i < v.Len(); i++ {
-			ok = isUTF8(v.Index(i))
+			ok = isUTF8(v.Index(i), seen)
 		}
 	case reflect.Map:
 		for entry := v.MapRange(); ok && entry.Next(); {
-			ok = isUTF8(entry.Key()) && isUTF8(entry.Value())
+			ok = isUTF8(entry.Key(), seen) && isUTF8(entry.Value(), seen)
 		}
 	case reflect.Struct:
 		for i := 0; ok && i < v.NumField(); i++ {
 			field := v.Type().Field(i)
-			ok = !field.IsExported() && !field.Anonymous || field.Tag.Get("json") == "-" || isUTF8(v.Field(i))
+			ok = !field.IsExported() && !field.Anonymous || field.Tag.Get("json") == "-" || isUTF8(v.Field(i), seen)
 		}
 	}
 	return ok
@@ -326,13 +351,12 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 	}
 	first, count := c.home, len(c.config.Endpoints)
 	c.mu.Unlock()
-	var last error
+	var last, refusal error
 	mayHaveHappened := false
 	for n := 0; ctx.Err() == nil; n++ {
 		at := (first + n) % count
-		r, err := c.attempt(ctx, method, strings.TrimSuffix(c.config.Endpoints[at], "/")+target, body, header)
+		r, wasSent, err := c.attempt(ctx, c.endpoints[at], method, target, body, header)
 		var p *Problem
-		var netErr *net.OpError
 		isProblem := errors.As(err, &p)
 		// Do not retry after a success, or after a definite error such as a missing key or a failed condition.
 		if err == nil || isProblem && (p.Code == 14 || p.Code == 20 || p.Code == 22) {
@@ -350,9 +374,12 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 			}
 			c.mu.Unlock()
 		}
-		hadNoEffect := isProblem && (p.Effect == "none" || refusesID(p)) || errors.As(err, &netErr) && netErr.Op == "dial"
+		if isProblem && p.Effect == "none" {
+			refusal = err
+		}
+		hadNoEffect := !wasSent || isProblem && (p.Effect == "none" || refusesID(p))
 		mayHaveHappened = mayHaveHappened || !hadNoEffect && header.Get("Tidemark-Once") != ""
-		if last = err; isProblem && (refusesID(p) || p.Code != 11 && p.Code != 13 && p.Status != http.StatusRequestTimeout) {
+		if last = err; !isTemporary(err) {
 			break
 		}
 		if (n+1)%count == 0 {
@@ -362,18 +389,41 @@ func (c *Client) retry(ctx context.Context, method, target string, body []byte, 
 			}
 		}
 	}
+	causes := fmt.Sprintf("the last attempt: %v", last)
+	if refusal != nil && refusal != last { // the last attempt may be a mere timeout, which would hide the cause
+		causes += fmt.Sprintf("; an earlier attempt: %v", refusal)
+	}
 	if mayHaveHappened {
-		return reply{}, fmt.Errorf("%w; the last attempt: %v", ErrUnknown, last)
+		return reply{}, fmt.Errorf("%w; %s", ErrUnknown, causes)
 	}
 	if ctx.Err() != nil {
-		return reply{}, fmt.Errorf("tidemark: %w; the last attempt: %v", ctx.Err(), last)
+		return reply{}, fmt.Errorf("tidemark: %w; %s", ctx.Err(), causes)
 	}
 	return reply{}, last
 }
 
-func (c *Client) attempt(ctx context.Context, method, address string, body []byte, header http.Header) (reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout/5) // a node may hang
+// isTemporary returns whether another attempt may succeed after this error.
+func isTemporary(err error) bool {
+	var p *Problem
+	return !errors.As(err, &p) || !refusesID(p) && (p.Code == 11 || p.Code == 13 || p.Status == http.StatusRequestTimeout)
+}
+
+// attempt sends the request once. It also returns whether the request got a connection, and so may have arrived.
+func (c *Client) attempt(ctx context.Context, to *endpoint, method, target string, body []byte, header http.Header) (reply, bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, to.timeout) // a node may hang
 	defer cancel()
+	pool, peer := to.pool.Load(), ""
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(got httptrace.GotConnInfo) { peer = got.Conn.RemoteAddr().String() },
+	})
+	r, err := c.exchange(ctx, pool, method, to.url+target, body, header)
+	if peer != "" && err != nil && isTemporary(err) && !errors.Is(ctx.Err(), context.Canceled) {
+		to.leave(pool, peer)
+	}
+	return r, peer != "", err
+}
+
+func (c *Client) exchange(ctx context.Context, pool *http.Client, method, address string, body []byte, header http.Header) (reply, error) {
 	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil {
 		return reply{}, err
@@ -383,7 +433,7 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 	if c.config.AccessToken != "" {
 		request.Header.Set("Authorization", "Bearer "+c.config.AccessToken)
 	}
-	response, err := c.http.Do(request)
+	response, err := pool.Do(request)
 	if err != nil {
 		return reply{}, err
 	}
@@ -400,6 +450,124 @@ func (c *Client) attempt(ctx context.Context, method, address string, body []byt
 		return r, p
 	}
 	return reply{}, fmt.Errorf("%s: a reply with status %d that is not a node's", request.Host, response.StatusCode)
+}
+
+// endpoint holds the connections to one URL of the configuration. The URL's host may be a load balancer, or a DNS name
+// with an address for each node.
+type endpoint struct {
+	url     string
+	tls     *tls.Config
+	timeout time.Duration // of one attempt
+	lookUp  func(ctx context.Context, host string) ([]string, error)
+	pool    atomic.Pointer[http.Client]
+
+	mu       sync.Mutex
+	failedAt map[string]time.Time // by IP address and port
+}
+
+func (e *endpoint) newPool() *http.Client {
+	// A dial outlives its request. Otherwise callers with short deadlines would never get past a silent address.
+	dial := func(_ context.Context, _, hostPort string) (net.Conn, error) { return e.dial(hostPort) }
+	return &http.Client{
+		Transport: &http.Transport{DialContext: dial, DialTLSContext: dial, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute},
+		// Do not follow redirects. If a proxy redirected a write, net/http would repeat the write or turn it into a GET.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// leave gives later attempts new connections, which prefer other addresses than `peer`. It replaces the whole pool,
+// because the connections that are in use may lead to the failed node too.
+func (e *endpoint) leave(pool *http.Client, peer string) {
+	e.markFailed(peer)
+	e.pool.CompareAndSwap(pool, e.newPool())
+	pool.CloseIdleConnections()
+}
+
+func (e *endpoint) markFailed(addresses ...string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, address := range addresses {
+		e.failedAt[address] = time.Now()
+	}
+}
+
+// order returns the addresses to dial, with the one that has failed most recently at the end.
+func (e *endpoint) order(ips []string, port string) (addresses []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	failedAt := map[string]time.Time{} // without the addresses that the name no longer has
+	for _, ip := range ips {
+		address := net.JoinHostPort(ip, port)
+		addresses, failedAt[address] = append(addresses, address), e.failedAt[address]
+	}
+	e.failedAt = failedAt
+	sort.SliceStable(addresses, func(i, j int) bool { return failedAt[addresses[i]].Before(failedAt[addresses[j]]) })
+	return addresses
+}
+
+// dial connects to one of the host's addresses. If an address is slow, the next one is dialed as well.
+func (e *endpoint) dial(hostPort string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*e.timeout) // a later attempt can use a slow connection
+	defer cancel()
+	host, port, err := net.SplitHostPort(hostPort)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := e.lookUp(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	type dialed struct {
+		at   int
+		conn net.Conn
+		err  error
+	}
+	addresses, results := e.order(ips, port), make(chan dialed)
+	for begun, ended := 0, 0; ended < len(addresses); {
+		if begun < len(addresses) {
+			go func(at int) {
+				conn, err := e.connect(ctx, host, addresses[at])
+				select {
+				case results <- dialed{at, conn, err}:
+				case <-ctx.Done():
+					if err == nil {
+						conn.Close()
+					}
+				}
+			}(begun)
+			begun++
+		}
+		select {
+		case result := <-results:
+			if result.err == nil {
+				e.markFailed(addresses[:result.at]...)
+				return result.conn, nil
+			}
+			// A refused certificate says more than that nobody listens at another address.
+			if ended++; err == nil || errors.As(err, new(*net.OpError)) {
+				err = result.err
+			}
+		case <-time.After(300 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, err
+}
+
+// connect includes the TLS handshake, because a node that hangs still accepts connections.
+func (e *endpoint) connect(ctx context.Context, host, address string) (net.Conn, error) {
+	if !strings.HasPrefix(strings.ToLower(e.url), "https:") {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	config := new(tls.Config)
+	if e.tls != nil {
+		config = e.tls.Clone()
+	}
+	if config.ServerName == "" {
+		config.ServerName = host
+	}
+	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
 }
 
 // Session tracks how far one user has written and read, so that the user never reads older data. It is safe for

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -187,6 +189,107 @@ func TestAfterATimeoutAtAHungEndpointTheNextCallUsesAnother(t *testing.T) {
 	}
 	fails(t, get(500*time.Millisecond), context.DeadlineExceeded)
 	fails(t, get(10*time.Second), nil)
+}
+
+func serveOne(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "1") }
+
+func refuse(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(http.StatusServiceUnavailable)
+	fmt.Fprint(w, `{"status": 503, "code": 11, "effect": "none", "detail": "the disk is full"}`)
+}
+
+// behindName returns a client for a DNS name whose second address is the server's, and a listener at the first address.
+func behindName(t *testing.T, server *httptest.Server) (*Client, net.Listener) {
+	t.Cleanup(server.Close)
+	first := must(net.Listen("tcp", strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "127.88.0.1", 1)))
+	t.Cleanup(func() { first.Close() })
+	config := Config{Endpoints: []string{strings.Replace(server.URL, "127.0.0.1", "example.com", 1)}}
+	if server.TLS != nil {
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		config.TLS.RootCAs.AddCert(server.Certificate()) // which is valid for example.com
+	}
+	db := must(New(config))
+	db.endpoints[0].lookUp = func(context.Context, string) ([]string, error) { return []string{"127.88.0.1", "127.0.0.1"}, nil }
+	return db, first
+}
+
+func TestACallLeavesTheFailedFirstAddressOfAName(t *testing.T) {
+	abort := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+	for name, fault := range map[string]func(net.Listener){
+		"refuses connections": func(first net.Listener) { first.Close() },
+		"hangs":               func(net.Listener) {},
+		"closes connections":  func(first net.Listener) { go http.Serve(first, http.HandlerFunc(abort)) },
+		"cannot serve":        func(first net.Listener) { go http.Serve(first, http.HandlerFunc(refuse)) },
+	} {
+		for scheme, start := range map[string]func(http.Handler) *httptest.Server{"http": httptest.NewServer, "https": httptest.NewTLSServer} {
+			t.Run(scheme+" "+name, func(t *testing.T) {
+				db, first := behindName(t, start(http.HandlerFunc(serveOne)))
+				fault(first)
+				_, err := db.Get(background, "key", new(int))
+				fails(t, err, nil)
+			})
+		}
+	}
+}
+
+func TestOnlyARetryOpensANewConnectionToABalancer(t *testing.T) {
+	var first atomic.Value
+	var later sync.Map
+	var count atomic.Int32
+	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if first.CompareAndSwap(nil, r.RemoteAddr); first.Load() == r.RemoteAddr {
+			refuse(w, r)
+			return
+		}
+		if _, isKnown := later.LoadOrStore(r.RemoteAddr, true); !isKnown {
+			count.Add(1)
+		}
+		serveOne(w, r)
+	}))
+	defer balancer.Close()
+	db := must(New(Config{Endpoints: []string{balancer.URL}}))
+	for i := 0; i < 3; i++ {
+		_, err := db.Get(background, "key", new(int))
+		fails(t, err, nil)
+	}
+	equal(t, count.Load(), int32(1))
+}
+
+func TestAnUnknownOutcomeNamesTheEarlierRefusal(t *testing.T) {
+	ctx, cancel := context.WithCancel(background)
+	defer cancel()
+	var hasRefused atomic.Bool
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if must(io.ReadAll(r.Body)); r.URL.Path == "/v1/clients" {
+			fmt.Fprint(w, `{"client": 1, "key": "ab"}`)
+		} else if !hasRefused.Swap(true) {
+			refuse(w, r)
+		} else {
+			cancel()
+			<-r.Context().Done()
+		}
+	}))
+	defer node.Close()
+	_, err := must(New(Config{Endpoints: []string{node.URL}, Timeout: 100 * time.Second})).Put(ctx, "key", 1, 0)
+	fails(t, err, ErrUnknown)
+	equal(t, strings.Contains(err.Error(), "the disk is full"), true)
+}
+
+type cyclic struct {
+	Links []any
+	Name  string
+}
+
+func (c *cyclic) MarshalJSON() ([]byte, error) { return json.Marshal(c.Name) }
+
+func TestACyclicValueWithMarshalJSONIsCheckedForUTF8(t *testing.T) {
+	for name, isValid := range map[string]bool{"plain": true, "\ufffd": true, "\xff": false} {
+		value, table := &cyclic{make([]any, 3), name}, map[string]any{}
+		value.Links[0], value.Links[1], value.Links[2], table["self"] = value, value.Links, table, table
+		_, err := encode(value)
+		equal(t, err == nil, isValid)
+	}
 }
 
 func TestSignAndVerifyMatchTheManualsTestVectors(t *testing.T) {
