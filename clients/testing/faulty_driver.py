@@ -23,17 +23,23 @@ class Error(Exception):
 
 
 def attempt(endpoint, *request):
-    with (contextlib.suppress(OSError, http.client.HTTPException),
-          contextlib.closing(http.client.HTTPConnection(endpoint[7:], timeout=timeout / 5)) as connection):
-        connection.request(*request)
-        response = connection.getresponse()
-        return response.status, response.getheader("Tidemark-Session"), json.loads(response.read())
+    try:
+        with contextlib.closing(http.client.HTTPConnection(endpoint[7:], timeout=timeout / 5)) as connection:
+            connection.request(*request)
+            response = connection.getresponse()
+            if MISTAKE == "waits for ever for a body":
+                connection.sock.settimeout(None)
+            return response.status, response.getheader("Tidemark-Session"), json.loads(response.read())
+    except (OSError, http.client.HTTPException) as error:
+        if isinstance(error, TimeoutError) and MISTAKE == "takes a timeout for a failure":
+            return 503, None, {}
     return 504, None, {}
 
 
 def keep(session, token):
     (_, index, term, _), (_, held_index, held_term, _) = token.split(":"), (session.token or token).split(":")
-    if (int(index) >= int(held_index) or MISTAKE == "lets the token go back"
+    order = str if MISTAKE.startswith("compares indexes as text") else int
+    if (order(index) >= order(held_index) or MISTAKE == "lets the token go back"
             or (MISTAKE == "lets the token go back to an earlier term" and term != held_term)):
         session.token = token
 

@@ -21,6 +21,7 @@ class Reply:
     headers: dict[str, str]
     body: bytes
     is_cut: bool = False  # if true, the proxy closes the connection after sending half of the body
+    stalls_until: threading.Event | None = None  # the connection of a cut reply stays open until this event
 
     @property
     def token(self) -> str:
@@ -101,6 +102,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 self.send_header(name, value)
             self.end_headers()
             self.wfile.write(reply.body[:len(reply.body) // 2] if reply.is_cut else reply.body)
+            if reply.stalls_until:
+                reply.stalls_until.wait()
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = _serve
 

@@ -49,9 +49,21 @@ def _lose_reply(request: Request) -> None:
     request.forward()
 
 
-def _cut_reply(request: Request) -> Reply | None:
+def _cut_reply(request: Request, stalls_until: threading.Event | None = None) -> Reply | None:
     reply = request.forward()
-    return reply and dataclasses.replace(reply, is_cut=True)
+    return reply and dataclasses.replace(reply, is_cut=True, stalls_until=stalls_until)
+
+
+def _use_new_cluster(trial: Trial) -> None:
+    """Gives the scenario a cluster whose indexes still have one digit, so that `_lengthen_index` needs few writes."""
+    trial.cluster = trial.enter_context(Cluster(1, lazy_replicas=1))
+
+
+def _lengthen_index(trial: Trial) -> None:
+    """Writes until the cluster's index has one more digit. Compared as text, the next token is then the lower one."""
+    limit = 10 ** len(str(_index_of(trial.last_token(trial.key))))
+    while _index_of(trial.store("filler", 0)) < limit:
+        pass
 
 
 def _expect_token(trial: Trial, token: str, op: str, session: str = "ada", **fields: object) -> object:
@@ -60,8 +72,9 @@ def _expect_token(trial: Trial, token: str, op: str, session: str = "ada", **fie
     before = len(trial.naming(str(fields["key"])))
     value = trial.value(op, session, **fields)
     for request in trial.naming(str(fields["key"]))[before:]:
+        hint = ", whose index is higher only as text" if _index_of(request.token) and request.token > token else ""
         expect(_index_of(request.token) >= _index_of(token),
-               f"the session had got the token {token}, but its `{op}` carried {request.token or 'no token'}")
+               f"the session had got the token {token}, but its `{op}` carried {request.token or 'no token'}{hint}")
     return value
 
 
@@ -97,8 +110,10 @@ def encoding(trial: Trial) -> None:
 
 @_scenario("carry-the-token", "reads and writes carry the token of the session's last write")
 def own_write(trial: Trial) -> None:
+    _use_new_cluster(trial)
     trial.start()
     trial.value("put", key=trial.key, value="old")
+    _lengthen_index(trial)
     _expect_token(trial, trial.last_token(trial.key), "put", key=trial.key, value="new")
     _expect_read(trial, trial.last_token(trial.key), trial.key, "new")
 
@@ -158,7 +173,8 @@ def _overlap(trial: Trial, meanwhile: Callable[[], object] = lambda: None) -> st
 
 @_scenario("calls-that-overlap", "a late reply does not take the token back")
 def late_reply(trial: Trial) -> None:
-    _expect_read(trial, _overlap(trial), trial.other_key, "new")
+    _use_new_cluster(trial)
+    _expect_read(trial, _overlap(trial, lambda: _lengthen_index(trial)), trial.other_key, "new")
 
 
 @_scenario("calls-that-overlap", "a late reply from an earlier leader does not take the token back")
@@ -198,12 +214,17 @@ def passing_errors(trial: Trial) -> None:
     _expect_counted_once(trial)
 
 
-@_scenario("traps", "half a reply is not taken for the value")
+@_scenario("traps", "half a reply is not taken for the value, and the wait for its rest is limited")
 def half_a_value(trial: Trial) -> None:
     trial.start()
     trial.store(trial.key, 12345678)
     trial.at_first_attempts(_cut_reply)
     expect((found := trial.value("get", key=trial.key)) == 12345678, f"`get` gave {found!r} instead of 12345678")
+    trial.at_first_attempts(lambda request: _cut_reply(request, stalls_until=trial.ended))
+    answer = trial.driver.receive(trial.driver.send("get", session="ada", key=trial.key), TIMEOUT)
+    if answer is None:
+        raise Failure("`get` waited for the rest of a body for its whole timeout, instead of retrying")
+    expect(answer.get("value") == 12345678, f"when a body stalled, `get` gave {describe(answer)} instead of 12345678")
 
 
 @_scenario("retry-and-fail-over", "a call passes over an endpoint that is down and one that hangs")
@@ -251,17 +272,36 @@ def _expect_unknown(trial: Trial, later_reply: Reply) -> None:
     trial.fault = Request.forward
 
 
-@_scenario("report-the-outcome", "a write that times out after a lost reply has an unknown outcome")
-def unknown_at_timeout(trial: Trial) -> None:
+def _expect_unknown_in_silence(trial: Trial) -> None:
+    """Checks that the client reports an unknown outcome if a write takes effect, and each attempt times out."""
+    def withhold_reply(request: Request) -> None:
+        request.forward()
+        trial.ended.wait()
+
+    trial.fault = withhold_reply
+    answer = trial.call("add", key=trial.key)
+    expect(trial.naming(trial.key), f"`add` gave {describe(answer)} without sending the write")
+    expect(answer.get("error") == "unknown",
+           f'`add` gave {describe(answer)} instead of "unknown". Its attempts reached a node, and then timed out')
+
+
+def _with_short_timeout(trial: Trial, check: Callable[[], None]) -> None:
     for timeout in 2, TIMEOUT:
         _start_with_a_used_connection(trial, timeout=timeout)
         try:
-            return _expect_unknown(trial, problem(503, 11, "no_leader"))
+            return check()
         except Failure:
             # On a busy machine, the 2 s timeout may expire before the client has sent the write. In that case, try
             # again with the longer timeout.
             if trial.naming(trial.key) or timeout == TIMEOUT:
                 raise
+
+
+@_scenario("report-the-outcome", "a write that times out after a late or lost reply has an unknown outcome")
+def unknown_at_timeout(trial: Trial) -> None:
+    _with_short_timeout(trial, lambda: _expect_unknown_in_silence(trial))
+    trial.key += "2"  # so that the attempts of the first write do not count for the second
+    _with_short_timeout(trial, lambda: _expect_unknown(trial, problem(503, 11, "no_leader")))
 
 
 @_scenario("report-the-outcome", "a write whose retry is refused has an unknown outcome, which the next read reveals")
