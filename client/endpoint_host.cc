@@ -68,11 +68,15 @@ void Host::AddLink(size_t link) {
               },
           .on_disconnected =
               [this, link](const std::string& detail, bool denied) {
+                NoteDisconnection(link);
                 context_->on_event(
                     Disconnected{link, detail, denied, links_.at(link)->TakeHasNewToken()});
               },
           .on_line =
               [this, link](std::string_view line) {
+                if (line.starts_with('{') && unanswered_.erase(link) > 0) {
+                  failed_.erase(EndpointOf(link));
+                }
                 if (!IsProbeLink(link)) NoteReply(line);
                 context_->on_event(LineReceived{link, std::string(line)});
               }});
@@ -86,6 +90,20 @@ void Host::NoteReply(std::string_view line) {
   if (line.substr(0, 200).find(R"("type": "error")") == std::string_view::npos) return;
   if (IsErrorWith(line, "outcome_forgotten") || IsErrorWith(line, "seq_reused")) Confirm();
   has_doubt_ |= IsErrorWith(line, "token_other_cluster") || IsErrorWith(line, "access_denied");
+}
+
+// An address may accept connections and then close them or hang, as a port forwarder does. So the
+// other IP family comes first once every endpoint has failed. One endpoint does not change alone,
+// because its other address may belong to another node, which would then answer its probes.
+void Host::NoteDisconnection(size_t link) {
+  const auto unanswered = unanswered_.extract(link);
+  if (unanswered.empty() || unanswered.mapped() != turn_) return;
+  failed_.insert(EndpointOf(link));
+  for (const auto& [endpoint, addresses] : addresses_) {
+    if (!failed_.contains(endpoint) && !lost_.contains(endpoint)) return;
+  }
+  failed_.clear();
+  ++turn_;
 }
 
 // Looks the host name up again. All requests except probes are delayed until the look-up ends or
@@ -207,9 +225,11 @@ void Host::Announce(size_t endpoint, bool has_several) {
 
 void Host::Dial(size_t link, const std::string& problem) {
   waiting_.erase(link);
-  const Addresses& addresses = addresses_.at(EndpointOf(link));
+  Addresses addresses = addresses_.at(EndpointOf(link));
   if (addresses.empty()) return context_->on_event(Disconnected{link, problem});
-  links_.at(link)->ConnectTo(addresses);
+  if (turn_ % 2 == 1) std::ranges::reverse(addresses);
+  unanswered_[link] = turn_;
+  links_.at(link)->ConnectTo(std::move(addresses));
 }
 
 }  // namespace tidemark::client

@@ -58,6 +58,7 @@ class Host {
   size_t AddEndpoint();
   void AddLink(size_t link);
   void NoteReply(std::string_view line);
+  void NoteDisconnection(size_t link);
   void Confirm();
   void Release();
   void LookUp();
@@ -77,6 +78,10 @@ class Host {
   std::set<size_t> sound_;  // links whose last connection attempt succeeded
   // The requests (link and body) that are delayed until the look-up ends. See Confirm.
   std::vector<std::pair<size_t, std::string>> held_;
+  // The links whose connection has brought no message yet, each with the `turn_` of its start.
+  std::map<size_t, uint64_t> unanswered_;
+  std::set<size_t> failed_;  // endpoints whose last connection in this turn brought no message
+  uint64_t turn_ = 0;        // while this is odd, the addresses of the other IP family come first
   uint64_t connects_ = 0;
   uint64_t lookups_ = 0;  // the number of finished look-ups
   bool is_fresh_ = false;

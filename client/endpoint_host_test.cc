@@ -50,6 +50,23 @@ class HostTest : public ::testing::Test {
   }
 
   net::Endpoint At(size_t node) const { return sockets_.at(node - 1).endpoint; }
+  net::Endpoint OverIpv6(size_t node) const {
+    return net::LookUp({Concat("::ffff:127.0.2.", node), At(node).port()})->front();
+  }
+  // Connects endpoint 0, and returns the number of the node that has got the connection.
+  size_t ConnectToOneOf(const std::vector<net::Endpoint>& found) {
+    if (node_ >= 0) close(node_);
+    host_->Connect(0);
+    Answer(found);
+    RunUntil([this] { return !told_.empty() && told_.back() == "0 connected"; });
+    told_.clear();
+    size_t node = 0;
+    RunUntil([&] {
+      node = node % sockets_.size() + 1;
+      return (node_ = accept(sockets_[node - 1].fd, nullptr, nullptr)) >= 0;
+    });
+    return node;
+  }
   void RunUntil(const std::function<bool()>& done) {
     for (int turns = 0; !done() && turns < 3'000; ++turns) loop_.RunOne(Duration::Millis(10));
   }
@@ -129,6 +146,24 @@ TEST_F(HostTest, TheTwoAddressesOfLocalhostAreOneEndpoint) {
   host_->Connect(0);
   Answer(std::vector{net::LookUp({"::1", 0})->front(), At(1)});  // nobody listens at port 0
   EXPECT_EQ(Told(1), Lines{"0 connected"});
+}
+
+TEST_F(HostTest, TheOtherIpFamilyComesFirstAfterAConnectionWithoutAReply) {
+  const std::vector found{OverIpv6(1), At(2)};
+  ASSERT_EQ(ConnectToOneOf(found), 1u);
+  shutdown(node_, SHUT_RDWR);
+  Told(1);
+  ASSERT_EQ(ConnectToOneOf(found), 2u);
+  NodeSays(R"("type": "read_ok")");
+  host_->Disconnect(0);
+  EXPECT_EQ(ConnectToOneOf(found), 2u);
+}
+
+TEST_F(HostTest, OneFailedNodeOfSeveralDoesNotChangeTheIpFamily) {
+  const std::vector found{OverIpv6(1), OverIpv6(2), At(2), At(3)};
+  ASSERT_EQ(ConnectToOneOf(found), 1u);
+  host_->Disconnect(0);
+  EXPECT_EQ(ConnectToOneOf(found), 1u);
 }
 
 TEST_F(HostTest, TheNameIsLookedUpAgainIfItsNodeIsSilent) {
