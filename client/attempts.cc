@@ -143,6 +143,7 @@ void Attempts::OnReply(Reply reply, Time now) {
   const Asked asked = TakeAsked(reply.endpoint, now);
   std::erase_if(result_.problems,
                 [&reply](const Problem& one) { return one.endpoint == reply.endpoint; });
+  NoteError(reply);
   if (router_ != nullptr) {
     NoteReply(asked, reply.typed, now);
     if (IsFailureOfNode(reply.typed) && ++errors_ % kErrorsBeforePause == 0 &&
@@ -220,6 +221,15 @@ void Attempts::AddProblem(Problem problem) {
     if (one.endpoint == problem.endpoint) return void(one = std::move(problem));
   }
   result_.problems.push_back(std::move(problem));
+}
+
+void Attempts::NoteError(const Reply& reply) {
+  const protocol::Error* const error = ErrorIn(reply.typed);
+  if (error == nullptr || CertaintyOf(reply.typed) == Certainty::kDecided) return;
+  std::erase_if(result_.errors, [&](const AttemptError& one) {
+    return one.endpoint == reply.endpoint && one.reason == error->reason;
+  });
+  result_.errors.push_back({reply.endpoint, error->reason, error->text});
 }
 
 AttemptsResult Attempts::Finish(Time now, bool cancelled) {

@@ -66,6 +66,13 @@ struct Problem {
   bool operator==(const Problem&) const = default;
 };
 
+// An error with which an endpoint has answered one attempt.
+struct AttemptError {
+  size_t endpoint = 0;
+  std::optional<protocol::Reason> reason;
+  std::string text;
+};
+
 struct AttemptsResult {
   // The reply that decides the request, or else the last one that says most about it.
   std::optional<Reply> reply;
@@ -76,6 +83,8 @@ struct AttemptsResult {
   int sent = 0;                   // number of attempts that were sent
   std::vector<Problem> problems;  // of endpoints that have not answered; at most one for each
   Duration took;
+  // The latest error of each endpoint and reason, except for errors that decide the request.
+  std::vector<AttemptError> errors = {};
 };
 
 class Attempts {
@@ -131,6 +140,7 @@ class Attempts {
   void TakeHeldRefusal();
   void Repeat(Candidate candidate, Duration pause, Time now);
   void AddProblem(Problem problem);
+  void NoteError(const Reply& reply);
 
   // The following functions need a router, and are defined in attempts_routing.cc.
   void FollowRouter(Time now);

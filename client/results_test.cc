@@ -78,6 +78,22 @@ TEST_F(ResultsTest, AWriteWhoseOutcomeIsUnknown) {
             "900 ms; ask for its fate");
 }
 
+TEST_F(ResultsTest, AnUnknownOutcomeNamesEachEarlierRefusalOnce) {
+  OpenClientId();
+  for (const char* name : {"n1", "n2"}) {
+    endpoints_.Play(name, {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
+  }
+  EXPECT_EQ(std::get<Unsettled>(Write()).text,
+            "it is unknown whether the write took effect: n3 has not answered within 900 ms; n1 "
+            "answered: disk full; ask for its fate");
+  endpoints_.Play("n1", {Replies{0, R"({"type": "error", "code": 11, "text": "disk full"})"}});
+  endpoints_.Play("n2", {Replies{0, R"({"type": "error", "code": 13, "text": "late"})"}});
+  endpoints_.Play("n3", {Replies{0, R"({"type": "error", "code": 10, "text": "no access"})"}});
+  EXPECT_EQ(std::get<Unsettled>(Write()).text,
+            "it is unknown whether the write took effect: late; n1 answered: disk full; n3 "
+            "answered: no access; ask for its fate");
+}
+
 TEST_F(ResultsTest, AWriteWhoseOutcomeIsForgotten) {
   OpenClientId();
   endpoints_.Play("n1", {Disconnects{0}});

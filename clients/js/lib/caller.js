@@ -439,11 +439,11 @@ class Caller {
     }
     if (!problem) {
       const what = wrongPortIn(result.body) ?? `an answer with status ${result.status} that is not a node's`;
-      found.why = `${endpoint.name}: ${what}`;
+      found.answered(endpoint, what);
       if (result.status >= 500 || [408, 429].includes(result.status)) return "busy";
       return found.refuse(new NoEffect(found.why, { status: result.status }), isDenial(request, result.status));
     }
-    [found.why, found.problem] = [`${endpoint.name}: ${problem.detail}`, problem];
+    found.answered(endpoint, String(problem.detail), problem);
     return this.#assessProblem(request, headers, result.status, problem, found);
   }
 

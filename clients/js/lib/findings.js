@@ -27,6 +27,20 @@ class Findings {
   compacted;
   /** @type {Set<import("./endpoint.js").Endpoint> | undefined} */
   lackKeyRoute;
+  /**
+   * The latest error of each endpoint and reason. The last try may be a mere timeout, which would hide the cause.
+   * @type {Map<string, [detail: string, endpoint: string]> | undefined}
+   */
+  #answers;
+
+  /**
+   * Records an error response. `problem` is missing if the response is not a node's.
+   * @param {{name: string}} endpoint @param {string} detail @param {Record<string, any>} [problem]
+   */
+  answered({ name }, detail, problem) {
+    [this.why, this.problem] = [`${name}: ${detail}`, problem];
+    (this.#answers ??= new Map()).set(`${name} ${problem?.reason}`, [detail, name]);
+  }
 
   /** @param {TidemarkError} error @param {boolean} [isDenial] @returns {import("./attempts.js").Outcome} */
   refuse(error, isDenial) {
@@ -42,8 +56,10 @@ class Findings {
     if (verdict === "refused" && refused) return refused;
     if (verdict === "lacks" && this.compacted) return this.compacted;
     const { message: why, problem } = refused ?? { message: this.why, problem: this.problem };
-    if (verdict === "unavailable") return new Unavailable(`no node served the request; last, ${why}`, problem);
-    return new MayHaveHappened(`the write may have taken effect; last, ${why}`, problem);
+    const earlier = [...new Map(this.#answers?.values())].filter(([detail]) => !why.endsWith(detail));
+    const causes = `last, ${why}${earlier.map(([detail, name]) => `; earlier, ${name}: ${detail}`).join("")}`;
+    if (verdict === "unavailable") return new Unavailable(`no node served the request; ${causes}`, problem);
+    return new MayHaveHappened(`the write may have taken effect; ${causes}`, problem);
   }
 }
 

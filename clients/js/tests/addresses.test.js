@@ -275,6 +275,21 @@ test("calls succeed despite an endpoint that refuses the host name", async (t) =
   await client("ordered").put("k", 1);
 });
 
+test("a timeout names each earlier refusal once", async (t) => {
+  const all = await world(t, 1);
+  const [[node], db] = [all.nodes, new Client(all.name)];
+  t.after(() => db.close());
+  const full = problem(503, 11, "disk_full", "none", "disk full");
+  const refusals = [full, full, problem(503, 11, "no_leader", "none", "no leader")];
+  const runOutOfTime = () => ((all.skippedMs += 60_000), never());
+  node.answer = (one) => (one.method === "PUT" ? refusals.shift() ?? runOutOfTime() : served(one));
+  await assert.rejects(db.put("k", 1), {
+    name: "MayHaveHappened",
+    message: `the write may have taken effect; last, ${all.name}: no answer in time; ` +
+      `earlier, ${all.name}: disk full; earlier, ${all.name}: no leader`,
+  });
+});
+
 test("a queued dns.lookup starts early if a call is waiting for it or a direct DNS query succeeds", async (t) => {
   const [begun, asked, ends] = [[], new Queue(), []];
   t.mock.method(dns, "lookup", (host, _, done) => (begun.push(host), ends.push(done), asked.put()));

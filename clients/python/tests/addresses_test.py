@@ -190,7 +190,8 @@ class Names(Case):
         self.found, db = [over_ipv6(working), *fallbacks], self.client(NAME, route="nearest")
         db.get(self.key)
         self.found.append((socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)))
-        self.reads_until(db, lambda: len(working.seen) > calls(working) + 5, step=1)
+        self.skipped += 60  # until the next lookup
+        self.reads_until(db, lambda: len(working.seen) > calls(working) + 1, step=0.05)
         self.assertEqual([one.seen for one in fallbacks], [[], []])
 
     def test_a_client_with_many_endpoints_keeps_at_most_five_probe_connections(self):

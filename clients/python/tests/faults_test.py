@@ -97,6 +97,25 @@ class Faults(Case):
         self.faults.script("GET", bare(404), bare(404))
         self.assertRaises(tidemark.NoEffect, self.through.get, self.key)
 
+    def test_a_timeout_names_each_earlier_refusal_once(self):
+        status, headers, body = problem(503, 11, "disk_full")
+        full, never, skipped = (status, headers, body.replace(b"made up", b"disk full")), self.gate(), []
+        at = self.faults.endpoint
+
+        def run_out_of_time(_):
+            skipped.append(HOUR)
+            return never.wait() and CUT
+
+        self.enterContext(fake_clock(lambda: time.monotonic() + sum(skipped)))
+        for method, expected, call in (("PUT", tidemark.MayHaveHappened, lambda db: db.put(self.key, 1)),
+                                       ("GET", tidemark.Unavailable, lambda db: db.get(self.key))):
+            self.faults.script(method, full, full, problem(503, 11, "no_leader"), run_out_of_time)
+            with self.assertRaises(expected) as raised:
+                call(self.client(at, timeout=5))
+            self.assertEqual(str(raised.exception).partition("; ")[2],
+                             f"last, {at}: no answer in time; earlier, {at}: disk full; earlier, {at}: made up")
+            self.assertIsNone(raised.exception.reason)
+
     def test_when_the_time_is_over(self):
         opened = 200, {}, b'{"client": 1, "key": "00"}'
         for expected, answer in (tidemark.MayHaveHappened, bare(504)), (tidemark.Unavailable, problem(503, 11)):

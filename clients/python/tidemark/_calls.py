@@ -116,6 +116,17 @@ class _Findings:
     compacted: Compacted | None = None
     # The endpoint that answered the previous attempt with 404, probably because it is too old to support /v1/key.
     lacks_key_route: Endpoint | None = None
+    # The latest error of each endpoint and reason. The last try may be a mere timeout, which would hide the cause.
+    _answers: dict[tuple[str, str], str] | None = None
+
+    def answered(self, endpoint: Endpoint, detail: str, problem: dict[str, Any] | None) -> None:
+        """Records an error response. `problem` is None if the response is not a node's."""
+        self.why, self.problem = f"{endpoint.name}: {detail}", problem
+        self._answers = (self._answers or {}) | {(endpoint.name, str(problem and problem.get("reason"))): detail}
+
+    def _causes(self, last: str) -> str:
+        earlier = {detail: name for (name, _), detail in (self._answers or {}).items() if not last.endswith(detail)}
+        return f"last, {last}" + "".join(f"; earlier, {name}: {detail}" for detail, name in earlier.items())
 
     def refuse(self, error: Error, is_denial: bool = False) -> Outcome:
         if is_denial:
@@ -133,9 +144,9 @@ class _Findings:
         if verdict == "lacks" and self.compacted:
             return self.compacted
         if verdict == "unavailable":
-            return Unavailable(f"no node served the request; last, {self.why}", self.problem)
+            return Unavailable(f"no node served the request; {self._causes(self.why)}", self.problem)
         why, problem = (refused, refused.problem) if refused else (self.why, self.problem)
-        return MayHaveHappened(f"the write may have taken effect; last, {why}", problem)
+        return MayHaveHappened(f"the write may have taken effect; {self._causes(str(why))}", problem)
 
 
 class _Ids:
@@ -502,11 +513,11 @@ class Caller:
                     return "again", True
             return answer, True
         if answer is None:
-            found.why, found.problem = f"{endpoint.name}: {_describe_foreign(result)}", None
+            found.answered(endpoint, _describe_foreign(result), None)
             if result.status >= 500 or result.status in (408, 429):
                 return "busy", True
             return found.refuse(NoEffect(found.why, {"status": result.status}), result.status in _DENYING), True
-        found.why, found.problem = f"{endpoint.name}: {answer.get('detail')}", answer
+        found.answered(endpoint, str(answer.get("detail")), answer)
         if request.writes and answer.get("reason") in _UNUSABLE_ID:
             # The node rejected the write's client id. This attempt had no effect, but an earlier one may have.
             return found.refuse(_UnusableId(found.why, answer)), False
