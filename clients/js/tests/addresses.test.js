@@ -8,6 +8,7 @@ const { once } = require("node:events");
 const { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const http = require("node:http");
 const https = require("node:https");
+const net = require("node:net");
 const { tmpdir } = require("node:os");
 const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -18,6 +19,7 @@ const { CUT, Queue, never, problem } = require("./support.js");
 const BUSY = problem(503, 11);
 const BODIES = { GET: "1", PUT: '{"commit_index": 2}', POST: '{"client": 1, "key": "00"}' };
 const served = ({ method }) => ({ status: 200, body: BODIES[method] });
+const overIpv6 = ({ address }) => ({ address: `::ffff:${address}`, family: 6 });
 const naming = (cluster) => (request) => (request.url !== "/readyz" ? served(request)
   : { status: 200, headers: { "Tidemark-Cluster": cluster.repeat(8), "Tidemark-Leader": "n1" } });
 
@@ -166,6 +168,64 @@ test("the client tries a third address if the IPv6 address fails and the first I
   assert.deepEqual([hung.calls, working.calls], [1, 1]);
 });
 
+for (const [how, answer, count, route] of [
+  ["closes the connection", () => CUT, 1, "ordered"], ["hangs", never, 1, "nearest"],
+  ["cannot serve", () => BUSY, 3, "ordered"],
+]) {
+  test(`the client changes to IPv4 if each IPv6 address ${how}`, async (t) => {
+    const all = await world(t, 2 * count);
+    const [broken, db] = [all.nodes.slice(0, count), all.client(route)];
+    for (const node of broken) node.answer = answer;
+    all.found = [...broken.map(overIpv6), ...all.nodes.slice(count)];
+    await db.put("k", 1);
+    await db.close();
+    await db.get("k");
+    assert.deepEqual(broken.map(({ calls }) => calls), Array(count).fill(1));
+  });
+}
+
+test("two concurrent failures do not lead back to the failed IP family", async (t) => {
+  const all = await world(t, 2);
+  const [[broken, working], db, second] = [all.nodes, all.client("ordered"), new Queue()];
+  all.found = [overIpv6(broken), working];
+  broken.answer = async () => (await (broken.calls === 1 ? second.get() : second.put()), CUT);
+  await Promise.all([db.get("k"), db.put("k", 1)]);
+  assert.equal(broken.calls, 2);
+});
+
+test("no other node answers the probes of an address that is down", async (t) => {
+  const all = await world(t, 3);
+  const [[working, ...fallbacks], db] = [all.nodes, all.client("nearest")];
+  all.found = [overIpv6(working), ...fallbacks];
+  await db.get("k");
+  all.found.push(overIpv6({ address: "127.87.0.4" }));
+  await all.readsUntil(db, () => working.seen.length > working.calls + 5, 1000);
+  assert.deepEqual(fallbacks.map(({ seen }) => seen.length), [0, 0]);
+});
+
+test("no write goes to another cluster after a change of the IP family", async (t) => {
+  const all = await world(t, 3);
+  const [[foreign, ...ours], db] = [all.nodes, all.client("nearest")];
+  t.mock.method(process, "emitWarning", () => {});
+  [all.found, foreign.answer] = [[...ours.map(overIpv6), foreign, ours[1]], naming("b")];
+  for (const node of ours) node.answer = naming("a");
+  await db.put("k", 1);
+  const isBusy = ({ method }) => method === "PUT" && !foreign.seen.length;
+  for (const node of ours) node.answer = (one) => (isBusy(one) ? BUSY : naming("a")(one));
+  await db.put("k", 2);
+  assert.equal(foreign.calls, 0);
+});
+
+test("a call does not wait until its try is overdue if the first address accepts no connection", async (t) => {
+  const all = await world(t, 2);
+  const db = new Client(all.name, { timeoutMs: 3_600_000 });
+  t.after(() => db.close());
+  // This socket stays unconnected, like one to a machine that is off.
+  t.mock.method(net, "connect", ({ host, lookup }) => (lookup(host, {}, () => {}), new net.Socket()), { times: 1 });
+  const hang = sleep(20_000, "the call still waits", { ref: false });
+  assert.equal(await Promise.race([db.get("k"), hang]), 1);
+});
+
 test("a client is left with at most five probe connections after probing every endpoint", async (t) => {
   const { nodes, client, readsUntil } = await world(t, 20);
   const probing = () => nodes.reduce((sum, node) => sum + node.open - Math.sign(node.calls), 0);
@@ -213,6 +273,21 @@ test("calls succeed despite an endpoint that refuses the host name", async (t) =
   const { nodes: [refusing], client } = await world(t, 2);
   refusing.answer = () => problem(421, 10);
   await client("ordered").put("k", 1);
+});
+
+test("a timeout names each earlier refusal once", async (t) => {
+  const all = await world(t, 1);
+  const [[node], db] = [all.nodes, new Client(all.name)];
+  t.after(() => db.close());
+  const full = problem(503, 11, "disk_full", "none", "disk full");
+  const refusals = [full, full, problem(503, 11, "no_leader", "none", "no leader")];
+  const runOutOfTime = () => ((all.skippedMs += 60_000), never());
+  node.answer = (one) => (one.method === "PUT" ? refusals.shift() ?? runOutOfTime() : served(one));
+  await assert.rejects(db.put("k", 1), {
+    name: "MayHaveHappened",
+    message: `the write may have taken effect; last, ${all.name}: no answer in time; ` +
+      `earlier, ${all.name}: disk full; earlier, ${all.name}: no leader`,
+  });
 });
 
 test("a queued dns.lookup starts early if a call is waiting for it or a direct DNS query succeeds", async (t) => {
