@@ -39,6 +39,7 @@ bundled_library(
     deps = [
         "//common/base",
         "//common/process",
+        "//common/process:short_help",
         "//node/backup:commands",
         "//node/credentials",
         "//node/flags",

@@ -21,6 +21,7 @@
 #include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
+#include "common/process/short_help.h"
 #include "common/process/standard_streams.h"
 #include "node/backup/commands.h"
 #include "node/credentials/commands.h"
@@ -96,6 +97,52 @@ void KeepLargeBlocksForReuse() {
   mallctl("arena.0.oversize_threshold", nullptr, nullptr, &threshold, sizeof threshold);
 }
 
+constexpr char kShortHelp[] =
+    R"(A node of Tidemark, a Raft key-value store in which you read your own writes
+at any node. Without a command, it speaks Maelstrom's JSON on stdin and stdout.
+Usage: $0 [OPTIONS] [COMMAND]
+
+Examples:
+  $0 serve --dev --nodes 3    # a cluster on this machine, with TCP and HTTP
+  printf '%s\n' \
+    '{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}' \
+    '{"src":"c1","dest":"n1","body":{"type":"write","msg_id":2,"key":"x","value":"new"}}' | $0
+
+Everyday commands:
+  serve                  serve clients and other nodes over TCP
+  replica                serve reads from a copy of a cluster's data
+  check DIR, dump DIR    verify or print the data of a stopped node
+
+Everyday options:
+  --maelstrom            use the replies and timeouts that Maelstrom expects
+  --data-dir DIR         keep the data on disk, and not only in memory
+  --follower-wait-ms N   how long a ryw_read may wait at a follower before it is
+                         redirected to the leader (default 100)
+  --log-level LEVEL      debug, info, warning or error (default info)
+
+`$0 --help` lists everything, and `$0 COMMAND --help` explains a command.
+)";
+
+constexpr char kShortHelpOfServe[] = R"(Serves clients and other nodes over TCP.
+Usage: $0 serve [OPTIONS]
+
+Examples:
+  $0 serve --dev              # one node for development, on this machine
+  $0 serve --dev --nodes 3    # a leader and two followers
+  $0 serve --config /etc/tidemark/tidemark.toml
+
+Everyday options:
+  --id NAME                   this node's name
+  --cluster NAME=HOST:PORT,…  where the nodes listen for each other
+  --data-dir DIR              where to keep the data
+  --bootstrap                 create the cluster; for the first start only
+  --client-listen HOST:PORT   for the command line and C++
+  --http-listen HOST:PORT     for HTTP, Python, JavaScript and the live page
+  --config FILE               read options from a TOML file
+
+`$0 serve --help` lists all options, including those for TLS and access.
+)";
+
 struct Flags {
   flags::NodeFlags node;
   std::string clock = "real";
@@ -107,7 +154,25 @@ struct Flags {
 };
 
 void Describe(CLI::App* app, Flags* flags) {
+  const auto group = [app](const char* name) { app->option_defaults()->group(name); };
+  group("Common options");
+  app->set_help_flag("-h,--help", "print the help and exit");
   app->set_version_flag("--version", "tidemark " + std::string(protocol::kVersion));
+  app->add_flag(
+      "--maelstrom", flags->maelstrom,
+      "everything that Maelstrom's tests need: --stock-replies, --request-timeout-ms 900, "
+      "--data-dir auto; the node with the smallest id bootstraps the cluster --bootstrap-delay-ms "
+      "(250) after its init, without waiting for a request; and init is answered when the node can "
+      "serve, after 2 s at the latest. You can override each of these flags");
+  app->add_option(
+         "--data-dir", flags->node.data_dir,
+         "keep this node's data in DIR/<node id>, so that it survives a restart. auto: a directory "
+         "in $TMPDIR (or /tmp) for all nodes that the same process starts; a script between that "
+         "process and the node must `exec` the node. Default: none, so the data is lost when the "
+         "process ends")
+      ->type_name("DIR|auto");
+  flags::DescribeLog(app, &flags->node.log);
+  group("Tests and recordings");
   app->add_option("--clock", flags->clock,
                   "the source of time: real (the system's clock), or virtual (messages of type "
                   "advance, for transcripts)")
@@ -116,15 +181,11 @@ void Describe(CLI::App* app, Flags* flags) {
   app->add_option("--seed", flags->seed,
                   "the seed of this node's random numbers. Default: a new one with the real clock, "
                   "1 with the virtual one");
-  app->add_option(
-         "--data-dir", flags->node.data_dir,
-         "keep this node's data in DIR/<node id>, so that it survives a restart. auto: a directory "
-         "in $TMPDIR (or /tmp) for all nodes that the same process starts; a script between that "
-         "process and the node must `exec` the node. Default: none, so the data is lost when the "
-         "process ends, and the next start is a new incarnation")
-      ->type_name("DIR|auto");
-  flags::DescribeStorage(app, &flags->node);
-  flags::DescribeMembers(app, &flags->node);
+  app->add_flag(
+      "--stock-replies", flags->stock_replies,
+      "omit the fields of replies that Maelstrom's own workloads do not know (commit_index)");
+  flags::DescribeRecording(app, &flags->node);
+  group("Timing");
   flags::DescribeTimes(app, &flags->node);
   app->add_flag("--fast-reads", flags->fast_reads,
                 "confirm linearizable reads in one round trip where that is safe, as `serve` does");
@@ -136,18 +197,13 @@ void Describe(CLI::App* app, Flags* flags) {
   app->add_option("--founding-delay-ms", flags->bootstrap_delay_ms)  // its name in release 2ea0cca
       ->check(CLI::Range(int64_t{0}, flags::kDayMs))
       ->group("");
-  app->add_flag(
-      "--maelstrom", flags->maelstrom,
-      "everything that Maelstrom's tests need: --stock-replies, --request-timeout-ms 900, "
-      "--data-dir auto; the node with the smallest id bootstraps the cluster --bootstrap-delay-ms "
-      "(250) after its init, without waiting for a request; and init is answered when the node can "
-      "serve, after 2 s at the latest. You can override each of these flags");
-  app->add_flag(
-      "--stock-replies", flags->stock_replies,
-      "omit the fields of replies that Maelstrom's own workloads do not know (commit_index)");
+  group("Storage and recovery");
+  flags::DescribeStorage(app, &flags->node);
+  group("Members");
+  flags::DescribeMembers(app, &flags->node);
+  group("Limits");
   flags::DescribeLimits(app, &flags->node);
-  flags::DescribeLog(app, &flags->node.log);
-  flags::DescribeRecording(app, &flags->node);
+  group("Options");  // of the commands
 }
 
 // Returns what is wrong with the combination of flags, or an empty string.
@@ -238,6 +294,9 @@ int Main(int argc, char** argv) {
   if (const std::string wrong = MissingValue(argc, argv); !wrong.empty()) return FailUsage(wrong);
   // It has flags of its own.
   if (argc > 1 && std::string_view(argv[1]) == "serve") {
+    if (argc == 3 && PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelpOfServe)) {
+      return FinishStdout(NodePrefix(), host::kExitOk);
+    }
     ReturnMemoryInBackground();
     KeepLargeBlocksForReuse();
     return net::RunServe(std::vector<std::string>(argv + 2, argv + argc));
@@ -259,10 +318,8 @@ int Main(int argc, char** argv) {
       NameOf(Program::kNode));
   Flags flags;
   Describe(&app, &flags);
-  const credentials::Commands credentials(&app);
-  const inspect::Commands commands(&app);
-  const upgrade::Command upgrade(&app);
-  const backup::Commands backups(&app);
+  // A command takes the group that `app` has when the command is added.
+  app.group("Commands for a cluster on a network");
   const CLI::App* const serve =
       app.add_subcommand("serve", Concat("serve clients and other nodes over TCP instead "
                                          "of stdin and stdout: see `",
@@ -273,12 +330,22 @@ int Main(int argc, char** argv) {
   const CLI::App* const probe =
       app.add_subcommand("probe", Concat("ask a node or a replica whether it is ready: see `",
                                          NameOf(Program::kNode), " probe --help`"));
+  const credentials::Commands credentials(&app);
+  app.group("Commands for data directories and backups");
+  const inspect::Commands commands(&app);
+  const upgrade::Command upgrade(&app);
+  const backup::Commands backups(&app);
   std::vector<std::string> warnings = protocol::UnknownVariables(protocol::VariablesOf::kNode);
   GuardValues(&app, [&](const std::string& warning) { warnings.push_back(warning); });
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp& help) {
+    const bool of_command = !app.get_subcommands().empty();
+    if (of_command || !PrintShortHelpIfAsked(argc, argv, Program::kNode, kShortHelp))
+      app.exit(help);
+    return FinishStdout(NodePrefix(), host::kExitOk);
   } catch (const CLI::ParseError& error) {
-    const bool asked = error.get_exit_code() == 0;  // --help, --version
+    const bool asked = error.get_exit_code() == 0;  // --version
     const std::string misplaced = asked ? "" : MisplacedFlagOfServe(app);
     if (!misplaced.empty()) return FailUsage(misplaced);
     app.exit(error);

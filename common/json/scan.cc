@@ -182,7 +182,7 @@ uint32_t TakeCode(const char** at, const char* end) {
 
 // --- The text ------------------------------------------------------------------------------------
 
-constexpr std::string_view kNoJson = "this is no JSON";
+constexpr std::string_view kNoJson = "invalid syntax";
 constexpr std::string_view kTooDeep = "arrays and objects are nested too deep";
 constexpr std::string_view kTwice = "a key occurs twice in the object that ends";
 

@@ -33,7 +33,7 @@ constexpr Phrase kGot[] = {
 };
 
 constexpr Phrase kLexical[] = {
-    {"invalid literal", "this is no JSON"},
+    {"invalid literal", "invalid syntax"},
     {"invalid string: missing closing quote", "the text ends inside a string"},
 };
 

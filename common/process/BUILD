@@ -85,3 +85,13 @@ cc_library(
     name = "cli_app",
     hdrs = ["cli_app.h"],
 )
+
+cc_library(
+    name = "short_help",
+    srcs = ["short_help.cc"],
+    hdrs = ["short_help.h"],
+    deps = [
+        ":process",
+        "//third_party:absl",
+    ],
+)

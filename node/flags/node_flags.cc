@@ -97,7 +97,7 @@ void DescribeStorage(CLI::App* app, NodeFlags* flags) {
   app->add_option("--on-rollback", flags->on_rollback,
                   "what to do when the node finds that its data directory was replaced by an older "
                   "copy. stop: exit with status 7, and refuse to start with it again. rejoin: move "
-                  "it aside and begin with an empty one, as a new incarnation")
+                  "it aside and get all data from the other nodes again")
       ->check(CLI::IsMember({"stop", "rejoin"}))
       ->capture_default_str();
   app->add_option("--join", flags->join,

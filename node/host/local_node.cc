@@ -108,7 +108,7 @@ void LocalNode::Begin(Time now) {
         logging::Level::kInfo,
         Concat(start_->node_id(),
                " keeps its data only in memory, because it was started without --data-dir: the "
-               "data is lost when the process ends, and the next start is a new incarnation"));
+               "data is lost when the process ends"));
   } else if (!start_->is_replay()) {
     std::error_code ignored;
     const std::filesystem::path own = std::filesystem::path(start_->options().directory) /

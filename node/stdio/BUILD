@@ -17,6 +17,7 @@ bundled_library(
     name = "stdio",
     srcs = [
         "auto_directory.cc",
+        "envelope_advice.cc",
         "line_reader.cc",
         "seen_ids.cc",
         "stdio_driver.cc",
@@ -24,6 +25,7 @@ bundled_library(
     ],
     hdrs = [
         "auto_directory.h",
+        "envelope_advice.h",
         "line_reader.h",
         "seen_ids.h",
         "stdio_driver.h",

@@ -15,9 +15,11 @@
 #include "common/base/concat.h"
 #include "common/base/overloaded.h"
 #include "common/base/short_text.h"
+#include "common/json/json.h"
 #include "common/net/clock.h"
 #include "node/disk_workers/workers.h"
 #include "node/log_messages/server_notices.h"
+#include "node/stdio/envelope_advice.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
 #include "node/wire/peer/peer_codec.h"
@@ -39,6 +41,7 @@ constexpr size_t kMaxInStep = 128;
 constexpr std::string_view kRefused = "refused";
 constexpr std::string_view kMisdirected = "misdirected";
 constexpr std::string_view kTooEarly = "too early";
+constexpr std::string_view kFutureIndex = "future index";
 
 // Returns whether a node that is alone must finish all earlier writes before it is given this
 // request, so that the answer shows them. It orders linearizable reads itself.
@@ -82,6 +85,11 @@ StdioDriver::StdioDriver(const StdioOptions& options, int in_fd, int out_fd, log
               [this](std::string_view beginning) { return LimitFor(beginning); }) {}
 
 host::ExitStatus StdioDriver::Run() {
+  if (isatty(in_fd_) != 0) {
+    Log(logging::Level::kInfo,
+        "waiting for JSON messages on stdin, one on each line. Ctrl-D ends the input, and -h shows "
+        "examples");
+  }
   const host::ExitStatus status = Loop();
   AnswerInit(/*now_or_never=*/true);
   if (!stopped_) Flush();
@@ -148,6 +156,11 @@ void StdioDriver::TakeLine(const TextLine& line) {
   // A mark may begin a file. Later it is a fault of the sender, who is told so.
   const std::string_view text = line.number == 1 ? line.text : line.with_marks;
   wire::Incoming incoming = wire::Decode(text, line.truncated, gateway_);
+  if (auto* const refused = std::get_if<wire::Refused>(&incoming.message);
+      refused != nullptr && !refused->from) {
+    const NodeId self = node_ == nullptr ? "" : node_->server().node_id();
+    refused->log = AdviseEnvelope(text, self).value_or(refused->log);
+  }
   incoming_id_ = incoming.id;
   if (seen_ids_ != nullptr && incoming.id) seen_ids_->Saw(*incoming.id);
   std::visit([&](auto& message) { Take(incoming.dest, message); }, incoming.message);
@@ -190,6 +203,7 @@ void StdioDriver::Take(const std::string& dest, server::PeerMessage& message) {
                             ": this node has not been initialized"),
                kTooEarly);
   }
+  may_advise_alone_ = false;
   if (!Misdirected(dest, nullptr)) pending_.emplace_back(std::move(message));
 }
 
@@ -269,6 +283,7 @@ void StdioDriver::StartNode(const protocol::InitRequest& init) {
   if (!opened.ok()) return CannotStart(init, opened.status());
   log_->set_node(init.node_id);
   const bool has_log = !opened->recovered.log.empty() || opened->recovered.snapshot.has_value();
+  may_advise_alone_ = !has_log && init.node_ids.size() > 1;
   const bool held = options_.init_held && !has_log;
   held_init_ =
       HeldInit{init.node_id, init.from, next_msg_id_++, held ? Now() + *options_.init_held : Now()};
@@ -353,7 +368,28 @@ void StdioDriver::SendReply(protocol::Reply&& reply) {
   if (auto* status = std::get_if<protocol::StatusOk>(&reply.body)) {
     status->rejected_messages += rejected_;
   }
+  if (const auto* error = std::get_if<protocol::Error>(&reply.body)) AdviseOn(*error);
   Reply(node_->server().node_id(), reply);
+}
+
+void StdioDriver::AdviseOn(const protocol::Error& error) {
+  if (error.code == protocol::ErrorCode::kUnavailable && may_advise_alone_) {
+    Log(logging::Level::kWarning, "a request could not be served" + TakeAdviceToRunAlone());
+  }
+  if (error.reason == protocol::Reason::kTokenFromFuture) {
+    Log(logging::Level::kInfo,
+        "refused an index that this cluster has not committed: as last_write_index, send the "
+        "commit_index of your last write, or 0 if there is none",
+        kFutureIndex);
+  }
+}
+
+std::string StdioDriver::TakeAdviceToRunAlone() {
+  if (!std::exchange(may_advise_alone_, false)) return "";
+  return Concat(
+      ". No other node has sent a message. To try one node alone, start a new one with "
+      "\"node_ids\": [",
+      json::Json::String(node_->server().node_id()).Spaced(), "] in its init");
 }
 
 void StdioDriver::Reply(const NodeId& src, const protocol::Reply& reply) {
@@ -396,8 +432,11 @@ void StdioDriver::AdvanceTo(Time target) {
 }
 
 void StdioDriver::Emit(const server::Event& event) {
-  log_->Emit(Now(), log_messages::NoticeFor(node_->server().node_id(), event),
-             log_messages::KindOf(event));
+  logging::Notice notice = log_messages::NoticeFor(node_->server().node_id(), event);
+  if (std::get_if<raft::AwaitsBootstrap>(std::get_if<raft::Event>(&event)) != nullptr) {
+    notice.text += TakeAdviceToRunAlone();
+  }
+  log_->Emit(Now(), std::move(notice), log_messages::KindOf(event));
 }
 
 void StdioDriver::Log(logging::Level level, std::string text, std::string_view kind) {

@@ -109,6 +109,11 @@ class StdioDriver : private host::FrontEnd {
   // answered.
   void FinishAll();
   void ReportUnanswered();
+  // Returns sentences to append to a warning, if the user seems to run one node of several by hand.
+  // Otherwise, and after the first time, returns an empty text.
+  std::string TakeAdviceToRunAlone();
+  // Users' transcripts quote the text of an error, so further advice goes to the log.
+  void AdviseOn(const protocol::Error& error);
   void PassDeadline();
   void AdvanceTo(Time target);
   // For `kind` see logging::Repetitions::Take. It must be given if others determine the text.
@@ -135,8 +140,9 @@ class StdioDriver : private host::FrontEnd {
   std::optional<HeldInit> held_init_;    // init, if it is not answered yet
   std::optional<uint64_t> incoming_id_;  // of the line being processed
   std::unique_ptr<SeenIds> seen_ids_;    // set with --data-dir auto, once there is a node
-  bool drained_ = false;        // the input has ended, and nobody waits for a change any more
-  bool write_pending_ = false;  // pending_ contains a write
+  bool drained_ = false;           // the input has ended, and nobody waits for a change any more
+  bool write_pending_ = false;     // pending_ contains a write
+  bool may_advise_alone_ = false;  // the cluster is new, and none of its other nodes has spoken
   Time virtual_now_;
   Time deadline_ = Time::Never();
   int64_t next_msg_id_ = 0;  // of the next reply

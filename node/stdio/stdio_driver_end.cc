@@ -81,17 +81,28 @@ void StdioDriver::ReportUnanswered() {
   if (node_ == nullptr) return;
   const server::OpenRequests open = node_->server().open_requests();
   if (open.all() == 0) return;
-  const char* why = Alone() ? "time to pass, which it does on stdin"
+  const char* why = Alone() ? "an `advance` of the virtual clock"
                             : "other nodes, whose messages would come on stdin";
-  std::string changes;
-  if (open.watches > 0) absl::StrAppend(&changes, ", ", open.watches, " requests for changes");
-  if (open.changes > 0) absl::StrAppend(&changes, ", ", open.changes, " changes of the members");
+  std::string kinds;
+  const auto add = [&kinds](size_t count, const char* noun) {
+    if (count == 0) return;
+    absl::StrAppend(&kinds, kinds.empty() ? "" : ", ", count, " ", noun, count == 1 ? "" : "s");
+  };
+  add(open.writes, "write");
+  add(open.reads, "linearizable read");
+  add(open.ryw_reads, "ryw_read");
+  add(open.watches, "long poll");
+  add(open.changes, "membership change");
+  add(open.transfers + open.others + open.feeds, "other request");
+  const bool is_one = open.all() == 1;
+  const bool may_happen =
+      open.writes > 0 && node_->server().raft().log().configuration() != nullptr;
   Log(logging::Level::kWarning,
       absl::StrCat(node_->server().node_id(), ": stdin has ended, and ", open.all(),
-                   open.all() == 1 ? " request is" : " requests are", " left unanswered (",
-                   open.writes, " of writes, ", open.reads, " linearizable reads, ", open.ryw_reads,
-                   " ryw_reads", changes, "): they wait for ", why,
-                   open.writes > 0 ? ". The writes may still happen" : ""));
+                   is_one ? " request is" : " requests are", " left unanswered (", kinds,
+                   "): ", is_one ? "it waits" : "they wait", " for ", why,
+                   may_happen ? ". An unanswered write may still take effect" : "",
+                   TakeAdviceToRunAlone()));
 }
 
 }  // namespace tidemark::stdio

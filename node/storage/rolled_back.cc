@@ -79,7 +79,7 @@ absl::StatusOr<std::string> MoveAside(FileSystem* file_system, const MarkedDirec
   return Concat("the data of ", marked.node_id, " was rolled back (it lacked entry ",
                 marked.mark.lost.index.value(), " of term ", marked.mark.lost.term.value(),
                 "): it was moved to ", name, ", and ", marked.node_id,
-                " begins with an empty directory, as a new incarnation (--on-rollback=rejoin). It "
+                " begins with an empty directory (--on-rollback=rejoin). It "
                 "gets all data from the others, and becomes a member again when it has them "
                 "(unless --readmit=ask was given). Remove ",
                 name, " when you know how the old copy got there");

@@ -99,6 +99,13 @@ std::optional<ClientRef> Answerable(const Value& message, const GatewayOptions& 
   return ClientRef{std::move(src), *id};
 }
 
+// Users' golden transcripts quote the reply.
+void KeepReleasedWords(std::string* text) {
+  constexpr std::string_view kLogged = "malformed JSON: invalid syntax";
+  if (text->starts_with(kLogged))
+    text->replace(0, kLogged.size(), "malformed JSON: this is no JSON");
+}
+
 // `message` contains what could be read.
 template <typename Value>
 [[gnu::cold]] Incoming Refuse(const Value& message, std::string_view line, protocol::Error error,
@@ -106,6 +113,7 @@ template <typename Value>
   TM_ASSERT(!error.text.empty());
   std::string log = Concat("refused a message: ", Escaped(error.text, 1000),
                            "; it begins: ", Escaped(line, kExcerptBytes));
+  KeepReleasedWords(&error.text);
   return {StringIn(message, "dest"),
           {},
           Refused{Answerable(message, options), std::move(error), std::move(log)},

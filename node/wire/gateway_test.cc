@@ -260,7 +260,7 @@ TEST(Log, IsOnePrintableLineThatShowsHowTheMessageBegan) {
             "be escaped to \\\\u000A or \\\\n at byte 9 in src; it begins: "
             R"({"src":"c\x0a\x1b[1m\xc3\xa9")");
   EXPECT_EQ(Refusal(std::string(200, 'x')).log,
-            Concat("refused a message: malformed JSON: this is no JSON at byte 0; it begins: ",
+            Concat("refused a message: malformed JSON: invalid syntax at byte 0; it begins: ",
                    std::string(120, 'x'), "..."));
   EXPECT_EQ(Refusal("").log, "refused a message: the line is empty; it begins: ");
 }

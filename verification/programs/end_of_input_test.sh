@@ -68,7 +68,24 @@ LINES
 "$node" <three >output 2>errors
 ends 0 'one of three'
 grep -qv '"init_ok"' output && fail 'one of three answers:' "$(cat output)"
-says '3 requests are left unanswered (1 of writes, 1 linearizable reads, 1 ryw_reads): they wait for other nodes' 'one of three'
+says '3 requests are left unanswered (1 write, 1 linearizable read, 1 ryw_read): they wait for other nodes' 'one of three'
 [ "$(grep -vc 'keeps its data only in memory' errors)" -eq 1 ] || fail 'one of three says more than one line:' "$(cat errors)"
+says '"node_ids": ["n1"]' 'one of three'
+
+# --- It gives the same advice while stdin stays open ---
+{
+  head -2 three
+  echo '{"src":"c0","dest":"n1","body":{"type":"advance","msg_id":3,"ms":20000}}'
+} | "$node" --clock virtual >output 2>errors
+[ "$(grep -cF '"node_ids": ["n1"]' errors)" -eq 1 ] || fail 'not advised once to run alone:' "$(cat errors)"
+
+# --- A request without an envelope gets no reply, but the message in the warning does ---
+for bare in '{"type":"write","msg_id":7,"key":"a\"é","value":1}' '{"body":{"type":"write","key":1,"value":1}}'; do
+  { cat init; echo "$bare"; } | "$node" >output 2>errors
+  [ "$(wc -l <output)" -eq 1 ] || fail "$bare is answered:" "$(cat output)"
+  advised=$(sed -n 's/.* warning: .*envelope.* Send: //p' errors)
+  { cat init; echo "$advised"; } | "$node" >output 2>errors
+  answered 1 write_ok "the advice for $bare"
+done
 
 finish

@@ -1,0 +1,51 @@
+#include "node/stdio/envelope_advice.h"
+
+#include <cstddef>
+
+#include "common/base/concat.h"
+#include "common/json/json.h"
+#include "common/json/scan.h"
+#include "common/text/one_line.h"
+
+namespace tidemark::stdio {
+namespace {
+
+// The log would cut a longer request.
+constexpr size_t kMaxShownRequest = 1'000;
+
+std::string_view StringMember(const json::JsonView& object, std::string_view name) {
+  const json::JsonView* const member = object.Find(name);
+  return member != nullptr && member->is_string() ? member->string_value() : "";
+}
+
+std::string ShownBody(std::string_view line) {
+  if (line.size() > kMaxShownRequest) return "YOUR_REQUEST";
+  const json::Json message = json::ParseJson(line).value_or(json::Json::Object());
+  const json::Json* const inner = message.Find("body");
+  json::Json body = inner != nullptr ? *inner : message;
+  if (body.Find("msg_id") == nullptr) {
+    body.mutable_members().emplace_back("msg_id", json::Json::Number(int64_t{1}));
+  }
+  return OneLineOfJson(body.Spaced());
+}
+
+}  // namespace
+
+std::optional<std::string> AdviseEnvelope(std::string_view line, std::string_view node) {
+  const std::optional<json::JsonScan> scan = json::ScanJson(line, json::ParseLimits().max_depth);
+  if (!scan) return std::nullopt;
+  const json::JsonView* const inner = scan->root().Find("body");
+  if (inner != nullptr && scan->root().Find("src") != nullptr) return std::nullopt;
+  const json::JsonView& body = inner != nullptr ? *inner : scan->root();
+  const std::string_view type = StringMember(body, "type");
+  if (type.empty() || body.Find("in_reply_to") != nullptr) return std::nullopt;
+  std::string dest(node.empty() ? StringMember(body, "node_id") : node);
+  if (dest.empty()) dest = "n1";
+  return Concat(
+      "refused a message: on stdin, a request needs an envelope with src, dest and body. ",
+      node.empty() && type != "init" ? "Send init first (-h has an example), and then: " : "Send: ",
+      R"({"src": "c1", "dest": )", json::Json::String(dest).Spaced(), R"(, "body": )",
+      ShownBody(line), "}");
+}
+
+}  // namespace tidemark::stdio
