@@ -168,7 +168,10 @@ void ClientCore::BeginAttempts(Running* call, bool is_write, Time now) {
   plan.is_write = is_write;
   Router* const router = plan.is_routed ? &routing_->router() : nullptr;
   auto kind = is_write ? CallKind::kWrite : CallKind::kRead;
-  if (call->stage == Stage::kGetsClientId) kind = CallKind::kOpen;
+  if (call->stage == Stage::kGetsClientId) {
+    kind = CallKind::kOpen;
+    if (call->call.opens_at) BeginWith(*call->call.opens_at, &plan);
+  }
   call->attempts.emplace(std::move(plan), now, router, kind);
   Advance(call, now);
 }
@@ -330,7 +333,7 @@ void ClientCore::TakeClientId(Running* call, AttemptsResult result, Time now) {
       result.reply ? std::get_if<protocol::OpenOk>(&result.reply->typed.body) : nullptr;
   if (opened == nullptr || opened->client == 0) return Finish(call, std::move(result), now);
   writer_.Open(opened->client, opened->key);
-  BeginWith(result.reply->endpoint, &call->call.plan);
+  if (!call->call.opens_at) BeginWith(result.reply->endpoint, &call->call.plan);
   BeginWrite(call, now);
 }
 

@@ -107,6 +107,9 @@ struct Call {
   // Routed writes always wait until the router has chosen a cluster. If this is true, a routed call
   // waits for that choice even if it is not a write.
   bool awaits_cluster = false;
+  // If a write needs a client id, this endpoint of the plan is asked for the id first. The write
+  // itself keeps the plan's order.
+  std::optional<size_t> opens_at = {};
 };
 struct CallResult {
   uint64_t call = 0;
@@ -170,6 +173,7 @@ class ClientCore {
 
   // The endpoints that a call in progress is waiting for.
   std::vector<size_t> AwaitedBy(uint64_t call) const;
+  bool has_client_id() const { return writer_.is_open(); }
   bool CanReleaseValues() const { return writer_.CanReleaseValues(); }
   // See Writer::Find.
   std::optional<WriteId> FindWrite(uint64_t writer, uint64_t seq) const {

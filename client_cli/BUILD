@@ -58,6 +58,7 @@ cc_library(
         "//common/base",
         "//common/base:status_text",
         "//common/process",
+        "//common/process:short_help",
         "//protocol",
         "//protocol:environment",
         "//third_party:cli11",
@@ -181,6 +182,7 @@ bundled_library(
         "//common/base:status_text",
         "//common/json",
         "//common/text:files",
+        "//protocol",
         "//third_party:absl",
         "//third_party:libedit_headers",
     ],
@@ -200,6 +202,7 @@ bundled_library(
         "commands/shell_cluster.cc",
         "commands/shell_health.cc",
         "commands/shell_keys.cc",
+        "commands/shell_nodes.cc",
         "commands/shell_replicas.cc",
         "commands/shell_requests.cc",
         "commands/shell_status.cc",
@@ -277,7 +280,7 @@ bundled_library(
 
 sh_test(
     name = "client_test",
-    size = "small",
+    size = "medium",
     srcs = ["client_test.sh"],
     data = [
         ":client_cli",
@@ -298,8 +301,9 @@ python_test(
     name = "first_session_test",
     size = "small",
     data = [
-        "testing/patient_node.sh",
+        "testing/steady_node.sh",
         ":without_harness",
+        "//:README.md",
         "//docs:tutorial.md",
     ],
 )
@@ -309,6 +313,7 @@ python_test(
     data = [
         "testing/patient_node.sh",
         "testing/served.py",
+        "testing/steady_node.sh",
         ":without_harness",
         "//cluster:loopback.py",
     ] + (["//clients:files"] if name == "lock_test" else []),
@@ -324,6 +329,7 @@ python_test(
     "newcomer_test",
     "operations_test",
     "prompt_test",
+    "roles_test",
     "script_test",
     "store_test",
 ]]

@@ -46,6 +46,9 @@ bool Calls::Work() {
     if (const auto* const made = std::get_if<client::Connected>(&event)) {
       connected_at_[made->endpoint] = Now();
     }
+    if (const auto* const received = std::get_if<client::LineReceived>(&event)) {
+      Trace(received->endpoint, /*is_request=*/false, received->line);
+    }
     core_.Handle(event, Now());
     CarryOut();
   }
@@ -55,6 +58,10 @@ bool Calls::Work() {
   return due || !events.empty();
 }
 
+void Calls::Trace(size_t link, bool is_request, std::string_view json) const {
+  if (tracer_ != nullptr && !client::IsProbeLink(link)) tracer_(link, is_request, json);
+}
+
 void Calls::CarryOut() {
   client::ClientCore::Output output = core_.TakeOutput();
   for (const size_t endpoint : output.to_disconnect) nodes_->Disconnect(endpoint);
@@ -62,6 +69,7 @@ void Calls::CarryOut() {
     connected_at_.erase(endpoint);
     nodes_->Connect(endpoint);
   }
+  for (const auto& [link, body] : output.messages) Trace(link, /*is_request=*/true, body);
   if (!output.messages.empty()) nodes_->Send(std::move(output.messages));
   for (client::CallResult& result : output.results) {
     results_.emplace(result.call, std::move(result));

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,6 +21,10 @@ class Calls final : public Background {
  public:
   Calls(NodeLinks* nodes, size_t count)
       : nodes_(nodes), core_(count, /*accepts_restored=*/nodes->is_remote()) {}
+
+  // Sees each request that is sent and each line that is received, except the router's probes.
+  using Tracer = std::function<void(size_t endpoint, bool is_request, std::string_view json)>;
+  void set_tracer(Tracer tracer) { tracer_ = std::move(tracer); }
 
   // There is one more node from now on.
   void AddNode() { core_.AddEndpoint(); }
@@ -43,9 +49,11 @@ class Calls final : public Background {
 
  private:
   void CarryOut();
+  void Trace(size_t link, bool is_request, std::string_view json) const;
 
   NodeLinks* const nodes_;
   client::ClientCore core_;
+  Tracer tracer_;  // may be null
   std::map<uint64_t, client::CallResult> results_;
   std::vector<client::LateReply> late_replies_;
   std::map<size_t, Time> connected_at_;

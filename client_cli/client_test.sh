@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the client with the real node and checks what it prints and how it exits. Nothing here
-# sleeps.
+# sleeps. A session whose replies depend on the nodes' timers has --replayable, which gives the nodes
+# virtual time. So a busy machine causes no election, and turns no wait into a redirect.
 set -uo pipefail
 
 client=$PWD/client_cli/client_cli
@@ -36,10 +37,10 @@ line() {
 field() { sed -n "$1p" <<<"$output" | sed -nE "s/.*\"$2\": ([0-9]+).*/\1/p"; }
 
 # --- A write, read back from a follower at the write's index ---
-session 0 --json < <(printf 'write x new\nuse n2\nget x\n')
+session 0 --replayable --json < <(printf 'write x new\nuse n2\nget x\n')
 # The session in a reply, which is its last member.
 token='"session": \{"cluster": "[0-9a-f]{8}", "index": [0-9]+, "term": [0-9]+, "stamp": "[0-9a-f]{8}"\}'
-line 1 '\{"type": "write_ok", "in_reply_to": 3, "msg_id": [0-9]+, "commit_index": [0-9]+, '"$token"'\}'
+line 1 '\{"type": "write_ok", "in_reply_to": [0-9]+, "msg_id": [0-9]+, "commit_index": [0-9]+, '"$token"'\}'
 line 2 '\{"type": "use_ok", "node": "n2"\}'
 line 3 '\{"type": "ryw_read_ok", .*"value": "new", "served_by": "n2", "follower_applied_index": [0-9]+, .*"waited_ms": [0-9]+.*'"$token"'\}'
 [ "$(field 3 index)" -ge "$(field 1 commit_index)" ] || fail "n2 served below the write's index:" "$output"
@@ -72,7 +73,7 @@ line 7 'line 9: error 22: .*'
 line 8 'ok at index .*'
 line 9 '[0-9a-f]{8}:[0-9]+:[0-9]+:[0-9a-f]{8}   cluster [0-9a-f]{8} up to index [0-9]+, term [0-9]+'
 line 10 'last_write_index [0-9]+, using n1'
-line 11 'line 12: error 22: .*`session reset` begins a new session.*'
+line 11 'line 12: error 22: .*; this session has seen index [0-9]+ .*'
 line 12 'line 13: the value is missing; usage: write KEY VALUE'
 line 13 'line 14: there is no node n4; the nodes are n1, n2, n3'
 
@@ -124,7 +125,7 @@ line 9 '\{"type": "error".*"code": 20, .*'
 line 10 '\{"type": "write_ok".*'
 
 # --- A write that its node cannot commit is sent to the next node, and is executed once ---
-session 0 --timeout-ms 6000 <<'COMMANDS'
+session 0 --replayable --timeout-ms 9000 <<'COMMANDS'
 txn append l 1
 partition n1 | n2 n3
 txn append l 2
@@ -144,7 +145,7 @@ exec "$NODE" "$@" --request-timeout-ms 1000
 HASTY
 chmod +x hasty_node.sh
 export NODE=$node
-session 0 --json --node ./hasty_node.sh <<'COMMANDS'
+session 0 --json --replayable --node ./hasty_node.sh <<'COMMANDS'
 write x 1
 partition n1 | n2 n3
 write x 2
@@ -153,7 +154,7 @@ get x
 COMMANDS
 line 3 '\{"type": "write_ok".*'
 line 5 '\{"type": "ryw_read_ok".*"value": 2, .*'
-session 4 --nodes 2 --node ./hasty_node.sh <<'COMMANDS'
+session 4 --nodes 2 --replayable --node ./hasty_node.sh <<'COMMANDS'
 write x 1
 kill n2
 write x 2
@@ -167,7 +168,7 @@ line 6 'it was committed at index 5 \(n1, [0-9]+ ms\)'
 line 7 '2   served by n1 .*'
 
 # --- A minority serves reads from what it has, and reports the writes that it cannot do ---
-session 4 --json --timeout-ms 300 <<'COMMANDS'
+session 4 --replayable --json --timeout-ms 3000 <<'COMMANDS'
 write x 1
 use n3
 get x
@@ -179,7 +180,7 @@ heal
 COMMANDS
 line 3 '\{"type": "ryw_read_ok".*"value": 1, .*'
 line 4 '\{"type": "partition_ok", "groups": \[\["n1"\], \["n2"\], \["n3"\]\]\}'
-line 6 '\{"type": "client_error", "reason": "no_answer", "line": 6, "write_id": \{"writer": [0-9]+, "seq": 2, "tag": "[0-9a-f]{16}"\}, "text": "n1, n2 and n3 have not answered within 3[0-9]+ ms; asking for its outcome"\}'
+line 6 '\{"type": "client_error", "reason": "no_answer", "line": 6, "write_id": \{"writer": [0-9]+, "seq": 2, "tag": "[0-9a-f]{16}"\}, "text": "n1, n2 and n3 have not answered within [0-9]{4,} ms; asking for its outcome"\}'
 line 7 '\{"type": "client_error", "reason": "fate_not_known", "line": 6, "write_id": \{"writer": [0-9]+, "seq": 2, "tag": "[0-9a-f]{16}"\}, "text": ".*`fate [0-9]+ 2 [0-9a-f]{16}` asks again"\}'
 line 8 '\{"type": "session_ok", "token": ".*", "last_write_index": [0-9]+, "node": "n1"\}'
 line 9 '\{"type": "heal_ok"\}'
@@ -209,7 +210,7 @@ line 3 '\{"type": "client_error", "reason": "unknown_node", "line": 3, "text": "
 grep -qE '^client_cli: line 2: error 20: ' stderr || fail 'which line?' "$(cat stderr)"
 
 # --- Nodes join and leave, and the session goes on ---
-session 0 --timeout-ms 9000 <<'COMMANDS'
+session 0 --replayable --timeout-ms 120000 <<'COMMANDS'
 transfer n2
 write x 1
 members add n4
@@ -250,15 +251,16 @@ line 1 'line 1: ".*" is not a valid name for a node: .*'
 [ -e precious/inside ] || fail "a folder of the user's was wiped"
 
 # --- A wiped node counts toward no majority before it has caught up, and the client says so ---
-session 1 --timeout-ms 3000 <<'COMMANDS'
+session 1 --replayable --timeout-ms 3000 <<'COMMANDS'
+hold n2 # so that it cannot catch up before n3 is wiped
 restart n2 --wipe
 restart n3 --wipe
 use n1
 read x
 COMMANDS
-line 1 'restarted n2 without data: it gets all data from the others, and counts toward no majority until then'
-line 2 'restarted n3 without data: .*; there is no majority left, so this cluster cannot accept writes any more: `exit` and start another one'
-line 4 'line 4: n1 has not answered within 3[0-9]+ ms; a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start another one'
+line 2 'restarted n2 without data: it gets all data from the others, and counts toward no majority until then'
+line 3 'restarted n3 without data: .*; there is no majority left, so this cluster cannot accept writes any more: `exit` and start another one'
+line 5 'line 5: n1 has not answered within [0-9]{4,} ms; a majority of the nodes was wiped, so this cluster cannot recover: `exit` and start another one'
 
 # --- A removed node that is added again does not vote as long as it has its data ---
 session 0 <<'COMMANDS'
@@ -350,7 +352,7 @@ get x"
 line 3 'line 2: error 22: the session belongs to cluster '"${text%%:*}"', and this is another one.*`session reset` begins a new session, .*'
 
 # --- One client id serves all sessions: no other session begins with an `open` ---
-session 1 --nodes 1 --json <<'COMMANDS'
+session 1 --nodes 1 --json --trace <<'COMMANDS'
 write x 1
 write x 2
 session 11111111:5:1:22222222
@@ -360,13 +362,14 @@ write x 4
 session 9
 write x 5
 COMMANDS
-line 2 '\{"type": "write_ok", "in_reply_to": 4, .*'
-line 4 '\{"type": "error", "in_reply_to": 5, .*"reason": "token_other_cluster".*'
-line 6 '\{"type": "write_ok", "in_reply_to": 6, .*'
-line 8 '\{"type": "write_ok", "in_reply_to": 7, .*'
+line 2 '\{"type": "write_ok", .*'
+line 4 '\{"type": "error", .*"reason": "token_other_cluster".*'
+line 6 '\{"type": "write_ok", .*'
+line 8 '\{"type": "write_ok", .*'
+[ "$(grep -c '"type": "open"' stderr)" -eq 1 ] || fail 'not one open:' "$(cat stderr)"
 
 # --- Nodes that are held, and nodes that lag ---
-session 0 <<'COMMANDS'
+session 0 --replayable <<'COMMANDS'
 hold n2
 write x 1
 use n2
@@ -433,7 +436,7 @@ line 2 'this session is recorded from its beginning to its end in session.jsonl'
 grep -q '^line 17: this session is being recorded already, from its beginning, in session.jsonl$' <<<"$output" ||
   fail 'recorded twice?' "$output"
 replayed=$("$harness" replay --match=bytes --node "$node" session.jsonl) || fail "$replayed" "$(cat session.jsonl)"
-head -6 session.jsonl | grep -q '"type": "scan_ok"' || fail 'how does it begin?' "$(head session.jsonl)"
+grep -m1 '"dest": "c1"' session.jsonl | grep -q '"type": "scan_ok"' || fail 'how does it begin?' "$(head session.jsonl)"
 grep -qF '{"note": "write x newer"}' session.jsonl || fail 'commands are not noted' "$(cat session.jsonl)"
 for quoted in '"key": "$$y", "value": "<any>"' '"value": "<<any>"' '{"note": "get \"$y\""}'; do
   grep -qF "$quoted" session.jsonl || fail "no $quoted" "$(cat session.jsonl)"

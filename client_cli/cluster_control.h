@@ -34,6 +34,8 @@ class ClusterControl {
   void set_first(size_t endpoint) { first_ = endpoint; }
   // Returns false if the node is known not to run.
   virtual bool Runs(const std::string& /*node*/) const { return true; }
+  // Whether `hold` keeps entries from the node.
+  virtual bool IsHeld(const std::string& /*node*/) const { return false; }
 
   // Return what else to tell the user about the result; may be empty. Errors: Unimplemented if the
   // client has not started the cluster; others say why the command failed.

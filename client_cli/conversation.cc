@@ -87,6 +87,7 @@ int Conversation::Run(ClusterControl* cluster, Duration timeout,
   ShellOptions options;
   options.format = FormatOfResults();
   options.raw = flags_.raw;
+  options.trace = flags_.trace;
   options.mode = ModeOf(flags_);
   options.any_program = !flags_.node.empty();
   options.resumed = resumed;

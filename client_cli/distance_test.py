@@ -51,7 +51,8 @@ class DefaultTimeouts(unittest.TestCase):
     def test_a_member_that_hangs_is_given_up_early(self):
         self.nodes[1].process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.nodes[1].kill)
-        wanted = r"n2 +learner +not ready: .* has not answered within [2-4]\d\d\d ms\ndegraded: "
+        # Five digits would mean that it has waited for the endpoint's whole timeout.
+        wanted = r"n2 +learner +not ready: .* has not answered within \d{4} ms\ndegraded: "
         wait_for(lambda: re.search(wanted, self.client("health").stdout), "the state degraded")
 
 

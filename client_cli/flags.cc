@@ -12,6 +12,7 @@
 #include "common/process/help_text.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
+#include "common/process/short_help.h"
 #include "common/process/units.h"
 #include "protocol/command.h"
 #include "protocol/environment.h"
@@ -19,6 +20,36 @@
 
 namespace tidemark::cli {
 namespace {
+
+constexpr char kShortHelp[] =
+    R"(Tidemark's client. It sends the index of your last write with each read, as
+last_write_index, so you read your own writes at any node.
+Usage: $0 [OPTIONS] [COMMAND]
+
+Examples:
+  $0                        # a prompt, with three temporary nodes
+  $0 -c 'hold n2; write x new; use n2; get x'    # n2 redirects the read
+  $0 --connect db1 get x    # one command at a running cluster
+
+Everyday commands:
+  write KEY VALUE           write, and remember the index
+  get KEY                   read your own writes; takes --last-write-index N
+  read KEY                  read everybody's latest writes (linearizable)
+  use NODE|leader|follower  send the next requests to this node
+  hold NODE, heal           keep entries from a temporary node; let it catch up
+  status                    show each node's role and indexes
+
+Everyday options:
+  --connect HOST:PORT,…     use a running cluster
+  -c 'A; B'                 run these commands, and exit
+  --nodes N                 how many temporary nodes to start (default 3)
+  --node PROGRAM            start this program in place of Tidemark's node
+  --session TOKEN           continue the session of another client
+  --json                    print each result as a line of JSON
+  --trace                   show the JSON of each request and reply on stderr
+
+`$0 --help` lists all options, and `$0 help` all commands.
+)";
 
 // The name of the program stands between these two.
 constexpr char kBeforeName[] =
@@ -29,7 +60,8 @@ constexpr char kFooter[] =
     "a\n"
     "command.\n\n"
     "Without a command, the client reads commands from stdin, one on each line; at a terminal it\n"
-    "shows a prompt. Without --connect, these commands go to a temporary cluster.\n\n"
+    "shows a prompt. Without --connect, these commands go to a temporary cluster. There, `hold`\n"
+    "keeps entries from a follower, and `help` lists the other faults.\n\n"
     "If stdout is not a terminal, a single command prints only the value that was read, the\n"
     "session's token after a write, or the outcome after `fate`.\n\n"
     "Exit status: 0 every command succeeded (also a read that finds no key), 1 one failed, 2\n"
@@ -52,9 +84,9 @@ client::Client::Route RouteIn(const std::string& text) {
 
 void DescribeConnection(CLI::App* app, Flags* flags) {
   const char* const group = "A cluster that is already running";
-  app->add_option(
-         "--connect", flags->connect,
-         "The addresses where its nodes listen for clients. If one fails, the client uses the next")
+  app->add_option("--connect", flags->connect,
+                  "Use a running cluster, whose nodes listen for clients at these addresses. If "
+                  "one fails, the client uses the next")
       ->delimiter(',')
       ->allow_extra_args(false)  // a command may follow
       ->type_name("HOST:PORT,…")
@@ -62,7 +94,7 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
       ->group(group);
   app->add_option_function<std::string>(
          "--route", [flags](const std::string& text) { flags->route = RouteIn(text); },
-         "Which of these addresses to use: the first one that works, or one of those that are "
+         "Which address of --connect to use: the first one that works, or one of those that are "
          "ready and answer fastest [ordered]")
       ->type_name("ordered|nearest")
       ->envname("TIDEMARK_ROUTE")
@@ -95,8 +127,9 @@ void DescribeConnection(CLI::App* app, Flags* flags) {
 void DescribeLocalCluster(CLI::App* app, Flags* flags) {
   const char* const group =
       "Without --connect: a cluster that the client starts, and that stops with it";
-  app->add_option("--nodes", flags->nodes,
-                  "How many nodes to start: n1, n2, … [3, or those in --data-dir]")
+  app->add_option(
+         "--nodes", flags->nodes,
+         "How many nodes to start without --connect: n1, n2, … [3, or those in --data-dir]")
       ->check(CLI::Range(1, kMaxFounders))
       ->group(group);
   app->add_option(
@@ -134,6 +167,7 @@ std::chrono::milliseconds MaxAgeIn(const std::string& text) {
 }
 
 void DescribeSession(CLI::App* app, Flags* flags) {
+  app->option_defaults()->group("Sessions and timeouts");
   app->add_option(
          "--timeout-ms", flags->timeout_ms,
          "How long to wait for an answer. If a write has none by then, the client asks "
@@ -157,6 +191,8 @@ void DescribeSession(CLI::App* app, Flags* flags) {
   app->add_flag("--json", flags->json,
                 "Print one JSON object on each line: the nodes' replies as they are, and the "
                 "client's own, such as {\"type\": \"use_ok\", …}");
+  app->add_flag("--trace", flags->trace,
+                "Show the JSON of each command's requests and replies on stderr");
 }
 
 void DescribeScripts(CLI::App* app, Flags* flags) {
@@ -189,6 +225,7 @@ std::string ListOfCommands() {
 }
 
 void Describe(CLI::App* app, Flags* flags) {
+  app->set_help_flag("-h,--help", "Print a summary with examples (-h), or this complete help");
   DescribeConnection(app, flags);
   DescribeLocalCluster(app, flags);
   DescribeSession(app, flags);
@@ -196,6 +233,11 @@ void Describe(CLI::App* app, Flags* flags) {
   app->prefix_command();
   app->footer(Concat(ListOfCommands(), kBeforeName, NameOf(Program::kClient), kFooter));
   app->set_version_flag("--version", Concat("tidemark ", protocol::kVersion));
+  // A group stands where its first option does, so that of --help is at the top.
+  for (const char* name :
+       {"--help", "--connect", "-c", "--nodes", "--session", "--json", "--trace", "--version"}) {
+    app->get_option(name)->group("Common options");
+  }
 }
 
 // Without a CA the client would not use TLS at all, and would send its token unencrypted.
@@ -304,8 +346,11 @@ void Finish(const CLI::App& app, Flags* flags) {
 }  // namespace
 
 std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
-  CLI::App app("A client for Tidemark clusters that reads its own writes",
-               NameOf(Program::kClient));
+  CLI::App app(
+      "Tidemark's client. It sends the index of your last write with each read, as "
+      "last_write_index,\n"
+      "so you read your own writes at any node.",
+      NameOf(Program::kClient));
   Flags flags;
   Describe(&app, &flags);
   GuardValues(&app);
@@ -319,6 +364,10 @@ std::optional<Flags> ReadCommandLine(int argc, char** argv, int* exit_status) {
     app.parse(argc, words.data());
     CheckValues(argc, words.data(), app.remaining_size());
     Finish(app, &flags);
+  } catch (const CLI::CallForHelp& help) {
+    if (!PrintShortHelpIfAsked(argc, argv, Program::kClient, kShortHelp)) app.exit(help);
+    *exit_status = kOk;
+    return std::nullopt;
   } catch (const CLI::ParseError& error) {
     *exit_status = app.exit(error) == 0 ? kOk : kUsage;
     return std::nullopt;

@@ -41,6 +41,7 @@ struct Flags {
   std::string session_file;
   bool json = false;
   bool raw = false;
+  bool trace = false;
   bool stop_on_error = false;
   bool fail_on_missing = false;
 

@@ -40,6 +40,10 @@ class Commands(Case):
         self.assertRegex(shown, r"^line 1: there is no command gte; `help` lists all commands\nline 3: [^\x1b]*$")
         self.assertEqual(self.errors, "line 1: did you mean get?\nline 3: did you mean keys?\n")
 
+    def test_commands_on_one_line_of_stdin_get_advice(self) -> None:
+        self.local("--nodes=1", given="write x 1; get x", status=1)
+        self.assertIn("put each command on a line of its own", self.errors)
+
     def test_flags_behind_the_last_argument(self) -> None:
         self.kept("write", "a", "--json")
         self.assertEqual(self.kept("GET", "a"), '"--json"\n')
@@ -68,7 +72,7 @@ class Commands(Case):
 
     def test_a_flag_among_the_arguments(self) -> None:
         self.kept("get", "--json", "k", status=2)
-        self.assertIn("did you mean --json behind the last argument?", self.errors)
+        self.assertIn("did you mean --json after the last argument?", self.errors)
 
     def test_they_hold_for_one_line(self) -> None:
         shown = self.local("--nodes=1", given="txn w a --json\nget a --json\nget a --raw\nget a")

@@ -14,7 +14,7 @@ from loopback import Stack, start_cluster
 
 CLIENT = "client_cli/client_cli"
 LONG_TIMEOUT = ["--timeout-ms", "60000"]
-LOCAL = [CLIENT, "--node=client_cli/testing/patient_node.sh", *LONG_TIMEOUT]
+LOCAL = [CLIENT, "--node=client_cli/testing/steady_node.sh", *LONG_TIMEOUT]
 TIMEOUT_S = 90
 
 
@@ -197,7 +197,9 @@ class ThreeNodesTest(Served):
                       self.client(*first, "status").stdout)
         self.assertEqual(json.loads(self.client(*first, "--json", "status").stdout)["node_id"], "n1")
         self.nodes[1].kill()
-        self.assertIn("unavailable: ", self.client(*first, "--timeout-ms", "300", "health", status=1).stdout)
+        alone = subprocess.run([CLIENT, *first, "health"], capture_output=True, text=True, check=False)
+        self.assertIn("unavailable: ", alone.stdout)
+        self.assertEqual(alone.returncode, 1)
 
 
 if __name__ == "__main__":

@@ -36,7 +36,10 @@ class WaitingCaller final : public Caller {
   bool is_remote() const { return calls_->nodes()->is_remote(); }
   void AddAddress(net::Address address) { calls_->nodes()->AddAddress(std::move(address)); }
 
+  bool has_client_id() const { return calls_->core().has_client_id(); }
+
   // See Calls.
+  void set_tracer(Calls::Tracer tracer) { calls_->set_tracer(std::move(tracer)); }
   std::vector<uint64_t> StartAll(std::vector<client::Call> calls) {
     return calls_->StartAll(std::move(calls));
   }

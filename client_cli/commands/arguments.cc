@@ -176,8 +176,12 @@ void Arguments::ReportError(std::string what) {
 
 absl::StatusOr<Command> Arguments::Finish(Command command) {
   if (!words_.empty()) {
-    ReportError(
-        Concat("unexpected argument ", words_.front().text, " (a value with blanks needs quotes)"));
+    const std::string& word = words_.front().text;
+    const bool takes_values = help_.usage.find("KEY") != std::string_view::npos ||
+                              help_.usage.find("PREFIX") != std::string_view::npos;
+    const bool quotes_may_help = takes_values && !word.starts_with("--");
+    ReportError(Concat("unexpected argument ", word,
+                       quotes_may_help ? " (a value with blanks needs quotes)" : ""));
   }
   if (wrong_.empty()) return command;
   return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));

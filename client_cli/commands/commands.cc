@@ -59,6 +59,11 @@ absl::StatusOr<Command> ParseRywRead(Arguments& arguments) {
   read.prefer_follower = !arguments.TakeFlag("--leader");
   read.explain = arguments.TakeFlag("--explain");
   read.index = arguments.TakeNumberOption("--index", "an index", client::kMaxIndex);
+  if (const auto index =
+          arguments.TakeNumberOption("--last-write-index", "an index", client::kMaxIndex)) {
+    if (read.index) arguments.ReportError("--index and --last-write-index are the same option");
+    read.index = index;
+  }
   const auto max_wait =
       arguments.TakeNumberOption("--max-wait", "a wait in ms", kMaxWaitMs, BaseUnit::kMilliseconds);
   if (max_wait) read.max_wait = std::chrono::milliseconds(*max_wait);

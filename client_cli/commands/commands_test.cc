@@ -239,7 +239,7 @@ TEST(Commands, RefusalsSayWhatIsWrongAndHowItIsWritten) {
       Refused("session 9f3a1c20:12:2"),
       "a session is written CLUSTER:INDEX:TERM:STAMP, as 9f3a1c20:12:2:5be1c09a; got 3 parts: "
       "\"9f3a1c20:12:2\"; usage: session [TOKEN|INDEX|reset]");
-  EXPECT_EQ(Refused("session 1 2").substr(0, 22), "unexpected argument 2 ");
+  EXPECT_EQ(Refused("session 1 2").substr(0, 22), "unexpected argument 2;");
   for (const char* index : {"-1", "5.0", "1e3", "x", "9007199254740992", "99999999999999999999"}) {
     EXPECT_EQ(Refused(std::string("session ") + index).substr(0, 31),
               "an index must be a whole number")

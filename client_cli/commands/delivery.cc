@@ -8,6 +8,7 @@
 #include "client_cli/output/advice.h"
 #include "client_cli/output/render.h"
 #include "common/base/concat.h"
+#include "protocol/error_phrases.h"
 
 namespace tidemark::cli {
 namespace {
@@ -66,7 +67,8 @@ Delivery::Delivery(Caller* caller, client::SessionState* session, Reporter* repo
     : caller_(caller), session_(session), reporter_(reporter), words_(*words), timeout_(timeout) {}
 
 ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest& write,
-                             std::vector<size_t> endpoints, bool is_routed) {
+                             std::vector<size_t> endpoints, bool is_routed,
+                             std::optional<size_t> opens_at) {
   since_ = caller_->Now();
   reads_ = Reads(write);
   if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
@@ -74,6 +76,7 @@ ExitStatus Delivery::Deliver(const std::string& line, const client::WriteRequest
   call.plan = caller_->PlanFor(endpoints, timeout_);
   call.plan.then_all = true;
   call.plan.is_routed = is_routed;
+  call.opens_at = opens_at;
   const client::CallResult result = caller_->Run(std::move(call));
   has_plain_nodes_ = allows_plain_nodes_ && LacksOpen(result);
   if (has_plain_nodes_) return DeliverWithoutId(write, endpoints);
@@ -193,9 +196,11 @@ ExitStatus Delivery::AskFate(const client::WriteId& write, std::vector<size_t> e
 
 void Delivery::ReportFateNotKnown(const client::WriteId& write,
                                   const client::AttemptsResult& attempts) {
-  const std::string why = attempts.reply && !attempts.cancelled
-                              ? client::ErrorTextIn(attempts.reply->typed)
-                              : client::DescribeProblems(attempts, words_);
+  std::string why = attempts.reply && !attempts.cancelled
+                        ? client::ErrorTextIn(attempts.reply->typed)
+                        : client::DescribeProblems(attempts, words_);
+  // The node means the question, but a reader would think of the write.
+  why = why.substr(0, why.find(Concat("; ", protocol::phrases::kNothingDone)));
   reporter_->ReportFailure(
       attempts.cancelled ? ReasonOf(attempts) : "fate_not_known",
       Concat("its outcome is not known yet: ", why, "; ", FateCommandOf(write), " asks again"),

@@ -43,9 +43,10 @@ class Delivery {
 
   // Sends `write` to `endpoints`, in this order, and reports its outcome to the reporter. `line` is
   // what the user typed. Returns kOk if the write took effect, and what it has read is known.
-  // `is_routed`: see client::AttemptsPlan.
+  // `is_routed`: see client::AttemptsPlan. `opens_at`: see client::Call.
   ExitStatus Deliver(const std::string& line, const client::WriteRequest& write,
-                     std::vector<size_t> endpoints, bool is_routed = false);
+                     std::vector<size_t> endpoints, bool is_routed = false,
+                     std::optional<size_t> opens_at = {});
 
   // Plain nodes have no `open`, so they cannot recognise a write that is sent twice.
   bool has_plain_nodes() const { return has_plain_nodes_; }

@@ -26,8 +26,9 @@ constexpr std::string_view kWords =
     "string 1: \"1\".\n"
     "# begins a comment. The prompt shows the node in use and the index that this session\n"
     "has seen.\n"
-    "Commands may be in capitals. --json, --raw or --fail-on-missing may follow one. A request\n"
-    "in the JSON of the protocol is sent as it is, with this session.\n"
+    "Commands may be in capitals. --json, --raw or --fail-on-missing may follow one, and so may\n"
+    "--trace, which shows the JSON that the command sends and receives. You can also type a\n"
+    "request in that JSON. The client sends it with this session.\n"
     "help COMMAND or COMMAND --help explains one command.\n";
 
 // Returns the number of columns that the text takes on the screen.
@@ -82,6 +83,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "                   earlier. A write without it ends the expiry\n"
        "    --if-index N   write only if the key was last changed at this index, which\n"
        "                   get --meta shows; 0: only if it does not exist\n"
+       "    --trace        show the JSON of the requests and of the replies\n"
        "  In place of the value (- is stdin):\n"
        "    --file FILE       the text of the file, as a string\n"
        "    --json-file FILE  the JSON in the file\n"},
@@ -101,7 +103,11 @@ const std::vector<CommandHelp>& AllCommands() {
        "  committed. Otherwise it waits briefly, or forwards the read to the leader.\n"
        "    --leader       let the leader answer and not a follower (prefer_follower false)\n"
        "    --explain      show how the node has decided that\n"
-       "    --index N      use this index, without the session's token\n"
+       "    --trace        show the JSON of the request and of the reply\n"
+       "    --last-write-index N\n"
+       "                   send only this last_write_index, without the session's token. The\n"
+       "                   node that answers must have applied it\n"
+       "    --index N      short for --last-write-index\n"
        "    --max-wait MS  how long the node may wait for missing entries before it forwards\n"
        "                   the read (100)\n"
        "    --meta         show the index of the key's last change, and when it expires\n"
@@ -130,7 +136,7 @@ const std::vector<CommandHelp>& AllCommands() {
        "  has seen, or something newer. A long list comes in pages, and no later page is older.\n"
        "    --start KEY    in place of a prefix: from this key on\n"
        "    --end KEY      in place of a prefix: the keys before this one\n"
-       "    --after KEY    go on behind this key\n"
+       "    --after KEY    go on after this key\n"
        "    --limit N      at most so many keys\n"
        "    --reverse      the last key first\n"
        "    --meta, --leader, --max-staleness TIME, --if-behind CHOICE: as for get\n"},
@@ -252,7 +258,12 @@ const std::vector<CommandHelp>& AllCommands() {
        "  lifetimes count from now. At a bad line the import ends, and says how far it got.\n"
        "  The objects may also be indented, or stand in a JSON array.\n"
        "    --if-missing   keep the keys that exist, with their versions and lifetimes\n"},
-      {"use", {}, "use NODE", "Send requests to this node from now on", ""},
+      {"use",
+       {},
+       "use NODE",
+       "Send requests to this node: a name, leader or follower",
+       "  `use leader` and `use follower` choose a node that has this role now, unless a node has\n"
+       "  that name. status, hold, lag, kill and restart take these two words too.\n"},
       {"status",
        {},
        "status [NODE]",

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client_cli/commands/suggestion.h"
+#include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 #include "common/process/typed_values.h"
 #include "common/text/one_line.h"
@@ -41,7 +42,7 @@ size_t EndOfOwnWords(const std::vector<Word>& words) {
 }
 
 std::optional<size_t> ValuesInALine(const std::string& name) {
-  if (name == "--json" || name == "--raw" || name == "--fail-on-missing") return 0;
+  if (std::ranges::count(kOptionsOfAll, name) > 0) return 0;
   return std::nullopt;
 }
 
@@ -112,7 +113,8 @@ Line ParseLine(std::vector<Word> words, Mode mode) {
   const auto has = [&options](std::string_view name) {
     return std::find(options.begin(), options.end(), name) != options.end();
   };
-  Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing")};
+  Line line{ParseCommand(words), "", has("--json"), has("--raw"), has("--fail-on-missing"),
+            has("--trace")};
   if (!line.command.ok()) line.suggestion = SuggestionFor(words, mode);
   const CommandHelp* const help = words.empty() ? nullptr : FindCommand(words.front().text);
   if (help != nullptr) line.name = help->name;

@@ -23,6 +23,7 @@ struct Line {
   bool json = false;
   bool raw = false;
   bool fail_on_missing = false;
+  bool trace = false;
   std::string_view name = {};       // of the command, also if its arguments are wrong; may be empty
   std::string with_semicolon = {};  // a word without quotes that ends with one; may be empty
   std::string warning = {};         // the command may not mean what it seems to; may be empty

@@ -38,7 +38,7 @@ absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
   if (!message.ok()) return absl::InvalidArgumentError("this request is not JSON: " + error.what);
   if (words.size() > 1) {
     return absl::InvalidArgumentError(
-        Concat("unexpected argument ", words[1].text, " behind the request"));
+        Concat("unexpected argument ", words[1].text, " after the request"));
   }
   const json::Json* const body = message->Find("body");
   Pasted pasted{body == nullptr ? *message : *body, client::StringOf(*message, "dest")};
@@ -60,6 +60,11 @@ absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words) {
 bool OnlyReads(const Pasted& request) {
   return HasType(request.body, {"read", "ryw_read", "batch_read", "scan", "changes", "status",
                                 "members", "echo"});
+}
+
+bool IsWriteWithoutId(const Pasted& request) {
+  return HasType(request.body, {"write", "cas", "delete", "txn"}) &&
+         request.body.Find("once") == nullptr;
 }
 
 client::Call CallOfPasted(const Pasted& request, client::SessionState* session) {

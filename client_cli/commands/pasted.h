@@ -17,6 +17,7 @@ absl::StatusOr<Command> ParsePasted(const std::vector<Word>& words);
 
 // Whether the request has no effect.
 bool OnlyReads(const Pasted& request);
+bool IsWriteWithoutId(const Pasted& request);
 
 // Returns a call without a plan. A request without a session token of its own gets that of
 // `session`.

@@ -16,6 +16,7 @@
 #include "common/base/overloaded.h"
 #include "common/base/status_text.h"
 #include "common/process/names.h"
+#include "common/text/one_line.h"
 #include "common/text/streams.h"
 
 namespace tidemark::cli {
@@ -34,6 +35,45 @@ bool NeedsSession(const Command& command) {
                         Export, TakeBackup, RotateBackups, Pasted, ShowSession>;
       },
       command);
+}
+
+bool BoundsStaleness(const Command& command) {
+  if (const auto* const list = std::get_if<ListKeys>(&command))
+    return list->scan.max_staleness.has_value();
+  if (const auto* const count = std::get_if<CountKeys>(&command))
+    return count->scan.max_staleness.has_value();
+  if (const auto* const batch = std::get_if<client::BatchRead>(&command))
+    return batch->max_staleness.has_value();
+  const auto* const read = std::get_if<RywRead>(std::get_if<client::ReadRequest>(&command));
+  return read != nullptr && read->max_staleness;
+}
+
+std::string WithoutEnvelope(std::string_view line) {
+  const absl::StatusOr<Json> message = json::ParseJson(line);
+  const Json* const body = message.ok() ? message->Find("body") : nullptr;
+  return body == nullptr ? std::string(line) : body->Spaced();
+}
+
+// The reason is often about the previous node: "using n2 (failed)" would blame the wrong one.
+std::string_view WhyRouted(client::Router::Reason reason) {
+  using Reason = client::Router::Reason;
+  switch (reason) {
+    case Reason::kFailed:
+      return "the previous node failed";
+    case Reason::kUnready:
+      return "the previous node was not ready";
+    case Reason::kForwards:
+      return "the previous node forwarded its reads";
+    case Reason::kCongested:
+      return "the previous node was congested";
+    case Reason::kFirst:
+    case Reason::kNearest:
+    case Reason::kReturned:
+    case Reason::kFaster:
+    case Reason::kSpread:
+      break;
+  }
+  return client::NameOf(reason);
 }
 
 }  // namespace
@@ -72,6 +112,8 @@ bool Shell::Execute(const Line& line) {
   fails_on_missing_ = options_.fail_on_missing || line.fail_on_missing;
   with_semicolon_ = line.with_semicolon;
   was_stale_ = false;
+  bounds_staleness_ = line.command.ok() && BoundsStaleness(*line.command);
+  SetTracing(options_.trace || line.trace);
   if (!line.warning.empty()) out_.Hint(Concat(out_.Where(), "warning: ", line.warning));
   const size_t printed = out_.printed();
   if (!line.command.ok()) {
@@ -83,6 +125,7 @@ bool Shell::Execute(const Line& line) {
     std::visit([this](const auto& one) { Do(one); }, *line.command);
     PrintNodeEvents();
   }
+  SetTracing(false);
   // A program can then count on a line for each read.
   const bool reads_one = line.name == "get" || line.name == "read" || line.name == "count" ||
                          line.name == "increment" || line.name == "take";
@@ -93,6 +136,15 @@ bool Shell::Execute(const Line& line) {
   // Whoever reads the answers may wait for them, so they stay only while more follow at once.
   if (!ahead_.has_next()) out_.set_buffers(false);
   return !exit_;
+}
+
+void Shell::SetTracing(bool traces) {
+  traces_ = traces;
+  if (!traces) return caller_->set_tracer(nullptr);
+  caller_->set_tracer([this](size_t endpoint, bool is_request, std::string_view json) {
+    out_.Hint(Concat(is_request ? "to   " : "from ", nodes()[endpoint], ": ",
+                     OneLineOfJson(is_request ? std::string(json) : WithoutEnvelope(json))));
+  });
 }
 
 void Shell::Refuse(const Line& line) {
@@ -192,7 +244,7 @@ void Shell::PrintSession(std::string_view first, Printer::Members more) {
   const client::Router::Reason reason =
       IsRouted() ? caller_->routing()->router().reason() : client::Router::Reason::kFirst;
   if (reason != client::Router::Reason::kFirst) {
-    ConcatTo(&text, " (", client::NameOf(reason), ")");
+    ConcatTo(&text, " (", WhyRouted(reason), ")");
     more.push_back(TextMember("reason", std::string(client::NameOf(reason))));
   }
   const std::string partition = cluster_->partition();
@@ -206,27 +258,6 @@ void Shell::PrintSession(std::string_view first, Printer::Members more) {
 }
 
 // --- Nodes ---
-
-void Shell::Do(const Use& use) {
-  const std::optional<size_t> endpoint = Find(use.node);
-  if (!endpoint) return;
-  if (!cluster_->Runs(use.node)) {
-    return out_.Fail("not_running",
-                     Concat(use.node, " is not running: `restart ", use.node, "` brings it back"));
-  }
-  in_use_ = *endpoint;
-  chosen_ = true;
-  out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
-}
-
-std::optional<size_t> Shell::Find(const std::string& node) {
-  if (std::ranges::count(nodes(), node) == 0) LearnNames();
-  const auto found = std::find(nodes().begin(), nodes().end(), node);
-  if (found != nodes().end()) return static_cast<size_t>(found - nodes().begin());
-  out_.Fail("unknown_node",
-            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(nodes(), ", ")));
-  return std::nullopt;
-}
 
 std::vector<size_t> Shell::EndpointsFrom(size_t endpoint) const {
   std::vector<size_t> endpoints(nodes().size());
@@ -261,7 +292,7 @@ std::string Shell::FollowRouter() {
   const client::Router::Reason reason = routing->router().reason();
   const bool has_moved = std::exchange(told_home_, InUse()) != InUse();
   if (!has_moved || reason == client::Router::Reason::kNearest) return "";
-  return Concat("now using ", in_use(), " (", client::NameOf(reason), ")");
+  return Concat("now using ", in_use(), " (", WhyRouted(reason), ")");
 }
 
 std::optional<size_t> Shell::AnotherThatRuns(size_t endpoint) const {

@@ -1,6 +1,7 @@
 // Carries out the commands of a session and prints their results. Requests are in
 // shell_requests.cc, shell_values.cc and shell_keys.cc, questions about the nodes in
-// shell_status.cc and shell_health.cc, faults in shell_cluster.cc, files of keys in export/.
+// shell_nodes.cc, shell_status.cc and shell_health.cc, faults in shell_cluster.cc, files of keys in
+// export/.
 #ifndef TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 #define TIDEMARK_CLIENT_CLI_COMMANDS_SHELL_H_
 
@@ -8,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,9 +39,12 @@ class BackupRotation;
 class Importer;
 class ProgressBar;
 
+using MemberViews = std::map<size_t, protocol::MembersOk>;  // by endpoint
+
 struct ShellOptions {
   OutputFormat format = OutputFormat::kText;
-  bool raw = false;  // see Printer
+  bool raw = false;    // see Printer
+  bool trace = false;  // each command shows its requests and replies
   Mode mode = Mode::kAny;
   bool any_program = false;      // the nodes may be of another program than Tidemark
   bool resumed = false;          // the cluster has data of an earlier start
@@ -100,6 +105,7 @@ class Shell final : public Host, private Reporter {
 
   bool Execute(const Line& line);
   void Refuse(const Line& line);
+  void SetTracing(bool traces);
   void Do(const Nothing&) {}
   void Do(const client::WriteRequest& request);
   void Do(const client::ReadRequest& request);
@@ -211,7 +217,8 @@ class Shell final : public Host, private Reporter {
   // Sends `request` to all endpoints, and to the members that are not among them.
   Round AskMembers(const std::string& request);
   // Asks the endpoints for the names of their nodes, which far ones have not told at the start.
-  void LearnNames();
+  // If `wanted` is a member without an endpoint, adds endpoints for the members.
+  void LearnNames(const std::string& wanted);
   // Returns a row for each member that has none. `rows` are those of all endpoints.
   std::vector<NodeStatus> OtherMembers(const std::vector<NodeStatus>& rows);
 
@@ -231,7 +238,18 @@ class Shell final : public Host, private Reporter {
   bool IsRouted() const;
   size_t InUse() const;
   const std::string& in_use() const { return nodes()[InUse()]; }
+  // These three report a failure, and return nullopt then.
   std::optional<size_t> Find(const std::string& node);
+  // Also takes "leader" and "follower", unless a node has that name.
+  std::optional<size_t> FindByNameOrRole(const std::string& word);
+  std::optional<size_t> FindByRole(const std::string& role);
+  // The members and the leader as each of these endpoints knows them. The silent ones are left out.
+  // Returns nullopt if the user interrupts.
+  std::optional<MemberViews> AskForViews(const std::vector<size_t>& endpoints);
+  // Returns client::Call::opens_at for a write to this endpoint.
+  std::optional<size_t> WhereToOpen(size_t endpoint);
+  // Returns what may surprise a user who has just held this endpoint's node; may be empty.
+  std::string RemarkOnHold(size_t endpoint);
   // Returns all nodes in their order, rotated so that `endpoint` is the first.
   std::vector<size_t> EndpointsFrom(size_t endpoint) const;
   // The same from the node in use. A call that is planned with these is routed, if IsRouted().
@@ -260,6 +278,8 @@ class Shell final : public Host, private Reporter {
   ReadAhead ahead_;
   const LineSource* input_ = nullptr;  // of the command that is being carried out; may be null
   bool fails_on_missing_ = false;      // that command
+  bool traces_ = false;                // that command
+  bool bounds_staleness_ = false;      // that command
   std::string with_semicolon_;         // see Line
   bool caught_up_ = !options_.resumed;
   size_t in_use_ = 0;

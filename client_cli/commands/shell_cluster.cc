@@ -1,4 +1,5 @@
 // The shell: commands for a cluster that the client has started itself.
+#include <optional>
 #include <string>
 
 #include "client_cli/commands/shell.h"
@@ -13,26 +14,30 @@ using json::Json;
 }  // namespace
 
 void Shell::Do(const Kill& kill) {
-  if (!Find(kill.node)) return;
+  const std::optional<size_t> endpoint = FindByNameOrRole(kill.node);
+  if (!endpoint) return;
+  const std::string node = nodes()[*endpoint];
   UpdateWiped();
-  const absl::StatusOr<std::string> killed = cluster_->Kill(kill.node);
+  const absl::StatusOr<std::string> killed = cluster_->Kill(node);
   if (!killed.ok()) return out_.Fail("not_running", killed.status());
-  const std::string text = Concat("killed ", kill.node, MoveOn(), *killed);
+  const std::string text = Concat("killed ", node, MoveOn(), *killed);
   out_.Print(text,
-             {TypeMember("kill_ok"), TextMember("node", kill.node), TextMember("using", in_use())});
+             {TypeMember("kill_ok"), TextMember("node", node), TextMember("using", in_use())});
 }
 
 void Shell::Do(const Restart& restart) {
-  if (!Find(restart.node)) return;
+  const std::optional<size_t> endpoint = FindByNameOrRole(restart.node);
+  if (!endpoint) return;
+  const std::string node = nodes()[*endpoint];
   UpdateWiped();
-  const absl::StatusOr<std::string> restarted = cluster_->Restart(restart.node, restart.wipe);
+  const absl::StatusOr<std::string> restarted = cluster_->Restart(node, restart.wipe);
   if (!restarted.ok()) {
     const std::string text = Concat(MessageOf(restarted.status()), MoveOn());
     return out_.Fail("cannot_start", absl::Status(restarted.status().code(), text));
   }
-  const std::string text = Concat("restarted ", restart.node, *restarted, MoveOn());
+  const std::string text = Concat("restarted ", node, *restarted, MoveOn());
   out_.Print(text, {TypeMember("restart_ok"),
-                    TextMember("node", restart.node),
+                    TextMember("node", node),
                     {"wiped", Json::Bool(restart.wipe)},
                     TextMember("using", in_use())});
 }
@@ -51,23 +56,30 @@ void Shell::Do(const Partition& partition) {
 }
 
 void Shell::Do(const Lag& lag) {
-  if (!Find(lag.node)) return;
-  const absl::Status done = cluster_->Lag(lag.node, Duration::Millis(static_cast<int64_t>(lag.ms)));
+  const std::optional<size_t> endpoint = FindByNameOrRole(lag.node);
+  if (!endpoint) return;
+  const std::string node = nodes()[*endpoint];
+  const absl::Status done = cluster_->Lag(node, Duration::Millis(static_cast<int64_t>(lag.ms)));
   if (!done.ok()) return out_.Fail("not_possible", done);
-  out_.Print(Concat("messages to and from ", lag.node, " are ",
+  out_.Print(Concat("messages to and from ", node, " are ",
                     lag.ms == 0 ? "on time" : Concat(lag.ms, " ms late until `heal`")),
-             {TypeMember("lag_ok"), TextMember("node", lag.node), {"ms", Json::Number(lag.ms)}});
+             {TypeMember("lag_ok"), TextMember("node", node), {"ms", Json::Number(lag.ms)}});
 }
 
 void Shell::Do(const Hold& hold) {
-  if (!Find(hold.node)) return;
-  const absl::Status done = cluster_->Hold(hold.node, hold.until_read);
+  const std::optional<size_t> endpoint = FindByNameOrRole(hold.node);
+  if (!endpoint) return;
+  const std::string node = nodes()[*endpoint];
+  const absl::Status done = cluster_->Hold(node, hold.until_read);
   if (!done.ok()) return out_.Fail("not_possible", done);
-  out_.Print(Concat(hold.node, " gets no entries until ",
+  out_.Print(Concat(node, " gets no entries until ",
                     hold.until_read ? "shortly after it is asked for a read" : "`heal`"),
              {TypeMember("hold_ok"),
-              TextMember("node", hold.node),
+              TextMember("node", node),
               {"until_read", Json::Bool(hold.until_read)}});
+  if (const std::string remark = RemarkOnHold(*endpoint); !remark.empty()) {
+    out_.Hint(Concat(out_.Where(), "note: ", remark));
+  }
 }
 
 void Shell::Do(const Heal&) {

@@ -41,10 +41,6 @@ Round Shell::AskMembers(const std::string& request) {
   return roll_call.Finish();
 }
 
-void Shell::LearnNames() {
-  if (caller_->is_remote()) RollCall(caller_, cluster_, "", std::nullopt).Finish();
-}
-
 // They are not asked: a script that looks at one node must not wait for others, or fail with them.
 std::vector<NodeStatus> Shell::OtherMembers(const std::vector<NodeStatus>& rows) {
   std::vector<Probe> probes;

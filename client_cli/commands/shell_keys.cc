@@ -69,7 +69,10 @@ bool Shell::ForEachPage(client::Scan scan, bool counts, const PageHandler& handl
     answered = attempts.reply->endpoint;
     scan.after.reset();
     if (!ok->page.next.empty()) scan.after = client::Json::FromText(ok->page.next);
-    const Asked asked{nodes()[*answered], need, attempts.took.ToMillis()};
+    const Asked asked{.node = nodes()[*answered],
+                      .need = need,
+                      .took_ms = attempts.took.ToMillis(),
+                      .bounds_staleness = bounds_staleness_};
     if (!handler({*ok, attempts.reply->body, asked}, &scan)) break;
   } while (scan.after);
   return true;
@@ -150,7 +153,10 @@ void Shell::Do(const client::BatchRead& request) {
   }
   if (fails_on_missing_ && found < ok->page.items.size()) out_.RaiseExitStatus(kFailed);
   if (out_.format() == OutputFormat::kJson) return out_.PrintLine(attempts.reply->body.Spaced());
-  const Asked asked{nodes()[attempts.reply->endpoint], need, attempts.took.ToMillis()};
+  const Asked asked{.node = nodes()[attempts.reply->endpoint],
+                    .need = need,
+                    .took_ms = attempts.took.ToMillis(),
+                    .bounds_staleness = bounds_staleness_};
   if (!bare) AddLine(RenderServed(SoManyKeys(found), asked, ok->served), &lines);
   out_.PrintLine(lines);
 }

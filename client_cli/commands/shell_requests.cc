@@ -150,7 +150,8 @@ void Shell::ReportExchange(const Asked& asked, const protocol::TxnOk& ok, const 
 
 bool Shell::Deliver(const client::WriteRequest& request) {
   if (!StartNewNode(request)) return false;
-  const ExitStatus status = delivery_.Deliver(line_, request, Endpoints(), IsRouted());
+  const ExitStatus status =
+      delivery_.Deliver(line_, request, Endpoints(), IsRouted(), WhereToOpen(InUse()));
   out_.RaiseExitStatus(status);
   has_changed_ |= status == kOk;
   if (status == kOk) HintAtSemicolon();
@@ -328,12 +329,13 @@ std::vector<client::Call> Shell::CallsFrom(const client::ReadRequest& request) c
         PlannedRead(client::CallOf(read, session_), {options_.timeout.us + MaxWait(read).us}));
   };
   add(request);
-  // A transcript and a fault are there to show how each single request fares.
-  const bool is_watched = options_.mode == Mode::kReplayable || !cluster_->HoldsAndLags().empty();
+  // A trace, a transcript and a fault are there to show how each single request fares.
+  const bool is_watched =
+      traces_ || options_.mode == Mode::kReplayable || !cluster_->HoldsAndLags().empty();
   const size_t room = is_watched ? 0 : ahead_.room();
   for (size_t i = 0; input_ != nullptr && calls.size() <= room && input_->Peek(i) != nullptr; ++i) {
     const Line line = ParseLine(*input_->Peek(i));
-    if (!line.command.ok()) break;
+    if (!line.command.ok() || line.trace) break;
     if (std::holds_alternative<Nothing>(*line.command)) continue;
     const auto* const read = std::get_if<client::ReadRequest>(&*line.command);
     if (read == nullptr || WaitsTooLong(*read)) break;
@@ -472,6 +474,8 @@ void Shell::ReportReply(const Asked& asked, const client::Reply& reply) {
   }
   Asked reported = asked;
   reported.role_is_unknown = delivery_.has_plain_nodes() && reply.body.Find("reason") == nullptr;
+  reported.bounds_staleness = bounds_staleness_;
+  reported.session_index = session_->index();
   reported.completes = completes_change_;
   reported.recovery_hint = cluster_->RecoveryHint();
   reported.own_cluster = options_.mode != Mode::kRemote;

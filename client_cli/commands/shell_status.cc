@@ -18,7 +18,7 @@ client::Call StatusCall(size_t endpoint, const Caller& caller, Duration timeout)
 void Shell::Do(const ShowStatus& status) {
   std::vector<size_t> endpoints = EndpointsFrom(0);
   if (!status.node.empty()) {
-    const std::optional<size_t> endpoint = Find(status.node);
+    const std::optional<size_t> endpoint = FindByNameOrRole(status.node);
     if (!endpoint) return;
     endpoints = {*endpoint};
   }
@@ -94,7 +94,7 @@ void Shell::UpdateWiped() {
 void Shell::ReportSlow(const std::vector<size_t>& endpoints) {
   if (expects_silence_) return;
   // To connect, with TLS and an access token, and to answer, a far node needs four round trips.
-  const Duration timeout = Duration::Millis(!caller_->is_remote() ? 200
+  const Duration timeout = Duration::Millis(!caller_->is_remote() ? 900
                                             : options_.has_prompt ? 1'200
                                                                   : 3'500);
   const Time begun_at = caller_->Now() - Duration::Millis(1'000);
@@ -127,7 +127,9 @@ std::string Shell::WhatItWaitsFor(const client::AttemptsResult& attempts) {
   }
   const auto* status = ReplyAs<protocol::StatusOk>(attempts);
   if (status == nullptr) return client::ErrorTextIn(attempts.reply->typed);
-  std::string text = Concat("it is waiting for the leader, ", status->leader);
+  std::string text =
+      Concat("it is waiting for ", cluster_->IsHeld(status->node.id) ? "entries from " : "",
+             "the leader, ", status->leader);
   if (status->leader.empty()) text = "it knows no leader";
   if (status->leader == status->node.id) {
     const bool commits = status->commit_index == status->last_index;

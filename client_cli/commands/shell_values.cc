@@ -87,8 +87,14 @@ void Shell::Do(const Pasted& request) {
       request.node.empty() ? Endpoints().front() : Find(request.node);
   if (!node) return;
   client::Call call = PlannedRead(CallOfPasted(request, session_), options_.timeout);
-  // A write has no id here, so it must not go to a second node.
-  if (!OnlyReads(request) || !request.node.empty()) {
+  if (cluster_->IsHeld(nodes()[*node]) && IsWriteWithoutId(request) &&
+      !delivery_.has_plain_nodes()) {
+    // A held node cannot number the write itself (see WhereToOpen), so the client does.
+    call.is_write = true;
+    call.opens_at = WhereToOpen(*node);
+    call.plan.endpoints = EndpointsFrom(*node);
+  } else if (!OnlyReads(request) || !request.node.empty()) {
+    // A write has no id here, so it must not go to a second node.
     call.plan.endpoints = {*node};
     call.plan.then_all = call.plan.is_routed = false;
   }

@@ -32,6 +32,8 @@ constexpr std::pair<std::string_view, std::string_view> kHabits[] = {
     {"exists", "get"},
     {"select", "scan"},
     {"insert", "write"},
+    {"unhold", "heal"},
+    {"release", "heal"},
     {"cls", "clear"},
     {"q", "exit"},
     {"changes", "watch"},
@@ -89,7 +91,7 @@ std::string Meant(const std::vector<Word>& words, Mode mode) {
     if (word.single || !word.text.starts_with("--")) continue;
     const bool is_misplaced =
         &word != &words.back() && std::ranges::count(kOptionsOfAll, word.text) > 0;
-    if (is_misplaced) return Concat(word.text, " behind the last argument");
+    if (is_misplaced) return Concat(word.text, " after the last argument");
     if (std::string nearest = Nearest(word.text, options); !nearest.empty()) return nearest;
   }
   return "";
@@ -98,6 +100,13 @@ std::string Meant(const std::vector<Word>& words, Mode mode) {
 }  // namespace
 
 std::string SuggestionFor(const std::vector<Word>& words, Mode mode) {
+  for (size_t i = 1; i < words.size(); ++i) {
+    const bool ends_command = !words[i - 1].single && words[i - 1].text.ends_with(';');
+    if (ends_command && FindCommand(words[i].text) != nullptr) {
+      return "put each command on a line of its own, because only -c splits commands at a "
+             "semicolon";
+    }
+  }
   const std::string meant = words.empty() ? "" : Meant(words, mode);
   return meant.empty() ? "" : Concat("did you mean ", meant, "?");
 }

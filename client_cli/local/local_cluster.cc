@@ -112,6 +112,10 @@ absl::Status LocalCluster::Hold(const std::string& node, bool until_read) {
   return local_nodes_->Inject(cluster::HoldEntries{node, until_read});
 }
 
+bool LocalCluster::IsHeld(const std::string& node) const {
+  return world_->faults().state().entry_holds().contains(node);
+}
+
 absl::Status LocalCluster::Heal() {
   local_nodes_->Heal();
   return absl::OkStatus();
@@ -120,8 +124,7 @@ absl::Status LocalCluster::Heal() {
 std::string LocalCluster::HoldsAndLags() const {
   std::string text;
   for (const std::string& node : nodes()) {
-    if (world_->faults().state().entry_holds().contains(node))
-      ConcatTo(&text, text.empty() ? "" : "; ", node, " is held");
+    if (IsHeld(node)) ConcatTo(&text, text.empty() ? "" : "; ", node, " is held");
     const int64_t lag_ms = local_nodes_->LagOf(node).ToMillis();
     if (lag_ms > 0) ConcatTo(&text, text.empty() ? "" : "; ", node, " lags by ", lag_ms, " ms");
   }
@@ -148,7 +151,7 @@ std::string LocalCluster::RecoveryHint() const {
   }
   if (!partition().empty()) return "`heal` ends the partition";
   for (const std::string& node : nodes()) {
-    if (!Runs(node)) return Concat("`restart ", node, "` brings it back");
+    if (!Runs(node)) return Concat("`restart ", node, "` brings ", node, " back");
   }
   const std::string faults = HoldsAndLags();
   return faults.empty() ? "" : Concat("`heal` ends the faults (", faults, ")");

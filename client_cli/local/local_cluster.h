@@ -25,6 +25,7 @@ class LocalCluster final : public ClusterControl {
                KeptCluster* kept);
 
   bool Runs(const std::string& node) const override { return world_->Running(node); }
+  bool IsHeld(const std::string& node) const override;
   absl::StatusOr<std::string> Kill(const std::string& node) override;
   absl::StatusOr<std::string> Restart(const std::string& node, bool wipe) override;
   absl::Status Partition(const std::vector<std::vector<std::string>>& groups) override;

@@ -57,7 +57,8 @@ void Greet(const Flags& flags, const std::vector<std::string>& nodes, bool resum
   }
   if (!flags.log.empty()) std::printf("Their logs are in %s.\n", OneLine(flags.log).c_str());
   if (!flags.replayable && flags.data_dir.empty()) std::printf("%s\n", kHowToRecord);
-  std::printf("Try: write x new, use n%d, get x. `help` lists all commands.\n", count > 1 ? 2 : 1);
+  std::printf("Try `write x new`, %sthen `get x`. `help` lists all commands.\n",
+              count > 1 ? "then `use follower`, " : "");
   std::fflush(stdout);
 }
 

@@ -50,6 +50,10 @@ std::string OwnAdvice(const protocol::Error& error, const Asked& asked) {
       error.text.find(protocol::phrases::kLimitCommand) != std::string::npos) {
     return "";
   }
+  // The user has typed this index, so a new session would not help.
+  if (error.reason == Reason::kTokenFromFuture && error.need > Index(asked.session_index)) {
+    return Concat("this session has seen index ", asked.session_index);
+  }
   for (const auto& [reason, advice] : kAdviceByReason) {
     if (error.reason == reason) return std::string(advice);
   }

@@ -20,7 +20,9 @@ struct Asked {
   bool own_cluster = false;        // the client has started it
   bool one_command = false;        // no further command follows
   bool explained_by_replica = false;
-  bool role_is_unknown = false;  // a plain node has not said that a leader served the read
+  bool role_is_unknown = false;   // a plain node has not said that a leader served the read
+  bool bounds_staleness = false;  // so the node may have waited for the leader, and not for `need`
+  uint64_t session_index = 0;     // the highest that the session has seen
 };
 
 }  // namespace tidemark::cli

@@ -71,10 +71,11 @@ std::string ServedBy(const Asked& asked, const protocol::ServedByFollower& follo
       Concat("served by ", follower.served_by.empty() ? asked.node : follower.served_by,
              " at index ", follower.proved_index.value_or(applied).value());
   if (follower.proved_index && follower.waited_ms == 0) {
-    return Concat(text, ", which the session's token proves; applied so far: ", applied.value());
+    return text + ", from its log: your session token proves that this entry is committed";
   }
   ConcatTo(&text, ", waited ", follower.waited_ms, " ms");
-  if (follower.waited_ms > 0) ConcatTo(&text, " until it had index ", asked.need);
+  if (follower.waited_ms > 0 && !asked.bounds_staleness)
+    ConcatTo(&text, " until it had index ", asked.need);
   return text;
 }
 

@@ -63,11 +63,11 @@ TEST(Render, ReadServedByAFollower) {
   EXPECT_EQ(Shown(R"({"type": "ryw_read_ok", "value": "new", "served_by": "n2",
                      "follower_applied_index": 9, "waited_ms": 50})"),
             R"("new"   served by n2 at index 9, waited 50 ms until it had index 7)");
-  EXPECT_EQ(
-      Shown(R"({"type": "ryw_read_ok", "value": "new", "served_by": "n2",
+  EXPECT_EQ(Shown(R"({"type": "ryw_read_ok", "value": "new", "served_by": "n2",
                      "follower_applied_index": 9, "proved_index": 12, "waited_ms": 0,
                      "reason": "proved_by_token"})"),
-      R"("new"   served by n2 at index 12, which the session's token proves; applied so far: 9)");
+            R"("new"   served by n2 at index 12, from its log: )"
+            "your session token proves that this entry is committed");
   EXPECT_EQ(Shown(R"({"type": "ryw_read_ok", "value": "new", "served_by": "n2",
                      "follower_applied_index": 6, "proved_index": 7, "waited_ms": 50,
                      "reason": "proved_by_token"})"),

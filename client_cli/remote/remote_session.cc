@@ -25,8 +25,9 @@ namespace tidemark::cli {
 namespace {
 
 // Asks all endpoints for the names of their nodes. An endpoint that does not answer soon is called
-// by its address, and so is one that is a second way to the same node.
-void FindNames(ClusterControl* cluster, Caller* caller) {
+// by its address, and so is one that is a second way to the same node. Returns whether any node
+// has told its name.
+bool FindNames(ClusterControl* cluster, Caller* caller) {
   constexpr Duration kMax = Duration::Millis(1'000);
   const size_t given = cluster->nodes().size();
   std::vector<uint64_t> calls;
@@ -45,6 +46,7 @@ void FindNames(ClusterControl* cluster, Caller* caller) {
     // The order of a name's addresses is not the user's choice.
     if (!std::exchange(answered, true) && i >= given) cluster->set_first(i);
   }
+  return answered;
 }
 
 // Only the nodes themselves know their names.
@@ -69,11 +71,18 @@ void ReleaseDeletedValues(WaitingCaller* caller) {
   caller->Run(std::move(call));
 }
 
-void Greet(const std::vector<std::string>& names) {
-  std::printf(
-      "Tidemark: connected to a cluster through %s.\n"
-      "Try: write x new, get x, status. `help` lists all commands.\n",
-      OneLine(absl::StrJoin(names, ", ")).c_str());
+void Greet(const std::vector<std::string>& names, bool answered) {
+  const std::string list = OneLine(absl::StrJoin(names, ", "));
+  if (answered) {
+    std::printf(
+        "Tidemark: connected to a cluster. The endpoints are: %s.\nTry `write x new`, then `get "
+        "x`. ",
+        list.c_str());
+  } else {
+    std::printf("Tidemark: not connected to %s yet.\n`status` tries again, and shows any error. ",
+                list.c_str());
+  }
+  std::puts("`help` lists all commands.");
   std::fflush(stdout);
 }
 
@@ -106,8 +115,9 @@ int RunRemoteSession(const Flags& flags) {
   // A script does not wait for endpoints that it is not going to use. Its probes bring the names.
   const bool probes_names = flags.route == client::Client::Route::kNearest &&
                             flags.command.empty() && !conversation.is_interactive();
-  if (NeedsNames(flags.command) && !probes_names) FindNames(&cluster, conversation.caller());
-  if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes());
+  const bool answered =
+      NeedsNames(flags.command) && !probes_names && FindNames(&cluster, conversation.caller());
+  if (conversation.is_interactive() && !flags.json) Greet(cluster.nodes(), answered);
   const Duration timeout = Duration::Millis(options.timeout.count());
   const int status = conversation.Run(&cluster, timeout, /*request_timeout=*/std::nullopt,
                                       /*resumed=*/false);

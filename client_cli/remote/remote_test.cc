@@ -318,7 +318,7 @@ TEST_F(RemoteTest, ASessionSaysWhyItHasLeftTheFirstEndpoint) {
   FakeConnection n2 = ReportName(&second_, "n2");
   n2.Receive();
   n2.Reply(R"({"type": "read_ok", "value": 1})");
-  EXPECT_THAT(client.Finish(), ::testing::EndsWith("using n2 (failed)\n(0)"));
+  EXPECT_THAT(client.Finish(), ::testing::EndsWith("using n2 (the previous node failed)\n(0)"));
 }
 
 TEST_F(RemoteTest, AProgramGetsTheOutcomeThatItAskedFor) {

@@ -36,8 +36,8 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
     return words;
   }
   if (command == "get") {
-    return {"--leader", "--explain",       "--index",    "--max-wait",
-            "--meta",   "--max-staleness", "--if-behind"};
+    return {"--leader",   "--explain", "--index",         "--last-write-index",
+            "--max-wait", "--meta",    "--max-staleness", "--if-behind"};
   }
   if (command == "mget") return {"--leader", "--meta", "--max-staleness", "--if-behind"};
   if (command == "increment") return {"--ttl"};
@@ -59,13 +59,18 @@ std::vector<std::string> ArgumentsOf(std::string_view command,
     return {"--key",       "--since",         "--limit",    "--for",
             "--keys-only", "--max-staleness", "--if-behind"};
   }
+  if (command == "use") {
+    std::vector<std::string> words = nodes;
+    words.insert(words.end(), {"leader", "follower"});
+    return words;
+  }
   if (command == "hold") {
     std::vector<std::string> words = nodes;
     words.emplace_back("--until-read");
     return words;
   }
   for (std::string_view takes_nodes :
-       {"use", "status", "kill", "restart", "partition", "lag", "transfer"}) {
+       {"status", "kill", "restart", "partition", "lag", "transfer"}) {
     if (command == takes_nodes) return nodes;
   }
   return {};

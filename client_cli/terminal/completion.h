@@ -12,7 +12,7 @@
 namespace tidemark::cli {
 
 // These may follow any command.
-inline constexpr const char* kOptionsOfAll[] = {"--json", "--raw", "--fail-on-missing"};
+inline constexpr const char* kOptionsOfAll[] = {"--json", "--raw", "--fail-on-missing", "--trace"};
 
 // Returns the part of the current word that stands before the cursor; empty after a blank.
 std::string_view WordBefore(std::string_view line_before_cursor);

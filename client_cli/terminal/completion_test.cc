@@ -25,7 +25,7 @@ TEST(Completions, OfCommands) {
 }
 
 TEST(Completions, OfNodes) {
-  EXPECT_EQ(Completions("use ", Nodes()), Nodes());
+  EXPECT_EQ(Completions("use ", Nodes()), (Texts{"n1", "n2", "n3", "leader", "follower"}));
   EXPECT_EQ(Completions("lag ", Nodes()), Nodes());
   EXPECT_EQ(Completions("hold n", Nodes()), Nodes());
   EXPECT_EQ(Completions("hold n2 -", Nodes()), Texts{"--until-read"});
@@ -38,7 +38,7 @@ TEST(Completions, OfNodes) {
 TEST(Completions, OfWhatElseACommandTakes) {
   EXPECT_EQ(Completions("session r", Nodes()), Texts{"reset"});
   EXPECT_EQ(Completions("get x --e", Nodes()), Texts{"--explain"});
-  EXPECT_EQ(Completions("ryw x --", Nodes()).size(), 7u);
+  EXPECT_EQ(Completions("ryw x --", Nodes()).size(), 8u);
   EXPECT_EQ(Completions("incr n --t", Nodes()), Texts{"--ttl"});
   EXPECT_EQ(Completions("txn r x se", Nodes()), (Texts{"set_ttl", "set_ttl_if_none"}));
   for (const char* line : {"mget a u", "take u", "incr u", "delete-prefix u", "txn add u"}) {

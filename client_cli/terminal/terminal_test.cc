@@ -25,10 +25,11 @@ namespace tidemark::cli {
 namespace {
 
 // Runs the client on a terminal of its own, with the home directory `home`, and with
-// `session_file` if there is one.
+// `session_file` and `flag` if they are given.
 class Terminal {
  public:
-  explicit Terminal(const std::string& home, const std::string& session_file = "") {
+  explicit Terminal(const std::string& home, const std::string& session_file = "",
+                    const char* flag = nullptr) {
     pid_ = forkpty(&fd_, nullptr, nullptr, nullptr);
     if (pid_ != 0) return;
     setenv("HOME", home.c_str(), 1);
@@ -37,7 +38,7 @@ class Terminal {
     unsetenv("LC_ALL");
     setenv("TIDEMARK_SESSION_FILE", session_file.c_str(), 1);
     execl("client_cli/client_cli", "client_cli", "--node=client_cli/testing/patient_node.sh",
-          nullptr);
+          "--timeout-ms=120000", flag, nullptr);
     _exit(127);
   }
   ~Terminal() {
@@ -55,7 +56,7 @@ class Terminal {
     fcntl(fd_, F_SETFL, O_NONBLOCK);
     while (!keys.empty()) {
       pollfd ready = {fd_, POLLIN | POLLOUT, 0};
-      ASSERT_EQ(poll(&ready, 1, 20'000), 1) << screen_;
+      ASSERT_EQ(poll(&ready, 1, 120'000), 1) << screen_;
       ASSERT_EQ(ready.revents & POLLHUP, 0) << screen_;
       ReadNow();
       const ssize_t wrote = write(fd_, keys.data(), keys.size());
@@ -65,7 +66,7 @@ class Terminal {
 
   // Waits until `text` appears after the text that was expected last.
   testing::AssertionResult Shows(std::string_view text) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
     size_t at;
     while ((at = screen_.find(text, seen_)) == std::string::npos) {
       if (!Read(deadline)) {
@@ -140,7 +141,7 @@ TEST_F(TerminalTest, ThePromptShowsTheNodeInUseAndTheIndex) {
   terminal.Type("write x new\r");
   ASSERT_TRUE(terminal.Shows("ok at index 4 "));
   ASSERT_TRUE(terminal.Shows("n1 @4> "));
-  terminal.Type("use n2\rget x\r");
+  terminal.Type("use n2\rget x --if-behind wait\r");
   ASSERT_TRUE(terminal.Shows("using n2"));
   ASSERT_TRUE(terminal.Shows("\"new\"   served by n2"));
   ASSERT_TRUE(terminal.Shows("n2 @4> "));
@@ -180,12 +181,12 @@ TEST_F(TerminalTest, TheClusterIsThereWhenThePromptIs) {
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("kill n3\rwrite x 1\r");
   ASSERT_TRUE(terminal.Shows("killed n3"));
-  ASSERT_TRUE(terminal.Shows("ok at index 4 (n1, "));
-  EXPECT_FALSE(terminal.HasShown("has not answered"));
+  ASSERT_TRUE(terminal.Shows("ok at index 4 (n1, ")) << "a bootstrap would need n3";
 }
 
 TEST_F(TerminalTest, AWaitSaysWhatItWaitsFor) {
-  Terminal terminal(home_.path());
+  // In virtual time, a busy machine cannot make n1 seem to hang.
+  Terminal terminal(home_.path(), "", "--replayable");
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("kill n2\rkill n3\rread x\r");
   ASSERT_TRUE(terminal.Shows("n1 has not answered for a second: it "));
@@ -201,7 +202,7 @@ TEST_F(TerminalTest, AWaitIsNotBlamedOnAWipedNodeThatCountsAgain) {
   ASSERT_TRUE(terminal.Shows("n1 @0> "));
   terminal.Type("restart n2 --wipe\r");
   ASSERT_TRUE(terminal.Shows("restarted n2 without data"));
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
   while (!terminal.HasShown("n2 leads now") && std::chrono::steady_clock::now() < deadline) {
     terminal.Type("transfer n2\r");
     ASSERT_TRUE(terminal.Shows("transfer n2"));

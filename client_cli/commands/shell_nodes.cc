@@ -1,0 +1,188 @@
+// The shell: finds a node by its name or its role.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "client/request_text.h"
+#include "client_cli/commands/shell.h"
+#include "common/base/concat.h"
+
+namespace tidemark::cli {
+namespace {
+
+std::optional<size_t> EndpointNamed(const std::string& node,
+                                    const std::vector<std::string>& names) {
+  const auto found = std::ranges::find(names, node);
+  if (found == names.end()) return std::nullopt;
+  return static_cast<size_t>(found - names.begin());
+}
+
+bool ListsMember(const protocol::MembersOk& view, const std::string& node) {
+  return std::ranges::count(view.members, node, &protocol::MemberState::node) > 0;
+}
+
+// Returns the leader that most nodes name, or an empty text. Followers still name a leader that has
+// just died, so a leader that was asked must have named itself.
+std::string LeaderIn(const MemberViews& views, const std::vector<std::string>& names) {
+  std::map<std::string, int> named;
+  std::string leader;
+  for (const auto& [endpoint, view] : views) {
+    const std::optional<size_t> own = EndpointNamed(view.leader, names);
+    const bool agrees = !own || (views.contains(*own) && views.at(*own).leader == view.leader);
+    if (view.leader.empty() || !agrees) continue;
+    const int count = ++named[view.leader];
+    if (count > named[leader]) leader = view.leader;
+  }
+  return leader;
+}
+
+// Returns the first follower that has answered, or else one that has no endpoint, or an empty text.
+std::string FollowerIn(const MemberViews& views, const std::vector<std::string>& names,
+                       const std::string& leader) {
+  for (const auto& [endpoint, view] : views) {
+    const std::string& node = names[endpoint];
+    if (node != view.leader && ListsMember(view, node)) return node;
+  }
+  for (const auto& [endpoint, view] : views) {
+    for (const protocol::MemberState& member : view.members) {
+      if (member.node != leader && !EndpointNamed(member.node, names)) return member.node;
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+void Shell::Do(const Use& use) {
+  const std::optional<size_t> endpoint = FindByNameOrRole(use.node);
+  if (!endpoint) return;
+  if (const std::string& node = nodes()[*endpoint]; !cluster_->Runs(node)) {
+    return out_.Fail("not_running",
+                     Concat(node, " is not running: `restart ", node, "` brings it back"));
+  }
+  in_use_ = *endpoint;
+  chosen_ = true;
+  out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
+}
+
+std::optional<size_t> Shell::Find(const std::string& node) {
+  if (!EndpointNamed(node, nodes())) LearnNames(node);
+  if (const std::optional<size_t> endpoint = EndpointNamed(node, nodes())) return endpoint;
+  out_.Fail("unknown_node",
+            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(nodes(), ", ")));
+  return std::nullopt;
+}
+
+void Shell::LearnNames(const std::string& wanted) {
+  if (!caller_->is_remote()) return;
+  Round round = RollCall(caller_, cluster_, "", std::nullopt).Finish();
+  const Probe* informed = NewestMembersView(round.probes);
+  if (informed != nullptr && !round.interrupted && ListsMember(*informed->members, wanted) &&
+      !EndpointNamed(wanted, nodes())) {
+    round = AskMembers("");
+    informed = NewestMembersView(round.probes);
+  }
+  if (informed == nullptr) return;
+  // A member that is down cannot tell its name, but the others know its address.
+  for (const protocol::MemberState& member : informed->members->members) {
+    if (const Probe* const probe = ProbeOf(member, round.probes)) {
+      cluster_->SetName(static_cast<size_t>(probe - round.probes.data()), member.node);
+    }
+  }
+}
+
+std::optional<size_t> Shell::FindByNameOrRole(const std::string& word) {
+  if (word != "leader" && word != "follower") return Find(word);
+  if (!EndpointNamed(word, nodes())) LearnNames(word);
+  return EndpointNamed(word, nodes()) ? Find(word) : FindByRole(word);
+}
+
+std::optional<size_t> Shell::FindByRole(const std::string& role) {
+  if (delivery_.has_plain_nodes()) {
+    out_.Fail("not_possible", Concat("these nodes do not tell their roles: name one of ",
+                                     absl::StrJoin(nodes(), ", ")));
+    return std::nullopt;
+  }
+  // An election may be under way, and any follower may win it.
+  const Time deadline = caller_->Now() + options_.timeout / 4;
+  while (const std::optional<MemberViews> views = AskForViews(EndpointsFrom(0))) {
+    const std::string leader = LeaderIn(*views, nodes());
+    if (leader.empty() && !views->empty() && caller_->Now() < deadline) {
+      if (!caller_->PauseUntil(caller_->Now() + Duration::Millis(100))) break;
+      continue;
+    }
+    const std::string node = role == "leader" ? leader : FollowerIn(*views, nodes(), leader);
+    if (node.empty()) {
+      out_.Fail("unknown_node", Concat("no ", role, " was found", cluster_->WhatIsWrong(),
+                                       "; `status` shows each node's role"));
+      return std::nullopt;
+    }
+    const bool has_answered = EndpointNamed(node, nodes()).has_value();
+    const std::optional<size_t> endpoint = Find(node);
+    if (has_answered || !endpoint) return endpoint;
+    // The members have endpoints now, so the next round hears from the node itself.
+  }
+  out_.Fail("interrupted", "interrupted");
+  return std::nullopt;
+}
+
+// `status` would tell the roles too. But its reply has the release's version, so a recorded session
+// would fail after an upgrade.
+std::optional<MemberViews> Shell::AskForViews(const std::vector<size_t>& endpoints) {
+  const Duration timeout = std::max(kStatusTimeout, options_.timeout / 4);
+  std::map<size_t, uint64_t> calls;
+  for (const size_t endpoint : endpoints) {
+    calls[endpoint] = caller_->Start(
+        {client::TextOf(client::ListMembers{}), caller_->PlanFor({endpoint}, timeout)});
+  }
+  MemberViews views;
+  bool interrupted = false;
+  for (const auto& [endpoint, call] : calls) {
+    if (interrupted) caller_->Cancel(call);
+    const client::AttemptsResult attempts = caller_->Await(call).attempts;
+    interrupted |= attempts.cancelled;
+    if (const auto* const view = ReplyAs<protocol::MembersOk>(attempts)) views[endpoint] = *view;
+  }
+  if (interrupted) return std::nullopt;
+  return views;
+}
+
+// A node forwards a write without an id, such as `open`, only after it has applied its own
+// registration. A held node never gets that entry, but does forward writes that have a client id.
+std::optional<size_t> Shell::WhereToOpen(size_t endpoint) {
+  if (!cluster_->IsHeld(nodes()[endpoint]) || caller_->has_client_id() ||
+      delivery_.has_plain_nodes()) {
+    return std::nullopt;
+  }
+  const MemberViews views = AskForViews(EndpointsFrom(0)).value_or(MemberViews());
+  if (const auto leader = EndpointNamed(LeaderIn(views, nodes()), nodes())) return leader;
+  for (const auto& [other, view] : views) {
+    if (!cluster_->IsHeld(nodes()[other])) return other;
+  }
+  return std::nullopt;
+}
+
+std::string Shell::RemarkOnHold(size_t endpoint) {
+  if (out_.format() != OutputFormat::kText || delivery_.has_plain_nodes()) return "";
+  const std::optional<MemberViews> views = AskForViews({endpoint});
+  if (!views || views->empty()) return "";
+  const protocol::MembersOk& view = views->at(endpoint);
+  if (view.leader == nodes()[endpoint]) {
+    return Concat(view.leader, " leads, and a hold has no effect on a leader: try `hold follower`");
+  }
+  size_t voters = 0;
+  size_t storing = 0;
+  for (const protocol::MemberState& member : view.members) {
+    if (member.role != MemberRole::kVoter) continue;
+    ++voters;
+    const bool is_held = member.node != view.leader && cluster_->IsHeld(member.node);
+    if (!is_held && cluster_->Runs(member.node)) ++storing;
+  }
+  if (view.leader.empty() || voters == 0 || 2 * storing > voters) return "";
+  return "no majority gets entries now, so writes must wait";
+}
+
+}  // namespace tidemark::cli

@@ -1,0 +1,88 @@
+"""The prompt at leaders and followers: choosing a node by its role, writing at a held one, and tracing the JSON."""
+
+import json
+import re
+import subprocess
+import unittest
+
+from loopback import TIMEOUT, wait_for
+from served import CLIENT, Served
+
+
+class Local(unittest.TestCase):
+    def script(self, commands, *flags, status=0):
+        """Runs in virtual time, in which a busy machine causes no election."""
+        done = subprocess.run([CLIENT, "--node=node/node", "--replayable", *flags, "-c", commands],
+                              capture_output=True, text=True, check=False, timeout=TIMEOUT)
+        self.assertEqual(done.returncode, status, done)
+        self.errors = done.stderr
+        return done.stdout
+
+    def traced(self, direction):
+        return [(node, json.loads(body)) for node, body in re.findall(rf"^{direction} +(\w+): (.*)", self.errors, re.MULTILINE)]
+
+    def test_the_first_write_at_a_held_follower_needs_no_second_attempt(self):
+        for nodes, faults, leader, held in [(3, "hold n2", "n1", "n2"), (3, "transfer n3; hold n1 --until-read", "n3", "n1"),
+                                            (5, "hold n4; hold n5", "n1", "n4")]:
+            for write in "write x new", '{"type": "write", "key": "x", "value": "new"}':
+                with self.subTest(faults=faults, write=write):
+                    shown = self.script(f"{faults}; use {held}; {write} --trace; get x", f"--nodes={nodes}")
+                    sent = [(node, body["type"]) for node, body in self.traced("to") if body["type"] in ("open", "write")]
+                    self.assertEqual(sent, [(leader, "open"), (held, "write")])
+                    self.assertIn('"new"   served by', shown)
+
+    def test_a_role_names_the_node_that_has_it_now(self):
+        shown = self.script("use follower; use leader; transfer n3; read x; use leader; use follower")
+        self.assertEqual(re.findall(r"using (\w+)", shown), ["n2", "n1", "n3", "n1"])
+
+    def test_use_leader_waits_for_an_election(self):
+        shown = self.script("write x 1; kill leader; use leader; get x", "--timeout-ms=60000")
+        self.assertRegex(shown, r"killed n1.*\nusing (n[23])\n1   served by \1 \(the leader\)")
+
+    def test_a_node_that_is_named_like_a_role_wins(self):
+        self.assertIn("using leader\n", self.script("members add leader --wait; use leader"))
+
+    def test_a_role_that_no_node_has_is_an_error(self):
+        self.assertIn("no follower was found", self.script("use follower", "--nodes=1", status=1))
+        self.assertIn("no leader was found; n1 is not running", self.script("kill n1; use leader", "--nodes=1", status=1))
+
+    def test_a_hold_says_if_it_does_nothing_or_stops_all_writes(self):
+        self.script("write x 1; use n3; read x; hold leader; hold n2; hold n3")
+        self.assertEqual(re.findall(r"line (\d): note: (\w+ \w+)", self.errors), [("4", "n1 leads"), ("6", "no majority")])
+
+    def test_a_trace_has_the_request_and_the_reply_of_its_command_alone(self):
+        shown = self.script("write x 1; get a; get a; get x --last-write-index 2 --trace; get b", "--json")
+        reads = [body for _, body in self.traced("to") if body["type"] == "ryw_read"]
+        self.assertEqual([(read["key"], read["last_write_index"]) for read in reads], [("x", 2)])
+        self.assertIn(f"from n1: {shown.splitlines()[3]}\n", self.errors)
+        self.script("write x 1; get x", "--trace")
+        self.assertLessEqual({"write_ok", "ryw_read_ok"}, {body["type"] for _, body in self.traced("from")})
+
+    def test_a_new_session_is_advised_only_if_the_index_is_the_sessions(self):
+        self.assertNotIn("session reset", self.script("write x 1; get x --index 99", status=1))
+        self.assertIn("session reset", self.script("session 99; get x", status=1))
+
+    def test_a_wait_for_freshness_is_not_called_a_wait_for_the_index(self):
+        self.assertRegex(self.script("write x 1; use n2; read x; get x --max-staleness 0"), r"waited [1-9]\d* ms\n$")
+
+
+class Connected(Served):
+    def setUp(self):
+        self.serve(3)
+        wait_for(lambda: self.client("members").count("clients ") == 3, "the members' addresses")
+
+    def test_a_role_is_found_from_any_single_endpoint(self):
+        def finds(role):
+            return json.loads(self.client("--json", "-c", f'use {role}; {{"type": "status"}}').splitlines()[1])["role"] == role
+
+        for node in self.nodes:
+            self.connect = node.client
+            wait_for(lambda: finds("leader") and finds("follower"), "both roles between two elections")
+
+    def test_a_member_exists_although_it_is_no_endpoint_or_is_down(self):
+        self.nodes[2].kill()
+        self.assertRegex(self.client("-c", "use n2; ping; use n3; ping", status=3), r"PONG \(n2.*\nusing n3\n.*n3 cannot be reached")
+
+
+if __name__ == "__main__":
+    unittest.main()
