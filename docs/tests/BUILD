@@ -62,7 +62,7 @@ python_test(
         "//:README.md",
         "//:tool_files",
         "//client_cli",
-        "//docs:tutorial.md",
+        "//docs:pages",
         "//examples/ryw_nodes:nodes",
         "//harness",
         "//node",

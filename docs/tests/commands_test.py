@@ -76,16 +76,26 @@ class Commands(unittest.TestCase):
                     checked += 1
         self.assertGreater(checked, 10)
 
-    def test_a_line_with_the_node_runs(self):
-        ran = 0
-        for page, line in commands():
-            if re.match(r"(echo|printf) .*bazel-bin/node/node$", line):
-                with self.subTest(page=page, line=line):
-                    done = subprocess.run(["bash", "-c", line.replace("bazel-bin/", "")], capture_output=True, text=True, timeout=60)
-                    self.assertEqual(done.returncode, 0, done.stderr)
-                    self.assertIn("init_ok", done.stdout)
-                    ran += 1
-        self.assertGreater(ran, 0)
+    def test_the_short_help_fits_a_screen_and_names_only_known_flags(self):
+        client, node, harness = "client_cli/client_cli", "node/node", "harness/harness"
+        for program, words, more in [(client, [], client_commands()), (node, [], help_of(node, ["serve"])), (node, ["serve"], ""),
+                                     (harness, [], help_of(harness, ["new"]) + help_of(harness, ["replay"])), (harness, ["run"], "")]:
+            with self.subTest(program=program, words=words):
+                short = subprocess.check_output([program, *words, "-h"], text=True)
+                self.assertLessEqual(len(short.splitlines()), 30)
+                self.assertIn("\nExamples:\n", short)
+                self.assertLessEqual(flags_in(short), flags_in(help_of(program, words) + more))
+
+    def test_the_examples_of_the_short_help_run(self):
+        for program, example, shown in [("node/node", r"(?s)printf .*?\| node", "write_ok"),
+                                        ("client_cli/client_cli", r"client_cli -c .*", '"new"   served by')]:
+            command = re.search(example, subprocess.check_output([program, "-h"], text=True))[0]
+            self.assertIn(shown, subprocess.check_output(["bash", "-c", f"PATH=$PWD/node:$PWD/client_cli; {command}"], text=True))
+
+    def test_the_complete_help_begins_with_the_common_options(self):
+        for program, flag in ("node/node", "--maelstrom"), ("client_cli/client_cli", "--connect"):
+            self.assertRegex(help_of(program, []).split("\n\n")[1], rf"(?s)^Common options:.*\n  {flag} ")
+        self.assertRegex(help_of("client_cli/client_cli", []), "(?s)last_write_index.*`hold`")
 
     def test_maelstroms_node_takes_its_flags_and_it_gets_enough_clients(self):
         found = 0

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Types README and the tutorial at a terminal, and compares what comes with what they show.
 
-A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed.
+A block `console` has commands behind their prompts, and their output. A block `sh` has commands that must succeed, and a
+block `json` has the output of the last of them.
 README's exchange is compared with a transcript, and //packaging:server_test runs its Python.
 
 The scripts of tools/ and the programs are real. Bazel, Maelstrom and tools/setup have stand-ins, so that nothing is
@@ -109,7 +110,7 @@ class Terminal:
     def type(self, command):
         """Returns the output, without the echo of the command."""
         os.write(self.master, command.encode() + b"\n")
-        return self.read().partition("\n")[2]
+        return self.read().split("\n", command.count("\n") + 1)[-1]
 
 
 class Pages(unittest.TestCase):
@@ -118,8 +119,10 @@ class Pages(unittest.TestCase):
         self.addCleanup(scratch.cleanup)
         top = pathlib.Path(scratch.name)
         self.ports = free_ports()
+        self.has_failed = False  # the shell's current command
         shutil.copytree("tools", top / "tools")
         shutil.copytree("examples/ryw_nodes", top / "examples/ryw_nodes")
+        shutil.copytree("testdata/ryw", top / "testdata/ryw")
         (top / "bazel-bin").symlink_to(PROGRAMS)
         (top / "bin").mkdir()
         demo = (top / "tools/demo").read_text(encoding="utf-8")
@@ -131,14 +134,14 @@ class Pages(unittest.TestCase):
             (top / name).write_text(text, encoding="utf-8")
             (top / name).chmod(0o755)
         environment = {"PATH": f"{top}/bin:{os.environ['PATH']}", "HOME": str(top), "TMPDIR": str(top), "TERM": "dumb",
-                       "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PROGRAMS": str(PROGRAMS)}
+                       "LANG": "C.UTF-8", "PS1": "<status $?>$ ", "PS2": "", "PROGRAMS": str(PROGRAMS)}
         self.addCleanup(subprocess.run, [top / "tools/demo", "stop"], env=environment, capture_output=True, check=True)
         self.terminal = Terminal(top, environment)
         self.addCleanup(self.terminal.close)
 
     def type_commands(self, block):
-        for command in block.splitlines():
-            output = self.terminal.type(command)
+        for command in re.findall(r".*<<'END'\n(?s:.*?)\nEND|.+", block):
+            self.output = output = self.terminal.type(command)
             if self.terminal.prompt != "$ ":
                 output += self.terminal.type("exit")
             self.assertEqual(self.terminal.status, 0, f"{command}\n{output}")
@@ -148,21 +151,25 @@ class Pages(unittest.TestCase):
             self.assertEqual(self.terminal.prompt, prompt, f"the prompt before: {command}")
             output = self.terminal.type(command)
             self.assertTrue(matches(shown, output), f"{command}\nThe page shows {shown}, but this came:\n{output}")
-            self.assertEqual(self.terminal.status, 1 if re.search("^FAILED", output, re.MULTILINE) else 0, command)
+            self.has_failed |= re.search("^(FAILED|error )", output, re.MULTILINE) is not None
+            if self.terminal.prompt == "$ ":
+                self.assertEqual(self.terminal.status, int(self.has_failed), command)
+                self.has_failed = False
 
     def type_console(self, block):
-        """A page may begin at the prompt of tools/run without showing that command again."""
+        """A page may begin at the prompt of tools/run without showing that command again.
+
+        In virtual time, a busy machine cannot change the replies. //client_cli:first_session_test uses real time.
+        """
         starts_client = self.terminal.prompt == "$ " and block.startswith("n1 @0> ")
-        self.type_session(f"$ tools/run\n…\n{block}" if starts_client else block)
-        if starts_client:
-            self.terminal.type("exit")
+        self.type_session(f"$ tools/run --replayable\n…\n{block}" if starts_client else block)
 
     def type_page(self, name):
         """Returns the blocks that were not typed."""
         self.open_terminal()
         blocks = re.findall(r"^```(\w*)\n(.*?)^```$", pathlib.Path(name).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
         self.assertGreater(len(blocks), 3)
-        typists = {"sh": self.type_commands, "console": self.type_console}
+        typists = {"sh": self.type_commands, "console": self.type_console, "json": lambda shown: self.assertEqual(self.output, shown)}
         for kind, block in blocks:
             if kind in typists:
                 typists[kind](block)
@@ -190,6 +197,10 @@ class Pages(unittest.TestCase):
         replies = [json.loads(line)["body"] for line in node.stdout.splitlines()]
         self.assertEqual([reply.get("reason", reply["type"]) for reply in replies],
                          ["init_ok", "write_ok", "token_from_future", "token_from_future"])
+
+    def test_the_command_for_maelstrom(self):
+        self.open_terminal()
+        self.type_commands(re.search(r"```sh\n(.*?)```", pathlib.Path("docs/maelstrom.md").read_text(encoding="utf-8"), re.DOTALL)[1])
 
     def test_tutorial(self):
         # //node/net/dev:dev_test runs this block.
