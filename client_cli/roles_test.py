@@ -80,6 +80,7 @@ class Connected(Served):
             wait_for(lambda: finds("leader") and finds("follower"), "both roles between two elections")
 
     def test_a_member_exists_although_it_is_no_endpoint_or_is_down(self):
+        self.assertIn("the nodes are n1, n2, n3\n", self.client("-c", "use n9", status=1))
         self.nodes[2].kill()
         self.assertRegex(self.client("-c", "use n2; ping; use n3; ping", status=3), r"PONG \(n2.*\nusing n3\n.*n3 cannot be reached")
 

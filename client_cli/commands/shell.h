@@ -217,8 +217,9 @@ class Shell final : public Host, private Reporter {
   // Sends `request` to all endpoints, and to the members that are not among them.
   Round AskMembers(const std::string& request);
   // Asks the endpoints for the names of their nodes, which far ones have not told at the start.
-  // If `wanted` is a member without an endpoint, adds endpoints for the members.
-  void LearnNames(const std::string& wanted);
+  // If `wanted` is a member without an endpoint, adds endpoints for the members. Returns the names
+  // of all endpoints and members.
+  std::vector<std::string> LearnNames(const std::string& wanted);
   // Returns a row for each member that has none. `rows` are those of all endpoints.
   std::vector<NodeStatus> OtherMembers(const std::vector<NodeStatus>& rows);
 

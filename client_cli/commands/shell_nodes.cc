@@ -69,15 +69,15 @@ void Shell::Do(const Use& use) {
 }
 
 std::optional<size_t> Shell::Find(const std::string& node) {
-  if (!EndpointNamed(node, nodes())) LearnNames(node);
+  const std::vector<std::string> known = EndpointNamed(node, nodes()) ? nodes() : LearnNames(node);
   if (const std::optional<size_t> endpoint = EndpointNamed(node, nodes())) return endpoint;
   out_.Fail("unknown_node",
-            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(nodes(), ", ")));
+            Concat("there is no node ", node, "; the nodes are ", absl::StrJoin(known, ", ")));
   return std::nullopt;
 }
 
-void Shell::LearnNames(const std::string& wanted) {
-  if (!caller_->is_remote()) return;
+std::vector<std::string> Shell::LearnNames(const std::string& wanted) {
+  if (!caller_->is_remote()) return nodes();
   Round round = RollCall(caller_, cluster_, "", std::nullopt).Finish();
   const Probe* informed = NewestMembersView(round.probes);
   if (informed != nullptr && !round.interrupted && ListsMember(*informed->members, wanted) &&
@@ -85,13 +85,17 @@ void Shell::LearnNames(const std::string& wanted) {
     round = AskMembers("");
     informed = NewestMembersView(round.probes);
   }
-  if (informed == nullptr) return;
+  if (informed == nullptr) return nodes();
+  std::vector<std::string> names;
   // A member that is down cannot tell its name, but the others know its address.
   for (const protocol::MemberState& member : informed->members->members) {
     if (const Probe* const probe = ProbeOf(member, round.probes)) {
       cluster_->SetName(static_cast<size_t>(probe - round.probes.data()), member.node);
     }
+    if (!EndpointNamed(member.node, nodes())) names.push_back(member.node);
   }
+  names.insert(names.begin(), nodes().begin(), nodes().end());
+  return names;
 }
 
 std::optional<size_t> Shell::FindByNameOrRole(const std::string& word) {

@@ -39,7 +39,7 @@ TEST(Completions, OfWhatElseACommandTakes) {
   EXPECT_EQ(Completions("session r", Nodes()), Texts{"reset"});
   EXPECT_EQ(Completions("get x --e", Nodes()), Texts{"--explain"});
   EXPECT_EQ(Completions("ryw x --", Nodes()).size(), 8u);
-  EXPECT_EQ(Completions("incr n --t", Nodes()), Texts{"--ttl"});
+  EXPECT_EQ(Completions("incr n --t", Nodes()), (Texts{"--ttl", "--trace"}));
   EXPECT_EQ(Completions("txn r x se", Nodes()), (Texts{"set_ttl", "set_ttl_if_none"}));
   for (const char* line : {"mget a u", "take u", "incr u", "delete-prefix u", "txn add u"}) {
     EXPECT_EQ(KeyBefore(line), "u") << line;
