@@ -39,6 +39,7 @@ bundled_library(
         "//common/base",
         "//common/process",
         "//common/process:cli_app",
+        "//common/process:short_help",
         "//node/backup:commands",
         "//node/flags",
         "//node/host",

@@ -12,6 +12,7 @@ namespace tidemark {
 
 std::function<std::optional<int>()> AddOperatorCommands(CLI::App* app) {
   const auto credentials = std::make_shared<credentials::Commands>(app);
+  app->group("Commands for data directories and backups");
   const auto inspection = std::make_shared<inspect::Commands>(app);
   const auto upgrade = std::make_shared<upgrade::Command>(app);
   return [=] {
