@@ -167,6 +167,7 @@ switched_sources(
         "//node/server:members/waiting_changes.cc",
         "//node/stdio:line_reader.cc",
         "//node/stdio:auto_directory.cc",
+        "//node/stdio:envelope_advice.cc",
         "//node/stdio:seen_ids.cc",
         "//node/stdio:stdio_driver.cc",
         "//node/stdio:stdio_driver_end.cc",
