@@ -130,15 +130,35 @@ std::string WithinItsTime(const NodeView& node) {
   return absl::StrCat("within ", node.options().request_timeout.ToMillis(), " ms");
 }
 
+std::string WhatDidNotHappen(const NodeView& node, Awaited awaited) {
+  if (node.leader().empty()) return "no leader was found";
+  std::string unanswered = Concat("the leader, ", node.leader(), ", did not answer");
+  if (!node.Follows(raft::Behavior::kRelease09)) return unanswered;
+  switch (awaited) {
+    case Awaited::kLeader:
+      return node.leads() ? "no majority of the voters confirmed that this node leads" : unanswered;
+    case Awaited::kEntries:
+      return "this node is behind, and did not catch up";
+    case Awaited::kLink:
+      return "this node held the request back, because its link to the leader had no room";
+    case Awaited::kRegistration:
+      return node.leads() ? "this node registers in the log before its first write, and no "
+                            "majority of the voters stored that entry"
+                          : "this node registers in the log before it forwards its first write, "
+                            "and did not apply that entry";
+    case Awaited::kLog:
+      return "this node leads, but could not append the write to its log";
+  }
+  return unanswered;
+}
+
 }  // namespace
 
-Error NoLeader(const NodeView& node, Index need) {
+Error Expired(const NodeView& node, Awaited awaited, Index need) {
   const NodeId& leader = node.leader();
   Error error{.code = ErrorCode::kUnavailable,
               .reason = leader.empty() ? Reason::kNoLeader : Reason::kTimedOut};
-  std::string state = leader.empty() ? absl::StrCat("no leader was found ", WithinItsTime(node))
-                                     : absl::StrCat("the leader, ", leader, ", did not answer ",
-                                                    WithinItsTime(node));
+  std::string state = Concat(WhatDidNotHappen(node, awaited), " ", WithinItsTime(node));
   if (leader.empty() && node.raft().unbootstrapped()) {
     error.reason = Reason::kNotBootstrapped;
     error.awaits = node.raft().bootstrap_awaits();
@@ -432,7 +452,7 @@ Error CannotTakeOver(const NodeView& node, const NodeId& to) {
 }
 
 Error NotHandedOver(const NodeView& node, const NodeId& to, bool was_asked) {
-  if (!was_asked) return NoLeader(node, Index());
+  if (!was_asked) return Expired(node, Awaited::kLeader);
   const std::string successor = to.empty() ? "another voter" : to;
   return {
       .code = ErrorCode::kIndefinite,

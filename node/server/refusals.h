@@ -17,8 +17,17 @@
 
 namespace tidemark::server {
 
-// No leader was found, and nothing was proposed. `need` is zero if the request is no ryw_read.
-protocol::Error NoLeader(const NodeView& node, Index need);
+// What a request was waiting for when its time ran out.
+enum class Awaited {
+  kLeader,        // the leader's answer, or at the leader a majority's confirmation
+  kEntries,       // entries that this node has not applied
+  kLink,          // its turn on the link to the leader
+  kRegistration,  // this node's registration as a writer (writes/own_writer.h)
+  kLog,           // a place in this leader's log
+};
+// Nothing was proposed. If this node knows no leader, the error says that instead of `awaited`.
+// `need` is zero if the request is no ryw_read.
+protocol::Error Expired(const NodeView& node, Awaited awaited, Index need = {});
 // `write` was proposed, but its outcome was not known in time.
 protocol::Error WriteTimedOut(const NodeView& node, const protocol::Command& write);
 // The entry that executed `write` may be one that this node has skipped, and its outcome is

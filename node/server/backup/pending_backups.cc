@@ -170,8 +170,12 @@ void PendingBackups::SnapshotFailed() {
 }
 
 void PendingBackups::Expire(Time until) {
-  EndBeginning([until](const Beginning& request) { return request.expires <= until; },
-               NoLeader(node_, {}));
+  for (const bool answered : {true, false}) {
+    const auto ends = [&](const Beginning& request) {
+      return request.expires <= until && freshness_.HasReadIndexFor(request.arrived) == answered;
+    };
+    EndBeginning(ends, Expired(node_, answered ? Awaited::kEntries : Awaited::kLeader));
+  }
   files_changed_ |=
       std::erase_if(files_, [until](const File& one) { return one.until <= until; }) > 0;
 }

@@ -18,6 +18,11 @@ bool Freshness::IsFreshAsOf(Moment moment) const {
   return (fresh_as_of_ && *fresh_as_of_ >= moment) || DecidesAlone();
 }
 
+bool Freshness::HasReadIndexFor(Moment moment) const {
+  return IsFreshAsOf(moment) ||
+         (!known_.empty() && moment <= asked_.at(known_.rbegin()->second).moment);
+}
+
 Confirmation Freshness::Confirm(Moment arrival) {
   if (IsFreshAsOf(arrival)) return Confirmation::kConfirmed;
   Want(arrival);

@@ -90,6 +90,7 @@ void PendingRywReads::Forward(OpenRead* read, protocol::Reason reason) {
        .arrived = read->arrived,
        .first_forwarded = read->first_forwarded});
   if (retry_at) by_retry_.Set(read, *retry_at);
+  read->is_held_back = action == Action::kHold;
   read->asked = action == Action::kHold ? Asked::kNothing : Asked::kServe;
   if (action != Action::kAsk) return;
   read->first_forwarded = std::min(read->first_forwarded, node_.now());

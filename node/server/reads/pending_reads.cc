@@ -182,7 +182,8 @@ void PendingReads::Expire(Time until) {
   WritesFinished();  // the writes that it waited for may have expired together with a read
   while (Pending* const read = pending_.NextExpired(until)) {
     AbandonConfirmation(*read);
-    clients_.Reply(std::move(Remove(read)->from), NoLeader(node_, Index()));
+    const Awaited awaited = read->read_index ? Awaited::kEntries : Awaited::kLeader;
+    clients_.Reply(std::move(Remove(read)->from), Expired(node_, awaited));
   }
 }
 

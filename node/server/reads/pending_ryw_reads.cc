@@ -383,8 +383,19 @@ void PendingRywReads::Suspend() {
     clients_.Reply(std::move(watchers_.TakeWoken()->request.from), Untrusted(node_));
 }
 
+Awaited PendingRywReads::AwaitedBy(const OpenRead& read) const {
+  if (read.is_held_back && !node_.leads()) {
+    return read.first_forwarded == Time::Never() ? Awaited::kLink : Awaited::kLeader;
+  }
+  const bool lacks_read_index =
+      by_freshness_.Has(&read) && !freshness_.HasReadIndexFor(read.fresh_as_of);
+  const bool has_asked = node_.leads() ? by_read_id_.Has(&read) : read.asked == Asked::kServe;
+  return lacks_read_index || has_asked ? Awaited::kLeader : Awaited::kEntries;
+}
+
 void PendingRywReads::Expire(Time until) {
   while (waiting_.size() > 0 && ExpiryOf(*waiting_.first()) <= until) {
+    const Awaited awaited = AwaitedBy(*waiting_.first());
     const std::unique_ptr<OpenRead> read = Remove(waiting_.first());
     const bool stayed_here =
         !node_.log().empty() && read->demand.bounds->if_behind == IfBehind::kWait;
@@ -392,7 +403,8 @@ void PendingRywReads::Expire(Time until) {
       GiveUp(read.get(), Behind(node_, read->need));
     } else {
       const bool is_stale = read->bound() > Duration() && MayBeTooOld(*read);
-      GiveUp(read.get(), is_stale ? Stale(node_, *read->bound()) : NoLeader(node_, read->need));
+      GiveUp(read.get(),
+             is_stale ? Stale(node_, *read->bound()) : Expired(node_, awaited, read->need));
     }
   }
 }

@@ -17,6 +17,7 @@
 #include "node/server/reads/read_counters.h"
 #include "node/server/reads/ryw_decision.h"
 #include "node/server/reads/watchers.h"
+#include "node/server/refusals.h"
 
 namespace tidemark::server {
 
@@ -106,6 +107,7 @@ class PendingRywReads {
     Asked asked = Asked::kNothing;                  // what the leader has not answered yet
     protocol::Reason reason = protocol::Reason::kFollowerBehind;  // why it was forwarded
     bool wait_was_limited = false;
+    bool is_held_back = false;  // by the limit on forwarded reads
     Time first_forwarded = Time::Never();
     // For the observers:
     std::optional<protocol::Explanation> explanation;
@@ -126,6 +128,7 @@ class PendingRywReads {
   template <typename Key>
   using Queue = WaitingReads<OpenRead>::Queue<Key>;
 
+  Awaited AwaitedBy(const OpenRead& read) const;
   void NoteBound(OpenRead* read);
   RywSituation SituationOf(const OpenRead& read) const;
   Waits<bool> EndedWaits(const OpenRead& read) const;

@@ -451,7 +451,12 @@ void PendingWrites::LeaderChanged() {
 
 void PendingWrites::Expire(Time until) {
   while (Pending* const write = pending_.NextExpired(until)) {
-    GiveUp(write, NoLeader(node_, Index()));
+    // GiveUp has another error for a write that was appended or forwarded.
+    const Awaited awaited = !write->has_id()    ? Awaited::kRegistration
+                            : node_.leads()     ? Awaited::kLog
+                            : write->has_waited ? Awaited::kLink
+                                                : Awaited::kEntries;
+    GiveUp(write, Expired(node_, awaited));
   }
   changes_.Expire(until);
 }
