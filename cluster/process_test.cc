@@ -22,7 +22,7 @@
 namespace tidemark::cluster {
 namespace {
 
-constexpr Duration kTimeout = Duration::Millis(20'000);
+constexpr Duration kTimeout = Duration::Millis(120'000);  // only against a hang
 
 std::unique_ptr<Process> Shell(const std::string& script, const std::string& stderr_file = "") {
   auto process = Process::Spawn({{"sh", "-c", script}, stderr_file});

@@ -19,12 +19,13 @@ namespace {
 
 using Strings = std::vector<std::string>;
 
-constexpr Duration kLong = Duration::Millis(20'000);
+constexpr Duration kLong = Duration::Millis(120'000);  // only against a hang
 
 WorldOptions ThreeNodes() {
   WorldOptions options;
   options.names = {"n1", "n2", "n3"};
   options.command = {FakeNodePath()};
+  options.timeout = kLong;
   return options;
 }
 
@@ -288,7 +289,7 @@ TEST(World, RefusesAStrangersName) {
 TEST(World, SaysWhatCameInsteadOfInitOk) {
   WorldOptions options = ThreeNodes();
   options.command = {"sh", "-c", "echo hello; cat"};
-  options.timeout = Duration::Millis(5000);
+  options.timeout = kLong;
   RealWorld world(options);
   absl::Status status = world.StartAndInit({"n1"});
   EXPECT_NE(std::string(status.message()).find("hello"), std::string::npos) << status;

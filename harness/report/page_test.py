@@ -339,7 +339,7 @@ class Pages(unittest.TestCase):
             ActionChains(self.browser).move_to_element_with_offset(canvas, x - middle[0], y - middle[1]).click().perform()
 
         self.press("0")
-        time.sleep(0.2)
+        self.browser.execute_async_script("requestAnimationFrame(arguments[0])")  # after the frame that the key asked for
         click(*self.value("[picture.box(0).left + 5, picture.box(0).top + 5]"))
         self.assertIn("Committed at index 42", self.text("details"))
         reply = self.value("run.events.kind.findIndex((kind) => run.texts[kind] === 'append_reply')")

@@ -258,11 +258,12 @@ TEST_F(ReplayTest, AReportSaysHowANodeEnded) {
 }
 
 TEST_F(ReplayTest, AReportShowsALineWithoutAnEnd) {
+  // awk writes init_ok and the unfinished line together, so the line is there when the wait begins.
   options_.play.command = {
       "sh", "-c",
-      R"(read -r l; echo '{"src": "n1", "dest": "c0", "body": {"type": "init_ok", "in_reply_to": 1}}'; read -r l; printf '{"src": "n1"'; read -r l)"};
+      R"(read -r l; echo '{"src": "n1", "dest": "c0", "body": {"type": "init_ok", "in_reply_to": 1}}@{"src": "n1"' | awk '{ sub("@", "\n"); printf "%s", $0 }'; read -r l; read -r l)"};
   options_.play.real_clock = true;
-  options_.play.wait = Duration::Millis(1000);
+  options_.play.wait = Duration::Millis(10);
   EXPECT_EQ(Play({R"({"start": ["n1"]})", kEcho, kEchoOk}), Verdict::kMismatch);
   const char kUnfinished[] = "  actual    {\"src\": \"n1\"\n  differs   this has no newline yet";
   EXPECT_TRUE(Printed(kUnfinished)) << replayed_.text;
@@ -389,7 +390,6 @@ TEST_F(ReplayTest, TwoReplaysTellTheSame) {
 
 TEST_F(ReplayTest, UnderTheRealClockThereAreNoFurtherFlags) {
   options_.play.real_clock = true;
-  options_.play.wait = Duration::Millis(20'000);
   options_.play.match = MatchMode::kJson;
   EXPECT_EQ(
       Play(
