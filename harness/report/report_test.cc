@@ -417,6 +417,18 @@ TEST(Text, ArrowsBetweenColumns) {
   EXPECT_THAT(text, HasSubstr("×"));
 }
 
+TEST(Text, LabelsEachOfSeveralMessagesAtOneMomentWithItsOwnContent) {
+  const absl::StatusOr<report::Run> run = ReadTranscript(R"({"start": ["n1"]}
+{"src": "c1", "dest": "n1", "us": 5, "body": {"type": "write", "msg_id": 1, "key": "x", "value": 1}}
+{"src": "c1", "dest": "n1", "us": 5, "body": {"type": "read", "msg_id": 2, "key": "y"}}
+{"src": "n1", "dest": "c1", "us": 9, "body": {"type": "error", "in_reply_to": 2, "code": 11}}
+{"src": "n1", "dest": "c1", "us": 9, "body": {"type": "write_ok", "in_reply_to": 1}})");
+  ASSERT_TRUE(run.ok()) << run.status();
+  for (const char* label :
+       {"n1  write x = 1\n", "n1  read y\n", "c1  error 11\n", "c1  write_ok\n"})
+    EXPECT_THAT(Text(*run), HasSubstr(label));
+}
+
 TEST(Svg, ShowsTheSame) {
   const std::string svg = Svg(StaleRead());
   for (const char* text : {"leads term 2", "cut off from n1, n2", "≥ 42", "token 42",

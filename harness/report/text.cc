@@ -5,6 +5,7 @@
 #include <map>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "common/base/concat.h"
 #include "common/text/one_line.h"
@@ -47,8 +48,8 @@ class TextRenderer {
     nodes_ = static_cast<size_t>(std::count_if(run.lanes.begin(), run.lanes.end(),
                                                [](const Lane& lane) { return lane.is_node; }));
     for (const Operation& operation : run.operations) {
-      asked_[{operation.lane, operation.node, operation.invoked_us}] = &operation;
-      answered_[{operation.lane, operation.node, operation.returned_us}] = &operation;
+      asked_[{operation.lane, operation.node, operation.invoked_us}].push_back(&operation);
+      answered_[{operation.lane, operation.node, operation.returned_us}].push_back(&operation);
     }
   }
 
@@ -63,6 +64,10 @@ class TextRenderer {
                "\n");
     }
     out_.append("\n┃ leads   ┊ down, cut off or held   × lost\n");
+    out_.append(
+        run_.has_times
+            ? "Times are in milliseconds.\n"
+            : "The file has no timestamps, so the numbers on the left show only the order.\n");
     return std::move(out_);
   }
 
@@ -123,31 +128,47 @@ class TextRenderer {
     return lane == kNone ? "" : run_.lanes[static_cast<size_t>(lane)].name;
   }
 
-  std::string What(const Event& event) const {
+  using Operations = std::vector<const Operation*>;
+
+  // In virtual time, a client may send or get several messages at one moment. Removes and returns
+  // the operation whose `field` has these words, or else the first one; null if there is none.
+  static const Operation* Take(Operations* operations, std::string Operation::*field,
+                               const std::string& words) {
+    if (operations->empty()) return nullptr;
+    auto found = std::ranges::find(*operations, words, field);
+    if (found == operations->end()) found = operations->begin();
+    const Operation* const operation = *found;
+    operations->erase(found);
+    return operation;
+  }
+
+  std::string What(const Event& event) {
     if (event.from == event.to) {
       const std::string name = NameOf(event.to);
-      return Concat(name, name.empty() ? "" : ": ", Shortened(event.text, 120));
+      const bool needs_name = !name.empty() && !event.text.starts_with(name + " ");
+      return Concat(needs_name ? name + ": " : "", Shortened(event.text, 120));
     }
     const std::string ends = Concat(NameOf(event.from), " → ", NameOf(event.to), "  ");
-    const auto asked = asked_.find({event.from, event.to, event.at_us});
-    if (asked != asked_.end()) {
-      const Operation& operation = *asked->second;
-      return Concat(ends, operation.asked,
-                    operation.need == 0 ? "" : Concat(", needs ≥ ", operation.need));
-    }
-    const auto answered = answered_.find({event.to, event.from, event.at_us});
-    if (answered == answered_.end()) return Concat(ends, event.kind);
-    const std::string old = TooOld(*answered->second);
-    return Concat(ends, event.kind, " ", answered->second->answered, old.empty() ? "" : "  ✖ ",
-                  old);
+    const json::Json body = json::ParseJson(event.text).value_or(json::Json::Object());
+    const Operation* const asked =
+        Take(&asked_[{event.from, event.to, event.at_us}], &Operation::asked, AskedText(body));
+    if (asked != nullptr)
+      return Concat(ends, asked->asked, asked->need == 0 ? "" : Concat(", needs ≥ ", asked->need));
+    const Operation* const answered = Take(&answered_[{event.to, event.from, event.at_us}],
+                                           &Operation::answered, AnsweredText(body));
+    if (answered == nullptr) return Concat(ends, event.kind);
+    if (event.kind == "error") return Concat(ends, answered->answered);
+    const std::string old = TooOld(*answered);
+    return Concat(ends, event.kind, answered->answered == "ok" ? "" : " " + answered->answered,
+                  old.empty() ? "" : "  ✖ ", old);
   }
 
   using Moment = std::tuple<int64_t, int64_t, int64_t>;  // session, node, time
 
   const Run& run_;
   size_t nodes_ = 0;
-  std::map<Moment, const Operation*> asked_;
-  std::map<Moment, const Operation*> answered_;
+  std::map<Moment, Operations> asked_;
+  std::map<Moment, Operations> answered_;
   std::map<int64_t, State> now_;
   std::string out_;
 };

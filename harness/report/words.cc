@@ -52,7 +52,8 @@ std::string AskedText(const Json& body) {
 
 std::string AnsweredText(const Json& body) {
   if (TextAt(body, "type") == "error") {
-    return Shortened(Concat("error ", NumberAt(body, "code"), ": ", TextAt(body, "text")), 100);
+    const std::string text = TextAt(body, "text");
+    return Shortened(Concat("error ", NumberAt(body, "code"), text.empty() ? "" : ": ", text), 100);
   }
   if (const Json* const changes = body.Find("changes"); changes != nullptr && changes->is_array()) {
     return Counted(changes->items().size(), "change");

@@ -82,7 +82,7 @@ function fillHeader() {
   const parts = [run.title && run.source, run.nodes ? count(run.nodes - run.services, 'node') : '',
     run.services ? count(run.services, 'service') : '', count(run.lanes.length - run.nodes, 'session'),
     run.groups.length ? count(run.groups.length, 'event') : '', count(run.operations.at.length, 'operation')];
-  const times = run.hasTimes ? '' : ' The file only says in which order things happened, so the distances are no times.';
+  const times = run.hasTimes ? '' : ' The file has no timestamps, so the picture shows only the order of events.';
   $('about').textContent = `${parts.filter(Boolean).join(' · ')}.${times} ${run.leftOut}`;
   run.problems.forEach(({check, text, diff}, number) => {
     const item = element('li');
@@ -126,12 +126,12 @@ const SYMBOLS = [
   'Each node and each session of a client has a line. Time runs to the right.',
   'Time is folded: short steps are widened, and a grey strip stands for idle time, whose length is above it.',
   'An arrow is a message. One that ends in a red ✖ was lost. A diamond is a fault, a note or a line of a log.',
-  'The colour around the line of a node is its term. A thick line: it leads.',
-  'The grey steps below a node are the index up to which it knows entries to be committed, the dotted ones what it has applied. All nodes have the same scale: who is lower is behind.',
+  'The colour around the line of a node is its term. The line is thick while the node leads.',
+  'The grey steps below a node are the index up to which it knows entries to be committed, the dotted ones what it has applied. All nodes have the same scale, so a node with lower steps is behind.',
   'Hatched: a fault, such as a node that is down or cut off.',
   'A box is a request of a client: blue reads, orange writes. Dashed: it failed, or has no answer.',
   'The green thread is the token of a session: from its write to each request. The node that is asked must answer as of at least this index.',
-  'Above: the slowest answers of the whole run, and below them which part of the requests was answered. Drag there to move.',
+  'Above: the slowest answers of the whole run, and below them the share of the requests that were answered. Drag there to move.',
 ];
 
 function fillKey() {

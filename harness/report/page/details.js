@@ -24,10 +24,10 @@ export function describeOperation(run, i) {
   if (answer) parts.push(paragraph(answer));
   const old = tooOld(run, i);
   if (old) parts.push(paragraph(`✖ Stale: ${old}. The session had seen index ${need[i]}, and this answer is older.`, 'wrong'));
-  if (need[i] && !old) parts.push(paragraph(`The session had seen index ${need[i]}, so the answer may not be older.`));
+  if (need[i] && !old) parts.push(paragraph(`The session had seen index ${need[i]}, so the answer must not be older.`));
   if (index[i]) parts.push(paragraph(writes[i] ? `Committed at index ${index[i]}.` : `The answer is as of index ${index[i]}.`));
   if (server[i] !== NONE && server[i] !== node[i]) {
-    parts.push(paragraph(`${run.lanes[node[i]]} was asked and let ${run.lanes[server[i]]} answer.`));
+    parts.push(paragraph(`${run.lanes[node[i]]} passed the request on to ${run.lanes[server[i]]}, which served it.`));
   }
   const until = took[i] < 0 ? '' : ` to ${timeText(run, endOf(run, i))}`;
   parts.push(paragraph(`${node[i] === NONE ? '' : `At ${run.lanes[node[i]]}, `}${timeText(run, at[i])}${until}`, 'faint'));
