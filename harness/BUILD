@@ -11,6 +11,7 @@ cc_binary(
     deps = [
         ":commands",
         "//common/process",
+        "//common/text",
         "//packaging/glibc",
         "//verification/commands",
     ],
@@ -61,6 +62,7 @@ bundled_library(
         "//common/process:counts",
         "//common/text",
         "//common/text:files",
+        "//common/text:spelling",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats",

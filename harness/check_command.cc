@@ -117,6 +117,10 @@ CheckVerdict CheckFile(const std::string& path, const check::CheckOptions& optio
   const absl::StatusOr<check::History> history = check::ReadHistory(path, &has_times);
   if (!history.ok()) {
     transcript::ReportError("check", MessageOf(history.status()));
+    if (path.ends_with(".jsonl")) {
+      transcript::ReportError("check",
+                              "this command reads histories. For a transcript, use replay");
+    }
     return CheckVerdict::kUnreadable;
   }
   std::vector<std::string_view> ran;

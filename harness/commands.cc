@@ -7,12 +7,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/concat.h"
 #include "common/process/command_line.h"
 #include "common/process/names.h"
 #include "common/process/program.h"
 #include "common/process/progress.h"
+#include "common/text/spelling.h"
 #include "harness/check_command.h"
 #include "harness/recording_commands.h"
 #include "harness/replay_command.h"
@@ -43,6 +45,29 @@ void ReplaceJunitOfRefusedCommand(int argc, char** argv, std::string_view why) {
                                                                 : "";
     if (!path.empty()) transcript::ReplaceOldJunit(path, Concat("harness ", argv[1]), why);
   }
+}
+
+// Returns what to tell the user about a mistyped command or option, or else an empty text.
+std::string Mistyped(const CLI::App& app) {
+  const std::vector<std::string> unknown = app.remaining(/*recurse=*/true);
+  if (unknown.empty()) return "";
+  const std::string word = unknown[0].substr(0, unknown[0].find('='));
+  const std::vector<CLI::App*> chosen = app.get_subcommands();
+  std::vector<std::string> known;
+  if (word.starts_with("--")) {
+    for (const CLI::Option* option : (chosen.empty() ? app : *chosen[0]).get_options()) {
+      for (const std::string& name : option->get_lnames()) known.push_back("--" + name);
+    }
+    const std::string meant = word == "--" ? "" : DidYouMean(word, known);
+    return meant.empty() ? "" : Concat("there is no option ", word, meant);
+  }
+  if (!chosen.empty() || word.starts_with('-')) return "";
+  for (const CLI::App* command : app.get_subcommands({})) {
+    if (!command->get_group().empty()) known.push_back(command->get_name());
+  }
+  return Concat("there is no command \"", word, "\"",
+                word.ends_with(".jsonl") ? Concat(" (did you mean replay ", word, "?)")
+                                         : DidYouMean(word, known));
 }
 
 }  // namespace
@@ -87,8 +112,10 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    exit_status = app.exit(error) == 0 ? 0 : kWrongArguments;
-    if (exit_status != 0) ReplaceJunitOfRefusedCommand(argc, argv, error.what());
+    const std::string typo = error.get_exit_code() == 0 ? "" : Mistyped(app);
+    const CLI::ParseError shown = typo.empty() ? error : CLI::ParseError(typo, kWrongArguments);
+    exit_status = app.exit(shown) == 0 ? 0 : kWrongArguments;
+    if (exit_status != 0) ReplaceJunitOfRefusedCommand(argc, argv, shown.what());
   }
   return exit_status;
 }

@@ -45,11 +45,37 @@ int FailNew(const std::string& what) {
   return kRefused;
 }
 
+std::string NextSteps(transcript::Template::Replies replies, const std::string& file) {
+  using Replies = transcript::Template::Replies;
+  const std::string replay = Concat("  ", HarnessCommand(), " replay ");
+  const std::string run = Concat("To run this test:\n", replay, file, "\n");
+  const std::string update =
+      Concat("After you have changed its requests, write down the new replies:\n", replay,
+             "--update ", file, "\n");
+  constexpr std::string_view kOwnNode =
+      "For a node of your own, add: --clock real --node PROGRAM\n";
+  switch (replies) {
+    case Replies::kOfAnyNode:
+      return Concat(run, update, kOwnNode);
+    case Replies::kOfTidemark:
+      return Concat(
+          run, update,
+          "These replies are Tidemark's. For a node of your own, begin with --template checked.\n");
+    case Replies::kChecked:
+      return Concat(run,
+                    "You can add writes, ryw_reads and faults. The checker judges the replies.\n",
+                    kOwnNode);
+  }
+  return "";
+}
+
 int New(const NewArguments& arguments) {
   const transcript::Template* chosen = FindTemplate(arguments.template_name);
   if (chosen == nullptr) {
-    return FailNew(
-        Concat("there is no template \"", arguments.template_name, "\", but ", KnownTemplates()));
+    FailNew(Concat("there is no template \"", arguments.template_name, "\". The templates are:"));
+    for (const transcript::Template& one : transcript::Templates())
+      std::fputs(Concat("  ", one.name, ": ", one.about, "\n").c_str(), stderr);
+    return kRefused;
   }
   std::filesystem::path path = arguments.name;
   if (path.extension() != ".jsonl") path += ".jsonl";
@@ -60,13 +86,8 @@ int New(const NewArguments& arguments) {
   if (path.has_parent_path()) std::filesystem::create_directories(path.parent_path(), error);
   const absl::Status status = transcript::WriteFileAtomically(path, chosen->text);
   if (!status.ok()) return FailNew(MessageOf(status));
-  const std::string replay = HarnessCommand() + " replay";
-  const std::string word = ShellPath(path.string());
-  std::printf(
-      "wrote %s\n\nReplace its requests by your own. Then compare the answers:\n  %s %s\n"
-      "or write down the answers that come:\n  %s --update %s\n"
-      "For a node of your own, add: --clock real --node PROGRAM\n",
-      OneLine(path.string()).c_str(), replay.c_str(), word.c_str(), replay.c_str(), word.c_str());
+  std::printf("wrote %s\n\n%s", OneLine(path.string()).c_str(),
+              NextSteps(chosen->replies, ShellPath(path.string())).c_str());
   return 0;
 }
 

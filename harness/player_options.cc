@@ -59,6 +59,10 @@ absl::StatusOr<transcript::PlayOptions> ToPlay(const PlayerOptions& options) {
 std::string Repeated(const PlayerOptions& options) {
   std::string repeated;
   if (options.clock != "virtual") ConcatTo(&repeated, " --clock=", options.clock);
+  if (options.timeout_ms != PlayerOptions().timeout_ms)
+    ConcatTo(&repeated, " --timeout-ms=", options.timeout_ms);
+  // With the virtual clock, an update compares bytes anyway.
+  if (options.clock != "virtual" && options.match == "bytes") repeated += " --match=bytes";
   const bool in_test = std::getenv("TEST_SRCDIR") != nullptr;
   if (!options.node.empty() && !in_test) ConcatTo(&repeated, " --node=", ShellWord(options.node));
   return repeated;

@@ -76,7 +76,7 @@ absl::StatusOr<transcript::ReplayOptions> ToReplay(const ReplayArguments& argume
 
 absl::StatusOr<std::vector<std::string>> FindFiles(const ReplayArguments& arguments) {
   std::vector<std::string> paths;
-  for (const std::string& path : arguments.paths) paths.push_back(TranscriptPath(path));
+  for (const std::string& path : arguments.paths) paths.push_back(transcript::PathNamed(path));
   absl::StatusOr<std::vector<std::string>> files = transcript::FindTranscripts(paths);
   if (!files.ok()) return files;
   if (files->empty()) return absl::NotFoundError("the folder contains no *.jsonl files");

@@ -8,7 +8,6 @@
 #include "common/base/status_text.h"
 #include "common/process/counts.h"
 #include "common/process/progress.h"
-#include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "common/text/streams.h"
 #include "harness/report/page.h"
@@ -68,7 +67,7 @@ int Report(const Arguments& arguments) {
   if (arguments.to_ms > 0 && arguments.to_ms < arguments.from_ms) {
     return Fail(kNoRunToDraw, absl::InvalidArgumentError("--to-ms is before --from-ms"));
   }
-  const std::string path = WorkspacePath(arguments.path);
+  const std::string path = transcript::PathNamed(arguments.path);
   const absl::Status spared = transcript::CheckSparesInputs(PicturePath(arguments), {path});
   if (!spared.ok()) return Fail(kNoRunToDraw, spared);
   absl::StatusOr<report::Run> run = report::ReadRun(path, TimeUnitNamed(arguments.time_unit));

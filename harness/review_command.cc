@@ -105,9 +105,10 @@ int Review(const ReviewArguments& arguments) {
   }
   if (!transcript::HasTerminal()) {
     const std::string harness = HarnessCommand();
-    return FailReview(Concat(
-        "this is not a terminal. `", harness, " diff NAME` shows the changes; `", harness,
-        " review --accept NAME` and `", harness, " review --refuse NAME` decide about them"));
+    return FailReview(Concat("a review asks questions, but this is not a terminal. `", harness,
+                             " diff NAME` shows the changes; `", harness,
+                             " review --accept NAME` and `", harness,
+                             " review --refuse NAME` decide about them"));
   }
   const auto print = [](const std::string& text) {
     Print(text);

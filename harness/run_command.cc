@@ -17,6 +17,7 @@
 #include "common/base/concat.h"
 #include "common/process/units.h"
 #include "harness/run/run.h"
+#include "harness/transcript/terminal.h"
 
 namespace tidemark {
 namespace {
@@ -78,6 +79,9 @@ int RunNodes(const RunArguments& arguments) {
     if (!program) {
       return run::RefuseRun(options, "name the node's program with --bin");
     }
+    if (!is_set)
+      transcript::ReportError("run",
+                              "testing Tidemark's own node. To test yours, add --bin PROGRAM");
     options.command.insert(options.command.begin(), *program);
   }
   if (!options.like_maelstrom) options.command = NodeCommand(options.command);

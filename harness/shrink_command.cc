@@ -7,7 +7,6 @@
 #include "common/base/status_text.h"
 #include "common/process/processors.h"
 #include "common/process/progress.h"
-#include "common/process/workspace_path.h"
 #include "common/text/text_file.h"
 #include "harness/player_options.h"
 #include "harness/transcript/files.h"
@@ -45,7 +44,7 @@ int Write(const transcript::Shrunk& shrunk, const ShrinkArguments& arguments) {
 }
 
 int Shrink(const ShrinkArguments& arguments) {
-  const std::string path = WorkspacePath(arguments.file);
+  const std::string path = transcript::PathNamed(arguments.file);
   const absl::StatusOr<std::string> text = ReadTextFile(path);
   if (!text.ok()) return FailShrink(kTextUnreadable, text.status());
   absl::StatusOr<transcript::PlayOptions> play = ToPlay(arguments.player);

@@ -83,6 +83,12 @@ merged(
     ],
 )
 
+cc_library(
+    name = "spelling",
+    hdrs = ["spelling.h"],
+    deps = ["//third_party:absl"],
+)
+
 bundled_tests(
     name = "tests",
     size = "small",

@@ -16,6 +16,7 @@ golden_suite(
 golden_suite(
     name = "transcripts_in_real_time",
     srcs = ["real_time.jsonl"],
+    args = ["--timeout-ms=60000"],
     clock = "real",
     match = "json",
     node = "//cluster/testing:fake_node",
@@ -41,6 +42,14 @@ sh_test(
         "conversation.jsonl",
         "//cluster/testing:fake_node",
         "//harness",
+    ],
+)
+
+python_test(
+    name = "golden_workflow_test",
+    data = [
+        "//harness",
+        "//node",
     ],
 )
 

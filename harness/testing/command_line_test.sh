@@ -36,6 +36,11 @@ expect 2 '^unreadable\.jsonl:1: "start" must be a list of strings, not "n1"$' re
 expect 2 'there is no nowhere\.jsonl' replay --node "$node" nowhere.jsonl
 expect 2 'required' replay
 expect 2 'subcommand' 
+expect 2 '^there is no command "repaly" \(did you mean replay\?\)$' repaly --update all
+expect 2 '^there is no command "frobnicate"$' frobnicate
+expect 2 'did you mean replay all/wrong\.jsonl' all/wrong.jsonl
+expect 2 'did you mean --update' replay --udpate all
+expect 2 'did you mean old_leader' run --print-scenario old-leader
 expect 2 'match' replay --match roughly all
 printf '' >empty.jsonl
 expect 1 '^empty\.jsonl: the transcript expects no message' replay --node "$node" empty.jsonl
@@ -99,6 +104,9 @@ mkdir alone
 cp "$harness" "$conversation" alone
 (cd alone && env -i ./harness replay --node "$node" conversation.jsonl) || failures=$((failures + 1))
 
+# Its advice then names it as the user did.
+(cd alone && env -i ./harness new first | grep -qx '  ./harness replay first.jsonl') || failures=$((failures + 1))
+
 # What a failing replay leaves is shown, refused and accepted.
 sed 's/"at_ms": 2}/"at_ms": 3}/' "$conversation" >all/wrong.jsonl
 expect 0 '^no changes are pending$' review
@@ -139,21 +147,21 @@ cat >flaky.jsonl <<'FLAKY'
 {"src": "n1", "dest": "c1", "body": {"type": "starts", "in_reply_to": 1, "n": "<3..>"}}
 FLAKY
 expect 1 '^FAILED +flaky\.jsonl +1 of 2 runs' \
-  replay --node ./flaky_node.sh --clock real --repeat 2 --jobs 1 flaky.jsonl
+  replay --node ./flaky_node.sh --clock real --repeat 2 --jobs 1 --timeout-ms 60000 flaky.jsonl
 if grep 'changes are kept' <<<"$output"; then failures=$((failures + 1)); fi
 # A program in this folder needs no "./". By now the node has started often enough.
-expect 0 '^ok +flaky\.jsonl' replay --node flaky_node.sh --clock real flaky.jsonl
-expect 0 '^ok +flaky\.jsonl' replay --node 'sh  flaky_node.sh' --clock real flaky.jsonl
+expect 0 '^ok +flaky\.jsonl' replay --node flaky_node.sh --clock real --timeout-ms 60000 flaky.jsonl
+expect 0 '^ok +flaky\.jsonl' replay --node 'sh  flaky_node.sh' --clock real --timeout-ms 60000 flaky.jsonl
 # A node is named as for `run`: also with --bin, with quotes, and without an executable bit.
 install -m 644 flaky_node.sh 'plain node.sh'
-expect 0 '^ok +flaky\.jsonl' replay --bin 'plain node.sh' --clock real flaky.jsonl
-expect 0 '^ok +flaky\.jsonl' replay --node 'sh "plain node.sh"' --clock real flaky.jsonl
+expect 0 '^ok +flaky\.jsonl' replay --bin 'plain node.sh' --clock real --timeout-ms 60000 flaky.jsonl
+expect 0 '^ok +flaky\.jsonl' replay --node 'sh "plain node.sh"' --clock real --timeout-ms 60000 flaky.jsonl
 expect 1 'nothing to shrink' shrink --bin "$node" "$conversation"
 # And `run` takes what `replay` takes. A program after -- overrides the variable.
 expect 2 /no/such/flag run --node /no/such/flag
 HARNESS_NODE=/no/such/variable expect 2 /no/such/variable run
 HARNESS_NODE=/no/such/variable expect 2 /no/such/argument run -- /no/such/argument
-HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay flaky.jsonl
+HARNESS_NODE=./flaky_node.sh HARNESS_CLOCK=real expect 0 '^ok +flaky\.jsonl' replay --timeout-ms 60000 flaky.jsonl
 
 # No command writes over what it reads, under any name.
 cp "$conversation" input.jsonl
@@ -164,11 +172,11 @@ for command in 'replay --junit' 'replay --report' 'report --out' 'check --report
 done
 cmp input.jsonl "$conversation" || failures=$((failures + 1))
 
-# First transcripts pass.
-for template in one-node partition peers; do
+# These templates pass with any node that answers an echo.
+for template in one-node peers; do
   expect 0 "^wrote new/$template\.jsonl$" new new/$template --template $template
 done
-expect 0 '^3 passed, 0 failed$' replay --node "$node" --match bytes new
+expect 0 '^2 passed, 0 failed$' replay --node "$node" --match bytes new
 expect 2 'exists already' new new/peers
 expect 2 'one-node: a node, a request' new x --template y
 

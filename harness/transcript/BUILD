@@ -115,6 +115,7 @@ bundled_library(
         "//common/process",
         "//common/text",
         "//common/text:files",
+        "//common/text:spelling",
         "//harness/workload",
         "//third_party:absl",
     ],

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/concat.h"
+#include "common/process/workspace_path.h"
 #include "common/text/whole_file.h"
 
 namespace tidemark::transcript {
@@ -35,6 +36,14 @@ absl::Status AddFolder(const std::string& folder, std::vector<std::string>* file
 }
 
 }  // namespace
+
+std::string PathNamed(const std::string& name) {
+  std::error_code error;
+  // The current folder comes before the top of the workspace, which has names such as "client".
+  const bool is_here = !fs::exists(name, error) && fs::exists(name + ".jsonl", error);
+  const std::string typed = TranscriptPath(name), completed = TranscriptPath(name + ".jsonl");
+  return is_here || (!fs::exists(typed, error) && fs::exists(completed, error)) ? completed : typed;
+}
 
 absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths) {
   std::vector<std::string> files;

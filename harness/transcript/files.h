@@ -12,6 +12,9 @@
 
 namespace tidemark::transcript {
 
+// Returns the path of the file or folder that the user has named. The name may lack ".jsonl".
+std::string PathNamed(const std::string& name);
+
 // Returns the given files, and all *.jsonl at any depth of the given directories, sorted by name.
 // Errors: NotFound.
 absl::StatusOr<std::vector<std::string>> FindTranscripts(const std::vector<std::string>& paths);

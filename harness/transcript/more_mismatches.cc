@@ -50,7 +50,9 @@ bool IsShownBy(const Mismatch& mismatch, const Change& change) {
 
 }  // namespace
 
-std::string DescribeChange(std::string_view path, const Change& change, bool colour) {
+std::string DescribeChange(std::string_view path, const std::vector<Change>& changes,
+                           const std::vector<size_t>& group, bool colour) {
+  const Change& change = changes[group.front()];
   const std::string place = Coloured(colour, "1", Concat(OneLine(path), ":", change.line, ": "));
   if (!change.before && *change.after == kAnyOrder) {
     return Concat(place, "the messages after this line may come in any order\n  new       ",
@@ -64,8 +66,12 @@ std::string DescribeChange(std::string_view path, const Change& change, bool col
     return Concat(place, "no message came\n  expected  ",
                   Coloured(colour, "31", Shortened(*change.before)), "\n");
   }
-  return Concat(place, "a different message came\n",
-                Replaced(*change.before, *change.after, colour));
+  return Concat(
+      place,
+      group.size() == 1
+          ? "a different message came\n"
+          : Concat(group.size(), " messages differ only in their msg_id. The first is:\n"),
+      Replaced(*change.before, *change.after, colour));
 }
 
 std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes) {

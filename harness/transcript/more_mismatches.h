@@ -13,9 +13,10 @@
 
 namespace tidemark::transcript {
 
-// Describes a change as a mismatch: a headline and the lines, each with its newline. `path` is the
-// transcript's.
-std::string DescribeChange(std::string_view path, const Change& change, bool colour);
+// Describes one of GroupChanges(changes) as a mismatch: a headline and the lines, each with its
+// newline. `path` is the transcript's.
+std::string DescribeChange(std::string_view path, const std::vector<Change>& changes,
+                           const std::vector<size_t>& group, bool colour);
 
 // Returns those changes that the report of this mismatch does not show.
 std::vector<Change> OtherThan(const Mismatch& mismatch, std::vector<Change> changes);

@@ -98,6 +98,7 @@ class Player {
     if (init_) play_.Check(world.Init(start.start));
     const auto has_ended = [&](const std::string& name) { return !world.Running(name); };
     ended_at_init_ = play_.stopped() && std::ranges::any_of(start.start, has_ended);
+    play_.played().ended_at_init = ended_at_init_;
   }
 
   // A node that the cluster did not have at first is to be made a member by a request.
@@ -127,7 +128,8 @@ class Player {
     if (!play_.Check(status)) return;
     const bool restarts = std::holds_alternative<cluster::Restart>(fault);
     if (restarts || std::holds_alternative<cluster::Kill>(fault)) play_.conversation().Lose(node);
-    if (restarts && init_) play_.Check(play_.world().Init(node));
+    if (restarts && init_ && !play_.Check(play_.world().Init(node)))
+      play_.played().ended_at_init = !play_.world().Running(node);
   }
 
   void Do(const CloseStdin& close) {

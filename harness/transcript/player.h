@@ -99,7 +99,8 @@ struct Played {
   size_t stopped_at = 0;             // the line at which it ended; the number of lines at the end
   std::vector<Exchange> trace = {};  // see PlayOptions::trace
   bool follows_clock = false;        // in virtual time: some node has answered an `advance`
-  std::string run_error = {};        // the message of `run` without its line number
+  bool ended_at_init = false;  // `run` is an error because a node ended instead of answering init
+  std::string run_error = {};  // the message of `run` without its line number
   std::optional<workload::Result> checked = {};   // of a script with a check
   std::vector<std::string> not_carried_out = {};  // "LINE: why" for each such step
   int raced_line =

@@ -1,10 +1,14 @@
 #include "harness/transcript/replay.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/envelope.h"
+#include "cluster/fault.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/text/one_line.h"
@@ -54,6 +58,7 @@ class Replay {
     } else if (played.mismatch) {
       replayed.text += Rest(text, *played.mismatch);
     }
+    if (played.mismatch) replayed.text += HoldHint(*script, played);
     replayed.text.insert(0, TraceText(played.trace));
     return replayed;
   }
@@ -80,18 +85,19 @@ class Replay {
     if (!all_shown) rest += Described(OtherThan(first, changes));
     if (!settled->finished) rest += WhereItEnded(text, first, &*settled);
     if (!changes.empty() && !Violates(settled->played))
-      rest += HowToAccept(text, settled->text, changes.size());
+      rest += HowToAccept(text, settled->text, GroupChanges(changes).size());
     return rest;
   }
 
   // A node that floods its clients could fill every log.
   std::string Described(const std::vector<Change>& changes) const {
     std::string text;
-    const size_t shown = std::min(changes.size(), kMaxShown);
+    const std::vector<std::vector<size_t>> groups = GroupChanges(changes);
+    const size_t shown = std::min(groups.size(), kMaxShown);
     for (size_t i = 0; i < shown; ++i) {
-      ConcatTo(&text, "\n", DescribeChange(path_, changes[i], options_.colour));
+      ConcatTo(&text, "\n", DescribeChange(path_, changes, groups[i], options_.colour));
     }
-    if (shown < changes.size()) ConcatTo(&text, "\n… and ", changes.size() - shown, " more\n");
+    if (shown < groups.size()) ConcatTo(&text, "\n… and ", groups.size() - shown, " more\n");
     return text;
   }
 
@@ -127,23 +133,64 @@ class Replay {
       return {Verdict::kMismatch, About(": ", settled.status())};
     }
     if (!settled.ok()) return Unreadable(settled.status());
-    if (!settled->finished) return Judge(settled->script, settled->played);
+    if (!settled->finished) return NotUpdated(*settled);
     return Write(before, settled->text, settled->script, settled->played);
+  }
+
+  Replayed NotUpdated(const Settled& settled) const {
+    Replayed replayed = Judge(settled.script, settled.played);
+    ConcatTo(&replayed.text, OneLine(path_), " was not updated.\n");
+    return replayed;
   }
 
   // Writes the updated file, and reports what has changed and what is still wrong.
   Replayed Write(const std::string& before, const std::string& text, const Script& script,
                  const Played& played) const {
     Replayed replayed = Judge(script, played);
+    if (played.mismatch || AddsError(FindChanges(before, text)))
+      replayed.text += HoldHint(script, played);
     if (options_.keep_pending) ForgetPending(path_);
     if (text == before) return replayed;
     if (absl::Status status = WriteFileAtomically(path_, text); !status.ok()) {
       return {Verdict::kCannotRun, Concat(OneLine(MessageOf(status)), "\n")};
     }
-    replayed.text = Concat(
-        "updated ", OneLine(path_), ". Check each changed line, because the test now expects it:\n",
-        DiffLines(before, text, options_.colour), RaceHint(played), replayed.text);
+    replayed.text = Concat("updated ", OneLine(path_),
+                           ". Check each changed line, because the test now expects it:\n",
+                           ChangedLines(before, text), RaceHint(played), replayed.text);
     return replayed;
+  }
+
+  std::string ChangedLines(const std::string& before, const std::string& after) const {
+    const std::vector<Change> changes = FindChanges(before, after);
+    std::vector<Change> renumbered;
+    for (const size_t i : Renumberings(changes)) renumbered.push_back(changes[i]);
+    if (renumbered.empty()) return DiffLines(before, after, options_.colour);
+    return Concat(DiffLines(ApplyChanges(before, renumbered), after, options_.colour), "  ",
+                  renumbered.size(), " lines have only a new msg_id, and are not shown.\n");
+  }
+
+  static bool AddsError(const std::vector<Change>& changes) {
+    return std::ranges::any_of(changes, [](const Change& change) {
+      const std::optional<cluster::Envelope> message =
+          change.after ? cluster::ParseEnvelope(*change.after) : std::nullopt;
+      return message && message->type() == "error";
+    });
+  }
+
+  // The prompt's `hold` is a transcript's `hold_entries`, so the two are easily mixed up.
+  static std::string HoldHint(const Script& script, const Played& played) {
+    if (Violates(played) || (script.check && !script.expects)) return "";
+    const size_t end = played.mismatch ? played.mismatch->line : script.lines.size();
+    for (size_t i = std::min(end, script.lines.size()); i-- > 0;) {
+      const auto* const fault = std::get_if<cluster::Fault>(&script.lines[i].step);
+      const auto* const hold = std::get_if<cluster::Hold>(fault);
+      if (hold == nullptr || hold->link.size() != 1) continue;
+      return Concat("\nThe \"hold\" in line ", script.lines[i].number, " cuts ",
+                    OneLine(hold->link[0]), " off from the other nodes, until a \"release\".\n",
+                    "To delay only its log entries, as `hold` does at the prompt, write ",
+                    OneLine(cluster::FaultLine(cluster::HoldEntries{hold->link[0]})), "\n");
+    }
+    return "";
   }
 
   static std::string RaceHint(const Played& played) {

@@ -55,21 +55,6 @@ std::string_view SignOf(Exchange::Kind kind) {
   return "";
 }
 
-// Returns how a node has ended if `actual` says that it has, and otherwise "".
-std::string HowItEnded(const Json& actual) {
-  const Json* const exit = actual.Find("exit");
-  if (exit == nullptr) return "";
-  const auto number = [exit](std::string_view name) {
-    const Json* const value = exit->Find(name);
-    return value == nullptr ? 0 : static_cast<int>(value->AsInt64().value_or(0));
-  };
-  const cluster::ExitStatus status = {number("status"), number("signal")};
-  return Concat(exit->Find("node")->string_value(), " ", status.ToString(),
-                status.signal == SIGKILL
-                    ? ". The harness does this to a node that closes its stdout and goes on running"
-                    : "");
-}
-
 class Reporter {
  public:
   Reporter(const Script& script, const Mismatch& mismatch, const ReportOptions& options)
@@ -263,6 +248,21 @@ class Reporter {
 std::string Report(const Script& script, const Mismatch& mismatch, std::string_view stderr_tail,
                    const ReportOptions& options) {
   return Reporter(script, mismatch, options).Write(stderr_tail);
+}
+
+std::string HowItEnded(const Json& actual) {
+  const Json* const exit = actual.Find("exit");
+  const Json* const node = exit == nullptr ? nullptr : exit->Find("node");
+  if (node == nullptr || !node->is_string()) return "";
+  const auto number = [exit](std::string_view name) {
+    const Json* const value = exit->Find(name);
+    return value == nullptr ? 0 : static_cast<int>(value->AsInt64().value_or(0));
+  };
+  const cluster::ExitStatus status = {number("status"), number("signal")};
+  return Concat(node->string_value(), " ", status.ToString(),
+                status.signal == SIGKILL
+                    ? ". The harness does this to a node that closes its stdout and goes on running"
+                    : "");
 }
 
 std::string TraceText(const std::vector<Exchange>& exchanges) {

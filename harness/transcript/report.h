@@ -23,6 +23,9 @@ struct ReportOptions {
 std::string Report(const Script& script, const Mismatch& mismatch, std::string_view stderr_tail,
                    const ReportOptions& options);
 
+// Returns, for example, "n1 exited with status 3" if `actual` is an `exit` line, and otherwise "".
+std::string HowItEnded(const json::Json& actual);
+
 // Returns the conversation, one line for each message and directive.
 std::string TraceText(const std::vector<Exchange>& exchanges);
 

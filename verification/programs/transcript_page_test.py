@@ -43,7 +43,7 @@ def steps(block):
 def run(command):
     """Runs a command as the page writes it, and returns its output without times."""
     uses_node = command.startswith("harness replay") and "--node" not in command
-    shell = f'harness() {{ "{HARNESS}" "$@" {f"--node {NODE}" if uses_node else ""}; }}\n'
+    shell = f'harness() (exec -a harness "{HARNESS}" "$@" {f"--node {NODE}" if uses_node else ""})\n'
     environment = {key: value for key, value in os.environ.items() if key != "TEST_SRCDIR"}
     done = subprocess.run(["bash", "-c", shell + command], capture_output=True, text=True, env=environment, check=False)
     text = (done.stdout + done.stderr).replace(f" --node={NODE}", "")

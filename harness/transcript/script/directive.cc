@@ -7,10 +7,12 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_join.h"
 #include "cluster/fault.h"
 #include "cluster/fields.h"
 #include "cluster/service.h"
 #include "common/base/concat.h"
+#include "common/text/spelling.h"
 #include "harness/transcript/script/pattern.h"
 
 namespace tidemark::transcript {
@@ -277,6 +279,10 @@ std::string_view DirectiveIn(const Json& object) {
 }
 
 absl::StatusOr<Step> ParseDirective(const Json& object) {
+  if (object.Find("hold") != nullptr && object.Find("until_read") != nullptr) {
+    return absl::InvalidArgumentError(
+        R"("until_read" belongs to "hold_entries", which is what the prompt calls `hold`)");
+  }
   const auto parser = Parsers().find(DirectiveIn(object));
   if (parser != Parsers().end()) {
     Fields fields(object);
@@ -284,10 +290,16 @@ absl::StatusOr<Step> ParseDirective(const Json& object) {
     if (absl::Status status = fields.Finish(); step.ok() && !status.ok()) return status;
     return step;
   }
-  std::string known;
-  for (const auto& [key, parse] : Parsers()) ConcatTo(&known, known.empty() ? "" : ", ", key);
-  return absl::InvalidArgumentError(Concat(
-      "this is neither a message (it has no \"src\") nor a directive; directives are: ", known));
+  if (object.Find("type") != nullptr) {
+    return absl::InvalidArgumentError(
+        R"(a request needs an envelope: {"src": "c1", "dest": "n1", "body": {"type": …}})");
+  }
+  std::vector<std::string> known;
+  for (const auto& [key, parse] : Parsers()) known.emplace_back(key);
+  return absl::InvalidArgumentError(
+      Concat("this is neither a message (it has no \"src\") nor a directive",
+             object.members().empty() ? "" : DidYouMean(object.members()[0].first, known),
+             "; directives are: ", absl::StrJoin(known, ", ")));
 }
 
 }  // namespace tidemark::transcript

@@ -133,7 +133,8 @@ absl::Status CheckPattern(std::string_view text) {
   if (FormOf(text) == Form::kRegex) {
     const Regex regex(RegexIn(text));
     if (!regex.error().empty()) {
-      return wrong(Concat("is not a regular expression as `grep -E` has them: ", regex.error()));
+      return wrong(
+          Concat("is not a regular expression in the syntax of `grep -E`: ", regex.error()));
     }
   }
   if (FormOf(text) == Form::kAnyOrder) return wrong("must be the first item of a list");

@@ -19,19 +19,25 @@ constexpr std::string_view kPartition =
     R"({"note": "Say here what this transcript shows."}
 {"start": ["n1", "n2", "n3"]}
 {"in_turn": true}
+
+{"note": "Keep a write above the partition: Tidemark forms its cluster at the first request, and needs all nodes for that."}
+{"src": "c1", "dest": "n1", "body": {"type": "write", "msg_id": 1, "key": "x", "value": "old"}}
+{"src": "n1", "dest": "c1", "body": {"type": "write_ok", "in_reply_to": 1, "msg_id": 1, "commit_index": 3}}
+{"advance_ms": 200}
 {"partition": [["n1"], ["n2", "n3"]]}
+{"advance_ms": 2000}
 
-{"note": "Both sides still answer their clients. Replace these requests by some that need the other side."}
-{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 1, "echo": "alone"}}
-{"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 1, "echo": "alone", "...": "<any>"}}
-{"src": "c2", "dest": "n2", "body": {"type": "echo", "msg_id": 1, "echo": "two of us"}}
-{"src": "n2", "dest": "c2", "body": {"type": "echo_ok", "in_reply_to": 1, "echo": "two of us", "...": "<any>"}}
+{"note": "Clients reach both sides, but only n2 and n3 are a majority. Replace these requests by your own."}
+{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 2, "key": "x"}}
+{"src": "n1", "dest": "c1", "body": {"type": "error", "in_reply_to": 2, "code": 11, "...": "<any>"}}
+{"src": "c2", "dest": "n2", "body": {"type": "write", "msg_id": 1, "key": "x", "value": "new"}}
+{"src": "n2", "dest": "c2", "body": {"type": "write_ok", "in_reply_to": 1, "msg_id": 1, "commit_index": 6}}
 
-{"note": "After this, the nodes have 100 ms to find each other again."}
+{"note": "After this, the nodes have two seconds to find each other again."}
 {"heal": true}
-{"advance_ms": 100}
-{"src": "c1", "dest": "n1", "body": {"type": "echo", "msg_id": 2, "echo": "together"}}
-{"src": "n1", "dest": "c1", "body": {"type": "echo_ok", "in_reply_to": 2, "echo": "together", "...": "<any>"}}
+{"advance_ms": 2000}
+{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 3, "key": "x"}}
+{"src": "n1", "dest": "c1", "body": {"type": "read_ok", "in_reply_to": 3, "msg_id": 3, "value": "new"}}
 )";
 
 constexpr std::string_view kPeers =
@@ -39,7 +45,7 @@ constexpr std::string_view kPeers =
 {"note": "Only n1 runs. This transcript plays n2 and n3: a line from them is sent to n1, a line to them must come."}
 {"start": ["n1"], "nodes": ["n1", "n2", "n3"]}
 
-{"note": "Replace this by what n2 tells its peers."}
+{"note": "Replace this by a message that n2 sends to its peers. docs/internals/messages.md has Tidemark's."}
 {"src": "n2", "dest": "n1", "body": {"type": "echo", "msg_id": 1, "echo": "hello"}}
 {"src": "n1", "dest": "n2", "body": {"type": "echo_ok", "in_reply_to": 1, "echo": "hello", "...": "<any>"}}
 )";
@@ -58,11 +64,34 @@ constexpr std::string_view kChecked =
 {"read_back": true}
 )";
 
-constexpr std::array<Template, 4> kTemplates = {{
+constexpr std::string_view kRyw =
+    R"({"note": "A client reads its own write at a follower that is behind."}
+{"start": ["n1", "n2", "n3"]}
+{"in_turn": true}
+
+{"note": "A line to a node is sent to it. The line below it is what must come back."}
+{"src": "c1", "dest": "n1", "body": {"type": "write", "msg_id": 1, "key": "x", "value": "old"}}
+{"src": "n1", "dest": "c1", "body": {"type": "write_ok", "in_reply_to": 1, "msg_id": 1, "commit_index": 3}}
+
+{"note": "n2 gets no log entries until 50 ms after its next read. $index captures the index of the write that n2 misses."}
+{"hold_entries": "n2", "until_read": true}
+{"src": "c1", "dest": "n1", "body": {"type": "write", "msg_id": 2, "key": "x", "value": "new"}}
+{"src": "n1", "dest": "c1", "body": {"type": "write_ok", "in_reply_to": 2, "msg_id": 2, "commit_index": "$index"}}
+
+{"note": "n2 waits until it has applied that index. Without until_read above, n2 redirects the read to the leader."}
+{"src": "c1", "dest": "n2", "body": {"type": "ryw_read", "msg_id": 3, "key": "x", "last_write_index": "$index", "prefer_follower": true}}
+{"src": "n2", "dest": "c1", "body": {"type": "ryw_read_ok", "in_reply_to": 3, "msg_id": 1, "value": "new", "served_by": "n2", "follower_applied_index": "$index", "waited_ms": 51}}
+)";
+
+constexpr std::array<Template, 5> kTemplates = {{
     {"one-node", "a node, a request and its answer", kOneNode},
-    {"partition", "three nodes, one of which is cut off for a while", kPartition},
+    {"ryw", "a read that waits at a follower, with Tidemark's exact replies", kRyw,
+     Template::Replies::kOfTidemark},
+    {"partition", "three nodes, one of which is cut off for a while", kPartition,
+     Template::Replies::kOfTidemark},
     {"peers", "one node, whose peers the transcript plays", kPeers},
-    {"checked", "a read at a follower that is behind, for any correct key-value node", kChecked},
+    {"checked", "a read at a follower that is behind, for any correct key-value node", kChecked,
+     Template::Replies::kChecked},
 }};
 
 }  // namespace

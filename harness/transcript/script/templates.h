@@ -1,4 +1,4 @@
-// First transcripts, to be changed into one's own. They pass with every node that answers an echo.
+// First transcripts, to be changed into one's own.
 #ifndef TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_TEMPLATES_H_
 #define TIDEMARK_HARNESS_TRANSCRIPT_SCRIPT_TEMPLATES_H_
 
@@ -8,9 +8,16 @@
 namespace tidemark::transcript {
 
 struct Template {
+  enum class Replies {
+    kOfAnyNode,   // every node that answers an echo passes
+    kOfTidemark,  // with Tidemark's own fields and timing
+    kChecked,     // none are written down, because the checker judges them
+  };
+
   std::string_view name;
   std::string_view about;
   std::string_view text;
+  Replies replies = Replies::kOfAnyNode;
 };
 
 // The first one is the default.

@@ -1,5 +1,6 @@
 #include "harness/transcript/update/changes.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -20,6 +21,25 @@ std::vector<Json> Parsed(const Lines& lines, size_t begin, size_t end) {
     jsons.push_back(json.ok() ? *std::move(json) : Json());
   }
   return jsons;
+}
+
+// Removes the msg_id from the message's body and returns it; null if there is none.
+Json TakeMsgId(Json* message) {
+  if (!message->is_object()) return Json();
+  for (auto& [name, body] : message->mutable_members()) {
+    if (name != "body" || !body.is_object()) continue;
+    for (auto& [key, value] : body.mutable_members()) {
+      if (key == "msg_id") return std::exchange(value, Json());
+    }
+  }
+  return Json();
+}
+
+bool ChangesOnlyMsgId(const Change& change) {
+  if (!change.before || !change.after) return false;
+  std::vector<Json> both = Parsed({*change.before, *change.after}, 0, 2);
+  const Json before = TakeMsgId(&both[0]), after = TakeMsgId(&both[1]);
+  return before != after && both[0].Canonical() == both[1].Canonical();
 }
 
 class Finder {
@@ -71,6 +91,25 @@ class Finder {
 
 std::vector<Change> FindChanges(std::string_view before, std::string_view after) {
   return Finder(before, after).Find();
+}
+
+std::vector<size_t> Renumberings(const std::vector<Change>& changes) {
+  std::vector<size_t> found;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    if (ChangesOnlyMsgId(changes[i])) found.push_back(i);
+  }
+  if (found.size() == 1) found.clear();
+  return found;
+}
+
+std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes) {
+  std::vector<size_t> renumberings = Renumberings(changes);
+  std::vector<std::vector<size_t>> groups;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    if (!std::ranges::binary_search(renumberings, i)) groups.push_back({i});
+  }
+  if (!renumberings.empty()) groups.push_back(std::move(renumberings));
+  return groups;
 }
 
 std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes) {

@@ -23,6 +23,14 @@ struct Change {
 // same request (SameExchange), and otherwise as removed.
 std::vector<Change> FindChanges(std::string_view before, std::string_view after);
 
+// Returns the positions of the changes that replace nothing but a msg_id, if there are several. A
+// node numbers its messages, so one more request changes the msg_id of all later replies.
+std::vector<size_t> Renumberings(const std::vector<Change>& changes);
+
+// Returns the positions of the changes in groups, each of which is shown and decided as one change.
+// The Renumberings are the last group, and every other change is a group of its own.
+std::vector<std::vector<size_t>> GroupChanges(const std::vector<Change>& changes);
+
 // Returns `before` with these changes, which must be in the order of FindChanges.
 std::string ApplyChanges(std::string_view before, const std::vector<Change>& changes);
 

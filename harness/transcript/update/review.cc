@@ -23,7 +23,7 @@ using json::Json;
 
 constexpr size_t kIndent = 12;  // the labels of DifferenceText
 constexpr std::string_view kKeys =
-    "a accept   r refuse   s skip   b back   A/R all that are left here   q quit\n";
+    "a accept  r refuse  s skip  b back  A/R accept/refuse rest of file  q quit\n";
 
 bool SameValue(const Json* one, const Json* other) {
   return one != nullptr && other != nullptr && *one == *other;
@@ -48,8 +48,20 @@ std::string_view RequestOf(const Change& change, const Lines& lines) {
   return "";
 }
 
-std::string Described(const Pending& pending, const Change& change, const View& view) {
-  std::string text = DescribeChange(pending.transcript, change, view.colour);
+// The changes of one transcript. The user sees each of the groups as one change.
+struct GroupedChanges {
+  explicit GroupedChanges(const Pending& pending)
+      : changes(FindChanges(pending.before, pending.after)), groups(GroupChanges(changes)) {}
+
+  std::vector<Change> changes;
+  std::vector<std::vector<size_t>> groups;
+};
+
+std::string Described(const Pending& pending, const GroupedChanges& all, size_t group,
+                      const View& view) {
+  std::string text =
+      DescribeChange(pending.transcript, all.changes, all.groups[group], view.colour);
+  const Change& change = all.changes[all.groups[group].front()];
   const std::string_view request = RequestOf(change, SplitLines(pending.before));
   if (!request.empty()) ConcatTo(&text, "  request   ", Shortened(request), "\n");
   return Wrapped(text, view.columns, kIndent);
@@ -71,9 +83,15 @@ void Count(const std::vector<Decision>& decisions, Reviewed* reviewed) {
   }
 }
 
+// `decisions` has one decision for each group.
 void CarryOut(const Pending& pending, const std::vector<Decision>& decisions, const Print& print,
               Reviewed* reviewed) {
-  const absl::Status status = Decide(pending, decisions);
+  const GroupedChanges all(pending);
+  std::vector<Decision> of_changes(all.changes.size());
+  for (size_t group = 0; group < all.groups.size(); ++group) {
+    for (const size_t change : all.groups[group]) of_changes[change] = decisions[group];
+  }
+  const absl::Status status = Decide(pending, of_changes);
   if (status.ok()) return Count(decisions, reviewed);
   reviewed->failed = true;
   print(Concat(OneLine(MessageOf(status)), "\n"));
@@ -87,14 +105,14 @@ class OneReview {
         view_(view),
         next_key_(next_key),
         print_(print),
-        changes_(FindChanges(pending.before, pending.after)),
-        decisions_(changes_.size(), Decision::kSkip) {}
+        changes_(pending),
+        decisions_(changes_.groups.size(), Decision::kSkip) {}
 
   // Returns false if the user ends the review.
   bool Ask() {
-    for (at_ = 0; at_ < changes_.size();) {
-      print_(Concat("\nchange ", at_ + 1, " of ", changes_.size(), "\n",
-                    Described(pending_, changes_[at_], view_), kKeys));
+    for (at_ = 0; at_ < decisions_.size();) {
+      print_(Concat("\nchange ", at_ + 1, " of ", decisions_.size(), "\n",
+                    Described(pending_, changes_, at_, view_), kKeys));
       if (!Obey(next_key_())) return false;
     }
     return true;
@@ -128,7 +146,7 @@ class OneReview {
   }
 
   bool DecideRest(Decision decision) {
-    while (at_ < changes_.size()) decisions_[at_++] = decision;
+    while (at_ < decisions_.size()) decisions_[at_++] = decision;
     return true;
   }
 
@@ -136,7 +154,7 @@ class OneReview {
   const View& view_;
   const NextKey& next_key_;
   const Print& print_;
-  const std::vector<Change> changes_;
+  const GroupedChanges changes_;
   std::vector<Decision> decisions_;
   size_t at_ = 0;
 };
@@ -145,8 +163,9 @@ class OneReview {
 
 std::string DescribePending(const Pending& pending, const View& view) {
   std::string text;
-  for (const Change& change : FindChanges(pending.before, pending.after)) {
-    ConcatTo(&text, text.empty() ? "" : "\n", Described(pending, change, view));
+  const GroupedChanges all(pending);
+  for (size_t group = 0; group < all.groups.size(); ++group) {
+    ConcatTo(&text, text.empty() ? "" : "\n", Described(pending, all, group, view));
   }
   return text;
 }
@@ -180,7 +199,7 @@ Reviewed Review(const std::vector<Pending>& all, const View& view, const NextKey
 Reviewed DecideAll(const std::vector<Pending>& all, Decision decision, const Print& print) {
   Reviewed reviewed;
   for (const Pending& pending : all) {
-    const size_t count = FindChanges(pending.before, pending.after).size();
+    const size_t count = GroupedChanges(pending).groups.size();
     CarryOut(pending, std::vector<Decision>(count, decision), print, &reviewed);
   }
   return reviewed;

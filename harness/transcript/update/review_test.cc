@@ -72,6 +72,18 @@ TEST_F(ReviewTest, WhatIsSkippedStaysPending) {
   EXPECT_EQ(Values(one_), "34");
 }
 
+TEST_F(ReviewTest, OneKeyDecidesAllChangesOfOnlyTheMsgId) {
+  const auto numbered = [](int request, int msg_id) {
+    std::string line = ReplyTo(request, msg_id);
+    return line.replace(line.find("value"), 5, "msg_id");
+  };
+  const std::string before = numbered(1, 1) + ReplyTo(2, 2) + numbered(3, 3);
+  ASSERT_EQ(WriteFileAtomically(one_, before), absl::OkStatus());
+  ASSERT_TRUE(KeepPending(one_, before, numbered(1, 2) + ReplyTo(2, 9) + numbered(3, 4)).ok());
+  EXPECT_EQ(Press("ra").accepted, 1u);
+  EXPECT_EQ(*ReadWholeFile(one_), numbered(1, 2) + ReplyTo(2, 2) + numbered(3, 4));
+}
+
 TEST_F(ReviewTest, OneCanGoBack) {
   Press("?rbaaR");
   EXPECT_EQ(Values(one_), "34");

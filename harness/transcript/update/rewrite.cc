@@ -17,6 +17,44 @@ namespace {
 
 using json::Json;
 
+// Returns whether the body that came is of the expected type. If the expected body names no type,
+// its other fields have to tell.
+bool IsOfExpectedType(const Json& expected, const Json& actual) {
+  if (const Json* const type = expected.Find("type"))
+    return actual.Find("type") != nullptr && SameJson(*type, *actual.Find("type"), nullptr);
+  return !IsOpen(expected) ||
+         std::ranges::all_of(expected.members(), [&](const Json::Member& member) {
+           return member.first == "..." || actual.Find(member.first) != nullptr;
+         });
+}
+
+// Returns `expected` with null in the place of all values but captures.
+Json OnlyCaptures(Json expected) {
+  if (expected.is_object()) {
+    for (auto& [key, value] : expected.mutable_members()) value = OnlyCaptures(std::move(value));
+  } else if (expected.is_array()) {
+    for (Json& item : expected.mutable_items()) item = OnlyCaptures(std::move(item));
+  } else if (!expected.is_string() || CaptureName(expected.string_value()).empty()) {
+    return Json();
+  }
+  return expected;
+}
+
+// Returns the line whose patterns `actual` inherits. Wildcards that were written for one type of
+// reply would leave a reply of another type unchecked. Captures stay, because later lines use them,
+// and so does a pattern for msg_id, which means the same in all replies.
+Json InheritedPatterns(Json expected, const Json& actual) {
+  const Json* const came = actual.Find("body");
+  for (auto& [name, body] : expected.mutable_members()) {
+    if (name != "body" || !body.is_object() || came == nullptr || IsOfExpectedType(body, *came))
+      continue;
+    for (auto& [key, value] : body.mutable_members()) {
+      if (key != "msg_id") value = OnlyCaptures(std::move(value));
+    }
+  }
+  return expected;
+}
+
 // Collects the replacement of each expected line, and the texts that are inserted after lines.
 class Editor {
  public:
@@ -131,7 +169,8 @@ class Editor {
     absl::StatusOr<Json> json = json::ParseJson(actual, json::kNestedLimits);
     if (!json.ok()) return actual;
     Captures captures = CapturesAt(line);
-    return Written(actual, WithPatterns(JsonOf(line), *json, &captures), *json);
+    return Written(actual, WithPatterns(InheritedPatterns(JsonOf(line), *json), *json, &captures),
+                   *json);
   }
 
   std::string Insertion(const std::string& actual) const {

@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""Follows a new user from `harness new` through `replay --update` to `review`, with the real node."""
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
+NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
+START = {"start": ["n1"]}
+OPEN = {"...": "<any>"}
+
+
+def ask(kind, msg_id, **body):
+    return {"src": "c1", "dest": "n1", "body": {"type": kind, "msg_id": msg_id, **body}}
+
+
+def reply(**body):
+    return {"src": "n1", "dest": "c1", "body": body}
+
+
+def replies(lines):
+    return [line["body"] for line in lines if line.get("dest", "").startswith("c")]
+
+
+class Workflow(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.file = pathlib.Path(folder.name) / "t.jsonl"
+
+    def harness(self, status, *words):
+        done = subprocess.run([HARNESS, *words], cwd=self.file.parent, capture_output=True, text=True, check=False,
+                              env={**os.environ, "HARNESS_NODE": NODE})
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout
+
+    def lines(self):
+        return [json.loads(line) for line in self.file.read_text().splitlines() if line]
+
+    def new(self, template):
+        self.file.unlink(missing_ok=True)
+        self.harness(0, "new", "t", "--template", template)
+        return self.lines()
+
+    def replay(self, status, lines, *flags):
+        self.file.write_text("".join(json.dumps(line) + "\n" for line in lines))
+        return self.harness(status, "replay", *flags, self.file.name)
+
+    def updated(self, lines):
+        self.replay(0, lines, "--update")
+        return self.lines()
+
+    def with_hold(self, hold):
+        return [hold if "hold_entries" in line else line for line in self.new("ryw")]
+
+    def test_every_template_passes_and_an_update_leaves_it_unchanged(self):
+        for template in "one-node", "ryw", "partition", "peers", "checked":
+            lines = self.new(template)
+            self.harness(0, "replay", "--match=bytes", "t.jsonl")
+            self.assertEqual(self.updated(lines), lines)
+
+    def test_the_ryw_template_shows_a_wait_and_without_until_read_a_redirect(self):
+        self.assertEqual(replies(self.new("ryw"))[-1]["waited_ms"], 51)
+        self.assertNotIn("<any>", self.file.read_text())
+        read = replies(self.updated(self.with_hold({"hold_entries": "n2"})))[-1]
+        self.assertEqual((read["value"], read["reason"]), ("new", "follower_behind_redirected_to_leader"))
+
+    def test_in_the_partition_template_only_the_majority_writes_until_the_partition_ends(self):
+        lines = self.new("partition")
+        for line in lines:
+            if line.get("body", {}).get("type") == "read":
+                line["body"].update(type="write", value="mine")
+        types = [body["type"] for body in replies(self.updated(lines))]
+        self.assertEqual(types, ["write_ok", "error", "write_ok", "write_ok"])
+
+    def test_a_reply_of_another_type_inherits_no_wildcards(self):
+        requests = [START, {"in_turn": True}, ask("write", 1, key="k", value=[5]), ask("read", 2, key="k")]
+        exact = self.updated(requests)
+        for old in [reply(type="echo_ok", in_reply_to=2, **OPEN), reply(in_reply_to=2, echo="hello", **OPEN),
+                    reply(type="ryw_read_ok", in_reply_to=2, value="<any>"), reply(type="x", in_reply_to=2, value=["<1..>"])]:
+            with self.subTest(old):
+                self.assertEqual(self.updated([*requests, old]), exact)
+                self.replay(1, [*requests, old])
+                self.harness(0, "review", "--accept", "t")
+                self.assertEqual(self.lines(), exact)
+
+    def test_a_reply_of_the_same_type_keeps_its_wildcards(self):
+        for kind in {"type": "echo_ok"}, {}:
+            lines = self.updated([START, ask("echo", 1, echo=2), reply(**kind, in_reply_to=1, echo=1, **OPEN)])
+            self.assertEqual(lines[-1], reply(**kind, in_reply_to=1, echo=2, **OPEN))
+
+    def test_a_reply_of_another_type_keeps_the_captures_that_later_lines_use(self):
+        old = reply(type="cas_ok", in_reply_to=1, msg_id="<any>", commit_index="$index", **OPEN)
+        lines = self.updated([START, ask("write", 1, key="k", value=1), old, ask("echo", 2, echo="$index")])
+        self.assertEqual(lines[2], reply(type="write_ok", in_reply_to=1, msg_id="<any>", commit_index="$index"))
+
+    def test_a_hold_that_was_meant_as_at_the_prompt_gets_a_hint(self):
+        hint = '{"hold_entries": "n2"}'
+        self.assertIn(hint, self.replay(1, self.with_hold({"hold": "n2"})))
+        self.assertIn(hint, self.replay(0, self.with_hold({"hold": "n2"}), "--update"))
+        self.assertNotIn(hint, self.harness(0, "replay", "t.jsonl"))
+        self.assertIn('"hold_entries"', self.replay(2, self.with_hold({"hold": "n2", "until_read": True})))
+        self.assertNotIn(hint, self.replay(1, [*self.with_hold({"note": "n2 is not held"}), {"hold": "n2"}]))
+
+    def test_changes_of_only_the_msg_id_are_reviewed_as_one(self):
+        lines = self.updated([START, {"in_turn": True}, *(ask("echo", n, echo=n) for n in range(1, 7))])
+        lines.insert(2, ask("echo", 9, echo="inserted"))
+        lines[-1]["body"]["echo"] = "wrong"
+        self.assertIn("5 lines have only a new msg_id", self.replay(0, lines, "--update"))
+        right = self.lines()
+        self.assertEqual(self.replay(1, lines).count("messages differ only in their msg_id"), 1)
+        shown = self.harness(0, "diff", "t")
+        self.assertEqual(shown.count("t.jsonl:"), 3)
+        self.assertRegex(shown, '(?s)"inserted".*expected "wrong", got 6.*5 messages differ only in their msg_id')
+        self.assertIn("3 accepted", self.harness(0, "review", "--accept", "t"))
+        self.assertEqual(self.lines(), right)
+
+    def test_a_transcript_can_be_named_without_its_extension(self):
+        self.replay(1, [START, ask("echo", 1, echo=1), reply(in_reply_to=1, echo=2, **OPEN)])
+        self.assertIn("FAILED  t.jsonl", self.harness(1, "replay", "t"))
+        self.harness(0, "shrink", "t")
+        self.harness(0, "report", "--text", "t")
+        self.harness(0, "new", "t/inner")
+        self.assertIn("t/inner.jsonl", self.harness(0, "replay", "t"))
+
+    def test_a_line_that_is_neither_message_nor_directive_gets_advice(self):
+        self.assertIn("did you mean hold_entries?", self.replay(2, [START, {"hold-entries": "n1"}]))
+        self.assertIn("needs an envelope", self.replay(2, [START, ask("echo", 1)["body"]]))
+
+
+if __name__ == "__main__":
+    unittest.main()
