@@ -62,6 +62,7 @@ bundled_library(
         "//common/process",
         "//common/text",
         "//common/text:files",
+        "//common/text:spelling",
         "//harness/check:checkers",
         "//harness/check:history",
         "//harness/check/formats",

@@ -17,6 +17,7 @@ EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
 START = {"start": ["n1", "n2", "n3"]}
 ROLES = {"roles": ["$L", "$A", "$B"]}
 CHECK = {"check": "ryw"}
+REAL_TIME = ["--clock=real", "--timeout-ms=60000"]
 
 
 def ask(node, kind, **body):
@@ -28,11 +29,12 @@ def expect(node, **body):
 
 
 def example(name):
-    return ["--clock=real", "--node", f"'{sys.executable}' -B '{EXAMPLES / name}'"]
+    return [*REAL_TIME, "--node", f"'{sys.executable}' -B -S '{EXAMPLES / name}'"]
 
 
 WRITE = {**ask("$L", "write", key="x", value="new"), "wait_ms": 60_000}
 BEHIND = [START, CHECK, ROLES, {"hold": "$A"}, WRITE, ask("$A", "ryw_read", key="x")]
+AWAITS_THE_READ = [*BEHIND[:-1], {**BEHIND[-1], "wait_ms": 60_000}]
 
 # After three writes, it sends n2 their values in one go. Every reply says how many of those have arrived.
 SENDS_BATCHES = """
@@ -102,7 +104,7 @@ class Transcripts(unittest.TestCase):
 
     def test_a_verdict_does_not_call_a_fault_active_that_has_ended_in_another_way(self):
         ended = [{"hold": ["$L", "$B"]}, {"pause": "$B"}, {"release": "$B"}, {"resume": "$B"}]
-        said = self.replay(1, [*BEHIND[:3], *ended, *BEHIND[3:]], *example("ignores_index.py"))
+        said = self.replay(1, [*BEHIND[:3], *ended, *AWAITS_THE_READ[3:]], *example("ignores_index.py"))
         self.assertEqual(re.findall(r"from [\d.]+ s: (.*)", said), ["messages between n2 and the other nodes are held"])
 
     def test_roles_name_the_real_leader_before_and_after_an_election(self):
@@ -118,7 +120,7 @@ class Transcripts(unittest.TestCase):
         for values, writes, arrived in ("plain", 1, 2), ("plain", 2, 3), ("hidden", 1, 4):
             self.replay(0, [START, CHECK, {"hold": link}, {"burst": 3, "to": "n1"}, {"await": link}, {"release": link},
                             {"drop": link, "after_writes": writes}, ask("n2", "write", key="x", value="new"),
-                            expect("n2", arrived=arrived)], "--clock=real", "--node", f"'{sys.executable}' '{node}' {values}")
+                            expect("n2", arrived=arrived)], *REAL_TIME, "--node", f"'{sys.executable}' '{node}' {values}")
 
     def test_the_elect_command_can_make_any_node_the_leader(self):
         for size, node in (3, "$L"), (3, "$A"), (3, "$B"), (4, "$B"), (5, "$A"):

@@ -17,6 +17,7 @@ struct Outcome {
   std::string scenario = {};         // its name; empty for random requests
   std::string not_carried_out = {};  // why a step of the scenario was skipped; empty if none was
   Duration took = {};                // by the scenario
+  bool crashed = false;              // the scenario's trouble is that a node has ended
 
   bool failed() const { return !result.violations.empty() || !trouble.empty(); }
   bool HadElection() const {

@@ -104,6 +104,7 @@ MISTAKES = {
             return self.reply(request, **self.execute(request))
 """ + APPENDS),
     "leader_ignores_the_index": (MAY_SERVE, 'self.role == "leader" or ' + MAY_SERVE),
+    "serves_any_redirected_read": (MAY_SERVE, 'self.role == "leader" and read["asked"] != self.name or ' + MAY_SERVE),
     "compares_before_appending": (APPENDS, """        if request["type"] == "cas" and self.values.get(json.dumps(request["key"])) == request["from"]:
             request["compared"] = True
 """ + APPENDS, 'self.values[key] != request["from"]', 'self.values[key] != request["from"] and "compared" not in request'),
@@ -190,11 +191,12 @@ SCENARIOS = {
     "refuses_writes_that_may_commit": "one_way_cut",
     "leader_reads_locally": "leader_paused",
     "leader_ignores_the_index": "leader_paused",
+    "serves_any_redirected_read": "redirect_to_new_leader",
     "compares_before_appending": "rival_updates",
 }
 # These mistakes are tested only with the ryw (read-your-writes) workload. All others are tested with lin-kv first.
 # Mistakes are harder to find with lin-kv, because followers forward every read to the leader.
-ONLY_IN_RYW = {"leader_ignores_the_index", "applies_before_the_commit"}
+ONLY_IN_RYW = {"leader_ignores_the_index", "serves_any_redirected_read", "applies_before_the_commit"}
 TRIES = 4  # attempts for a scenario that could not be carried out, as in `harness run`
 HARNESS = os.environ.get("HARNESS", "bazel-bin/harness/harness")
 

@@ -12,6 +12,7 @@ sys.dont_write_bytecode = True
 import raft_mistakes
 from run_case import NODE, ON_DISK, Case
 
+LEFT_A_TEST = "failure.jsonl failed in"
 LOSES_ITS_VALUES = """
     def serve(self, read, waited):
         self.values = {}
@@ -28,20 +29,20 @@ class Regression(Case):
 
     def leaves_a_test(self, node: str, *flags: str) -> str:
         """The command that the run prints must fail, and the transcript must pass with correct nodes."""
-        said = self.verdict(1, node, *flags)
+        said = self.fails(node, "--jobs=2", *flags, shows=LEFT_A_TEST)
         lines = (self.folder / "harness-run/failure.jsonl").read_text().splitlines()
         self.assertLessEqual(len(lines), 30)
         self.assertIn("What went wrong", json.loads(lines[0])["note"])
         command = self.printed_command(said)
-        command[command.index("--jobs") + 1] = "10"  # only to save time; these nodes use no ports
-        self.assertIn("found a wrong reply", self.harness(1, *command))
+        command[command.index("--repeat") + 1] = "1"  # so that the search ends at the first replay that fails
+        self.replay_fails(*command[1:])
         self.replay(0, raft_mistakes.plant("followers_stay_silent", self.folder))
         self.harness(0, "replay", "--node", NODE, "harness-run/failure.jsonl")
         return said
 
     def raft(self, name: str, *traits: str) -> str:
-        """Its elections are slow, so that a busy machine causes none."""
-        return raft_mistakes.plant(name, self.folder, traits) + " 1.5"
+        """Its elections are slower than the example's, so that a busy machine seldom causes one."""
+        return raft_mistakes.plant(name, self.folder, traits) + " 0.6"
 
     def test_all_mistakes_can_be_planted(self) -> None:
         for name, traits in itertools.product(raft_mistakes.MISTAKES, raft_mistakes.COMBINATIONS):
@@ -57,7 +58,7 @@ class Regression(Case):
         self.assertRegex(self.verdict(0, raft_mistakes.plant("correct", self.folder)), "(?s)PASSED  ryw.*PASSED  lin-kv")
 
     def test_a_vote_for_a_short_log_leaves_a_test_and_blames_no_partition(self) -> None:
-        said = self.leaves_a_test(self.raft("compares_only_last_terms"), "--nemesis=partition")
+        said = self.leaves_a_test(self.raft("compares_only_last_terms"), "--only=short_log_candidate")
         self.assertNotIn("was cut off", said)
 
     def test_a_deposed_leader_that_ignores_the_index_leaves_a_test(self) -> None:
@@ -65,13 +66,14 @@ class Regression(Case):
 
     def test_both_rival_updates_are_shown(self) -> None:
         (scenario,) = pathlib.Path("harness/run/scenarios").absolute().glob("*_rival_updates.jsonl")
-        said = self.harness(1, "replay", "--clock=real", "--node", self.raft("compares_before_appending"), str(scenario))
-        self.assertGreaterEqual(said.count("cas_ok"), 2)
+        self.replay_fails("--clock=real", "--node", self.raft("compares_before_appending"), str(scenario),
+                          shows="found a wrong reply.*cas_ok.*cas_ok")
 
     def test_keys_are_read_back_after_a_slow_election(self) -> None:
         wins = 'self.role, self.leader = "leader", self.name'
         forgets = raft_mistakes.RAFT.read_text().replace(wins, wins + "; self.apply(len(self.log)); self.values = {}")
-        self.leaves_a_test(f"'{sys.executable}' {self.file('forgets.py', forgets)} 2", "--workload=lin-kv", "--nemesis=kill")
+        self.leaves_a_test(f"'{sys.executable}' -S {self.file('forgets.py', forgets)} 2", "--workload=lin-kv",
+                           "--only=leader_killed")
 
     def test_a_failure_under_random_requests_leaves_a_test(self) -> None:
         self.leaves_a_test(self.variant("""
@@ -104,14 +106,14 @@ class Regression(Case):
             self.values = {{}}
         super().serve(read, waited)""")
         (self.folder / "correct_starts").mkdir()
-        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
+        command = self.printed_command(self.fails(node, "--nodes=1", "--jobs=2", shows=LEFT_A_TEST))
         for ticket in "abc":
             (self.folder / "correct_starts" / ticket).mkdir()
         self.assertRegex(self.harness(1, *command), "(?s)7 of 10 runs.*found a wrong reply")
 
     def test_the_printed_command_passes_a_fixed_node_that_cannot_run_twice_at_a_time(self) -> None:
         node = self.variant(LOSES_ITS_VALUES)
-        command = self.printed_command(self.verdict(1, node, "--nodes=1"))
+        command = self.printed_command(self.fails(node, "--nodes=1", "--jobs=2", shows=LEFT_A_TEST))
         self.variant(f"""
     def __init__(self):
         super().__init__()
@@ -120,7 +122,7 @@ class Regression(Case):
 
     def test_the_printed_command_replays_only_once_if_clusters_share_their_data(self) -> None:
         node = self.variant(ON_DISK.replace("self.name", f"'{self.folder}/' + self.name") + LOSES_ITS_VALUES)
-        command = self.printed_command(self.verdict(1, f"{node} '{self.folder}'", "--nodes=1"))
+        command = self.printed_command(self.fails(f"{node} '{self.folder}'", "--nodes=1", "--jobs=2", shows=LEFT_A_TEST))
         self.assertNotIn("--repeat", command)
         self.assertIn("found a wrong reply", self.harness(1, *command))
 

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -110,11 +111,12 @@ class Runner {
       const bool goes_on = status == Status::kKept || options_.keep_going || (both && only_lacks_);
       if (!goes_on || CaughtSignal() != 0) break;
     }
-    if (options_.junit.empty()) return worst;
-    const absl::Status written =
-        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, kRunSuite));
-    if (!written.ok()) transcript::ReportError("run", MessageOf(written));
-    return written.ok() || worst == Status::kBroken ? worst : Status::kNoVerdict;
+    if (!WriteJunit() && worst == Status::kKept) {
+      worst = Status::kNoVerdict;
+      headlines_[worst] = " No answer was wrong, but the JUnit report could not be written.";
+    }
+    std::printf("%s %s\n", LabelOf(worst), headlines_[worst].c_str());
+    return worst;
   }
 
  private:
@@ -133,6 +135,14 @@ class Runner {
     }
   };
 
+  bool WriteJunit() const {
+    if (options_.junit.empty()) return true;
+    const absl::Status written =
+        WriteFileAtomically(options_.junit, transcript::JunitXml(results_, kRunSuite));
+    if (!written.ok()) transcript::ReportError("run", MessageOf(written));
+    return written.ok();
+  }
+
   bool GoesOn(const WorkloadRun& test) const {
     return (options_.keep_going || !test.Failed()) && CaughtSignal() == 0;
   }
@@ -149,7 +159,8 @@ class Runner {
         options_, workload, dialect_, conditions_, [this] { return NewFolder(); }, &test.status);
     const Reached reached = Survey(&test);
     if (only_lacks_ && workload == Workload::kLinKv && MaySkipLinKv() && CaughtSignal() == 0) {
-      constexpr char kWhy[] = "The node did not serve write, read and cas. It need not.";
+      constexpr char kWhy[] =
+          "This optional workload needs write, read and cas, and the node did not serve them all.";
       test.status.Erase();
       std::printf("SKIPPED  lin-kv: %s\n", kWhy);
       results_.push_back({.path = "lin-kv/verdict", .text = kWhy, .skipped = true});
@@ -221,10 +232,11 @@ class Runner {
       if (violated || CaughtSignal() != 0) return reached;
       if (reached == Reached::kBadToken && std::exchange(dialect_.try_tokens, false)) {
         test->status.Begin(
-            "trouble during a request with `session`: again without, in case that is why");
+            "a node failed during a request with `session`; starting again without that field");
       } else if (reached == Reached::kNotStarted && schedule.crashed() &&
                  std::exchange(conditions_.own_folder, false)) {
-        test->status.Begin("the node ends in an empty folder: again in this one");
+        test->status.Begin(
+            "a node exited when started in an empty folder; trying the current folder");
       } else {
         return reached;
       }
@@ -260,6 +272,7 @@ class Runner {
     if (std::optional<Outcome> not_started = FindSharedFiles(test)) {
       return test->outcomes.push_back(*std::move(not_started));
     }
+    test->status.Begin("playing the scenarios");
     while (GoesOn(*test) && !test->unplayed.empty()) {
       std::vector<PlayedScenario> played = runner->Play(
           test->unplayed, options_.keep_going ? Until::kAllHaveEnded : Until::kViolation);
@@ -267,7 +280,7 @@ class Runner {
       const auto stalled = [](const PlayedScenario& one) { return one.stalled; };
       if (runner->jobs() > 1 && std::erase_if(played, stalled) > 0) {
         conditions_.max_jobs = std::max<size_t>(1, runner->jobs() / 4);
-        test->status.Begin(Concat("a cluster did not serve beside the others: again, ",
+        test->status.Begin(Concat("a cluster did not serve while others ran; trying again with ",
                                   runner->jobs(), " at a time"));
         test->outcomes[0].result.notes.emplace_back(
             "A cluster did not serve while others ran, but did when its scenario was repeated. If "
@@ -300,10 +313,13 @@ class Runner {
   // `serves`: the scenarios could have been played.
   Status Report(const WorkloadRun& test, Reached reached, bool serves) {
     const Verdict verdict = VerdictOn(test.outcomes, options_);
-    const Scoreboard board(test.scenarios, test.outcomes);
+    const Scoreboard board(test.scenarios, test.outcomes, options_.strict);
+    ConcatTo(&headlines_[verdict.status], " ", NameOf(test.workload), ": ", verdict.headline);
+    // If the first requests have failed already, the count would read like the verdict's reason.
+    const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
     std::string text =
         Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
-               serves ? board.Counts() + " " : "", verdict.headline, "\n", verdict.details);
+               counts_first ? board.Counts() + " " : "", verdict.headline, "\n", verdict.details);
     const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
     if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
         CaughtSignal() == 0) {
@@ -313,11 +329,11 @@ class Runner {
                   : "  A node should refuse a request that it does not know with error 10. To "
                     "leave out lin-kv, add -w ryw.\n";
     }
-    board.AddResults(test.workload, options_.strict, &results_);
+    board.AddResults(test.workload, &results_);
     results_.push_back({Concat(NameOf(test.workload), "/verdict"), ResultOf(verdict.status), text});
-    if (serves) text += board.Lines();
+    if (serves) text += counts_first ? board.Lines() : workload::Indented(board.Counts());
     if (serves && !options_.keep_going && !test.unplayed.empty() && CaughtSignal() == 0)
-      text += "  With --keep-going, the scenarios are played to the end despite a failure.\n";
+      text += "  To play the remaining scenarios despite a failure, add --keep-going.\n";
     test.status.Erase();
     std::fputs(text.c_str(), stdout);
     if (const Outcome& last = test.outcomes.back(); last.failed() && !last.scenario.empty())
@@ -351,6 +367,7 @@ class Runner {
   Dialect dialect_;
   Conditions conditions_;
   std::vector<transcript::Result> results_;  // for JUnit
+  std::map<Status, std::string> headlines_;  // of the workloads, for the run's last line
   bool has_test_ = false;
   bool knows_files_ = false;
   bool only_lacks_ = false;  // the last workload has a request that the node does not serve

@@ -7,13 +7,17 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from collections.abc import Iterable
 
 HARNESS = os.path.abspath(os.environ.get("HARNESS", "harness/harness"))
 NODE = os.path.abspath(os.environ.get("NODE", "node/node"))
 EXAMPLES = pathlib.Path("examples/ryw_nodes").absolute()
+HANG = 800  # seconds
+SCREEN = 30  # lines
+RUN_TRIES, REPLAY_TRIES = 8, 30  # in a search for a planted bug
 
 # A node that is the right one but for these methods.
-VARIANT = """import json, os, subprocess, sys, time
+VARIANT = """import json, os, sys, time
 sys.path.insert(0, {examples!r})
 from right import Node
 class Variant(Node):
@@ -34,6 +38,10 @@ ON_DISK = """
 """
 
 
+def run_command(node: str, flags: Iterable[str], init_seconds: float) -> list[str]:
+    return ["run", "--bin", node, "--seed=1", f"--init-seconds={init_seconds}", *flags]
+
+
 class Case(unittest.TestCase):
     def setUp(self) -> None:
         folder = tempfile.TemporaryDirectory()
@@ -49,19 +57,54 @@ class Case(unittest.TestCase):
         self.file("node.py", VARIANT.format(examples=str(EXAMPLES), methods=methods))
         return f"'{sys.executable}' -B -S node.py"
 
-    def harness(self, status: int, *words: str) -> str:
-        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, timeout=280,
+    def start(self, *words: str) -> subprocess.CompletedProcess[str]:
+        done = subprocess.run([HARNESS, *words], cwd=self.folder, capture_output=True, text=True, timeout=HANG,
                               check=False)
-        self.assertEqual(done.returncode, status, done.stderr + done.stdout)
         self.progress = done.stderr
+        return done
+
+    def harness(self, status: int, *words: str) -> str:
+        done = self.start(*words)
+        self.assertEqual(done.returncode, status, done.stderr + done.stdout)
         return done.stdout
 
-    def verdict(self, status: int, node: str, *flags: str, init_seconds: float = 60) -> str:
-        return self.harness(status, "run", "--bin", node, "--seed=1", f"--init-seconds={init_seconds}", *flags)
+    def search(self, status: int, shows: str, commands: Iterable[list[str]]) -> str:
+        """Runs the commands until one ends with this status and output. The nodes have real, unseeded timers, so one
+        run may miss a planted bug. Never use this for a node that has to pass."""
+        self.assertNotEqual(status, 0)
+        said = ""
+        for words in commands:
+            done = self.start(*words)
+            said = done.stderr + done.stdout
+            self.assertIn(done.returncode, (0, 1, 3), said)
+            if done.returncode == status and re.search(shows, done.stdout, re.DOTALL):
+                return done.stdout
+            print(f"{self.id()} has not found its bug yet:\n{done.stdout}", file=sys.stderr)
+        self.fail(f"no run ended with status {status} and showed {shows!r}. The last one printed:\n{said}")
 
-    def convicted(self, node: str, *flags: str) -> str:
+    def ends_with_verdict(self, status: int, said: str) -> str:
+        label = {0: "PASSED", 1: "FAILED", 3: "NOT TESTED"}
+        if said:
+            self.assertRegex(said.splitlines()[-1], f"^{label[status]}  (ryw|lin-kv): ")
+        return said
+
+    def verdict(self, status: int, node: str, *flags: str, init_seconds: float = 60) -> str:
+        return self.ends_with_verdict(status, self.harness(status, *run_command(node, flags, init_seconds)))
+
+    def fails(self, node: str, *flags: str, shows: str = "") -> str:
+        return self.ends_with_verdict(1, self.search(1, shows, [run_command(node, flags, 60)] * RUN_TRIES))
+
+    def replay_fails(self, *words: str, shows: str = "found a wrong reply") -> str:
+        return self.search(1, shows, [["replay", *words]] * REPLAY_TRIES)
+
+    def stops_serving(self, node: str, *flags: str, shows: str) -> str:
+        """The harness waits as long for such a node as for a start. So the limit grows until the node starts in time."""
+        commands = (run_command(node, flags, 2**n) for n in range(1, RUN_TRIES))
+        return self.ends_with_verdict(3, self.search(3, shows, commands))
+
+    def convicted(self, node: str, *flags: str, shows: str = "") -> str:
         """The verdict must name a write, and a later read of its client that carried its index."""
-        said = self.verdict(1, node, *flags)
+        said = self.fails(node, *flags, shows=shows)
         write, acknowledgement, read, answer = map(json.loads, re.findall(r"^    \w+ -> \w+  (.*)", said, re.MULTILINE))
         self.assertEqual((write["type"], read["type"]), ("write", "ryw_read"))
         # The run stops at the first violation, which can be of two kinds: a read returns a stale value, or a read

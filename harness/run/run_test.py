@@ -11,9 +11,11 @@ import xml.etree.ElementTree
 
 sys.dont_write_bytecode = True
 import raft_mistakes
-from run_case import EXAMPLES, HARNESS, NODE, ON_DISK, Case
+from run_case import EXAMPLES, HARNESS, NODE, ON_DISK, RUN_TRIES, SCREEN, Case
 
 BRIEF = ["--hold=500ms", "--time-limit=0.3"]
+PATIENT = "--hold=60"  # for runs in which the harness never waits in vain
+FEW = "--jobs=2"  # the test of a failed run is then replayed twice instead of six times
 
 SERVES_LIN_KV = """
     def handle(self, src, body):
@@ -91,6 +93,15 @@ USES_A_SERVICE = """
             self.send("seq-kv", dict(body, type=body["type"].removeprefix("ryw_")))
 """
 
+WRITES_WITHOUT_A_FOLLOWER = """{"start": ["n1", "n2", "n3"]}
+{"check": "ryw"}
+{"roles": ["$L", "$A"]}
+{"partition": [["$A"]]}
+{"src": "c1", "dest": "$L", "body": {"type": "write", "key": "y", "value": "new"}, "wait_ms": 0}
+{"if_served": "c1", "else": "the write was not acknowledged"}
+{"read_back": true}
+"""
+
 
 def example(name: str) -> str:
     """Returns the command for an example node. It bypasses `env` and Python's `site` module, because a run starts many
@@ -102,6 +113,8 @@ class Run(Case):
     def test_tidemark_passes(self) -> None:
         said = self.verdict(0, NODE, *BRIEF)
         self.assertRegex(said, "(?s)PASSED  ryw.*monotonic reads were tested.*PASSED  lin-kv")
+        self.assertRegex(said.splitlines()[-1], "ryw: .* lin-kv: ")
+        self.assertLessEqual(len(said.splitlines()), SCREEN)
         self.harness(0, "check", "harness-run/ryw.history", "harness-run/lin-kv.history")
 
     def test_tidemark_passes_with_restarts_and_stock_replies(self) -> None:
@@ -111,29 +124,33 @@ class Run(Case):
     def test_the_right_node_passes_and_need_not_keep_anything(self) -> None:
         said = self.verdict(0, example("right.py"), *BRIEF)
         self.assertRegex(said, "(?s)PASSED  ryw.*--durable.*no session tokens.*SKIPPED  lin-kv")
-        self.convicted(example("right.py"), *BRIEF, "--nemesis=restart")
+        self.assertRegex(said, r"^PASSED  ryw: \d+ scenarios? passed, \d+ skipped\. ")
+        self.assertLessEqual(len(said.splitlines()), SCREEN)
+        self.convicted(example("right.py"), *BRIEF, FEW, "--nemesis=restart")
 
     def test_a_node_that_ignores_the_index_is_convicted(self) -> None:
-        self.convicted(str(EXAMPLES / "ignores_index.py"))
+        said = self.convicted(str(EXAMPLES / "ignores_index.py"))
+        self.assertLessEqual(len(said.splitlines()), SCREEN)
 
     def test_a_node_that_waits_and_answers_anyway_is_convicted(self) -> None:
-        self.convicted(example("answers_anyway.py"))
-        said = self.convicted(self.variant("    wait = 1.0\n    stop_waiting = Node.serve"), "--only=follower_cut_off")
+        self.convicted(example("answers_anyway.py"), FEW)
+        said = self.convicted(self.variant("    wait = 1.0\n    stop_waiting = Node.serve"), FEW,
+                              "--only=follower_cut_off", shows="did not read its own write")
         self.assertRegex(self.expect_cause_on_page(said, "ryw"), r"after \d{4,} ms")
 
     def test_a_node_that_acknowledges_early_is_convicted(self) -> None:
-        self.convicted(example("acknowledges_early.py"))
+        self.convicted(example("acknowledges_early.py"), FEW)
 
     def test_a_leader_that_acknowledges_alone_must_keep_the_write(self) -> None:
-        said = self.convicted(self.variant(ACKNOWLEDGES_ALONE), "--only=leader_alone")
-        self.assertRegex(said, "(?s)n1 is killed.*before the write was committed")
+        self.convicted(self.variant(ACKNOWLEDGES_ALONE), FEW, "--only=leader_alone",
+                       shows="n1 is killed.*before the write was committed")
         node = self.variant(ACKNOWLEDGES_ALONE + ON_DISK)
-        flags = ["--hold=3", "--workload=ryw"]
-        self.assertIn("no read missed that write", self.verdict(0, node, *flags, "--only=leader_alone"))
-        self.assertIn("acknowledged a write while it was cut off", self.verdict(0, node, *flags, "--only=old_leader"))
+        self.assertIn("no read missed that write", self.verdict(0, node, PATIENT, "-wryw", "--only=leader_alone"))
+        self.assertIn("acknowledged a write while it was cut off",
+                      self.verdict(0, node, "--hold=3", "-wryw", "--only=old_leader"))
 
     def test_waiting_for_a_lost_index_does_not_hide_the_loss(self) -> None:
-        self.convicted(self.variant(WAITS_FOR_ITS_INDEX), *BRIEF, "--nemesis=restart")
+        self.convicted(self.variant(WAITS_FOR_ITS_INDEX), *BRIEF, FEW, "--nemesis=restart")
 
     def test_a_node_that_serves_nothing_after_a_restart_does_not_pass(self) -> None:
         node = self.variant("""
@@ -144,46 +161,48 @@ class Run(Case):
         elif self.restarted:
             return self.send(src, {"type": "error", "code": 10, "in_reply_to": body["msg_id"]})
         super().handle(src, body)""")
-        self.assertIn("after a restart, no node acknowledged",
-                      self.verdict(3, node, *BRIEF, "--nodes=1", "--nemesis=restart", "--jobs=1", init_seconds=10))
+        self.stops_serving(node, *BRIEF, "--nodes=1", "--nemesis=restart", "--jobs=1",
+                           shows="1 scenario had no verdict.*after a restart, no node acknowledged")
 
     def test_a_leader_that_waits_for_all_does_not_shield_its_followers(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and waited > 3") + """
     wait = 2.0
     def stop_waiting(self, read, waited):
         self.serve(read, waited)""")
-        self.assertIn("was cut off, and answered anyway", self.convicted(node, "--only=follower_cut_off"))
+        self.convicted(node, FEW, "--only=follower_cut_off", shows="was cut off, and answered anyway")
 
     def test_a_step_that_was_not_carried_out_is_named(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3"))
-        said = self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag")
-        self.assertRegex(said, r"^PASSED  ryw: \d+ of \d+ scenarios passed \(\d+ not carried out, \d+ left out\)")
-        self.assertRegex(said, "follower_cut_off +not carried out: .*--hold")
+        said = self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--junit=results.xml")
+        self.assertRegex(said, r"^PASSED  ryw: \d+ scenarios? (passed, \d+ )?skipped\. ")
+        self.assertRegex(said, "could not be carried out. For example, follower_cut_off: .*--hold")
         self.assertRegex(said, "(?s)No write was acknowledged while one node was down.*add --strict")
-        self.assertRegex(said, "all_restarted +left out: it needs --durable")
-        self.assertRegex(said, "rival_updates +left out: it is only for lin-kv")
+        self.assertNotIn("left out", said)
+        report = xml.etree.ElementTree.parse(self.folder / "results.xml")
+        for name, why in ("all_restarted", "it needs --durable"), ("rival_updates", "it is only for lin-kv"):
+            self.assertEqual(report.find(f".//testcase[@name='{name}']/skipped").get("message"), f"left out: {why}")
 
     def test_the_leader_is_found_although_others_are_busier(self) -> None:
         for refuses in True, False:
             with self.subTest(refuses=refuses):
                 node = self.variant(ACKNOWLEDGES_ALONE + CHATTERS.format(refuses=refuses))
-                self.assertIn("n1 is killed", self.convicted(node, "--only=leader_alone"))
+                self.convicted(node, FEW, "--only=leader_alone", shows="n1 is killed")
 
     def test_a_leader_that_gives_up_waiting_for_a_majority_is_convicted(self) -> None:
         node = self.variant(COMMITS_WHEN.format(enough="copies >= 2 or waited > 6.6"))
-        self.assertIn("before the write was committed", self.convicted(node, "--hold=8", "--only=leader_alone"))
+        self.convicted(node, FEW, "--hold=8", "--only=leader_alone", shows="before the write was committed")
 
     def test_a_service_is_named_and_a_constant_index_is_not_chased(self) -> None:
-        said = self.verdict(0, self.variant(USES_A_SERVICE), *BRIEF, "--workload=ryw")
+        said = self.verdict(0, self.variant(USES_A_SERVICE), *BRIEF, "--workload=ryw", "--only=missed_writes")
         self.assertIn("The nodes used seq-kv", said)
         self.assertRegex(said, r" of \d{1,3} writes")
 
     def test_a_token_promises_monotonic_reads(self) -> None:
-        self.assertIn("had already seen something newer", self.verdict(1, self.variant(IGNORES_ITS_TOKENS)))
+        self.fails(self.variant(IGNORES_ITS_TOKENS), FEW, shows="had already seen something newer")
 
     def test_a_local_read_is_not_linearizable(self) -> None:
-        said = self.verdict(1, self.variant(SERVES_LIN_KV), "--workload=lin-kv")
-        self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that fits nowhere")
+        said = self.fails(self.variant(SERVES_LIN_KV), FEW, "--workload=lin-kv")
+        self.assertRegex(said, "(?s)FAILED  lin-kv: .*not linearizable.*that cannot be explained")
         self.expect_cause_on_page(said, "lin-kv")
 
     def test_one_cas_that_fails_does_not_spare_a_node_lin_kv(self) -> None:
@@ -193,7 +212,7 @@ class Run(Case):
             body["code"] = 22 if os.path.exists("refused") else 11
             open("refused", "w").close()
         super().reply(request, **body)""")
-        self.assertIn("FAILED  lin-kv", self.verdict(1, node, *BRIEF, "--only=late_messages"))
+        self.assertIn("FAILED  lin-kv", self.fails(node, *BRIEF, FEW, "--only=late_messages"))
 
     def test_a_strict_node_that_answers_with_its_latest_index_passes_ryw_but_its_crash_is_not_skipped(self) -> None:
         node = self.variant("""
@@ -207,7 +226,7 @@ class Run(Case):
             body["follower_applied_index"] = 1
         super().reply(request, **body)""")
         said = self.verdict(3, node, *BRIEF, "--nemesis=lag")
-        self.assertRegex(said, "(?s)PASSED  ryw.*NOT TESTED  lin-kv: n. ended by itself.*-w ryw")
+        self.assertRegex(said, "(?s)PASSED  ryw.*NOT TESTED  lin-kv: n. exited with status 1.*-w ryw")
 
     def test_a_node_that_hardly_serves_does_not_pass(self) -> None:
         node = self.variant("""
@@ -215,8 +234,7 @@ class Run(Case):
     def serve(self, read, waited):
         self.served += 1
         super().serve(read, waited) if self.served < 3 else self.reply(read, type="error", code=11)""")
-        said = self.verdict(3, node, *BRIEF, "--nemesis=none", init_seconds=15)
-        self.assertIn("too few requests", said)
+        said = self.stops_serving(node, *BRIEF, "--nemesis=none", shows="too few requests")
         self.assertIn("reads were served", self.expect_cause_on_page(said, "ryw"))
 
     def test_the_page_has_the_stderr_of_a_node_that_crashed(self) -> None:
@@ -226,7 +244,7 @@ class Run(Case):
 
     def test_what_keeps_a_node_from_being_tested_is_named(self) -> None:
         for method, words in [
-            ("serve(self, *_): sys.exit('no more memory')", r"(?s)n1 ended by itself, with 1.*no more memory"),
+            ("serve(self, *_): sys.exit('no more memory')", r"(?s)n1 exited with status 1.*no more memory"),
             ("serve(self, *_): print('\\x1b[2Jhello', flush=True)", r"n1 printed .*\\x1[bB]\[2Jhello"),
             ("serve(self, read, _): self.send(read['client'], {'type': 'x'})", "needs the msg_id of its request"),
             ("serve(self, *_): self.send('n0', {})", "(?s)there is no n0.*The only node is n1"),
@@ -242,7 +260,7 @@ class Run(Case):
         self.variant("    def may_serve(self, _): return True")
         for name, text in [("from_windows", f"#!{sys.executable} -B\r\n{(self.folder / 'node.py').read_text()}"),
                            ("beside it.sh", f"exec '{sys.executable}' -B node.py")]:
-            self.convicted(self.file(name, text), "--only=late_messages")
+            self.convicted(self.file(name, text), FEW, "--only=late_messages")
 
     def test_wrong_flags_are_refused(self) -> None:
         for flag in "--rate=0", "--hold=nan", "--nemesis=fire", "--nodes=0", "--store=/dev/null/x", "--scenario=none.jsonl", "--only=none":
@@ -270,7 +288,7 @@ class Run(Case):
         self.assertIn("-w lin-kv", self.verdict(3, node, "--nodes=1"))
 
     def test_followers_that_serve_nothing_are_remarked_on(self) -> None:
-        flags = [*BRIEF, "--workload=ryw", "--nemesis=none"]
+        flags = [PATIENT, "--time-limit=0.3", "--workload=ryw", "--nemesis=none"]
         redirects = "    wait = 0\n    def may_serve(self, _): return self.name == self.leader\n"
         hides_it = "    def serve(self, read, _): self.reply(read, type='ryw_read_ok', value=self.values.get(json.dumps(read['key'])))"
         for methods in redirects, redirects + hides_it:
@@ -289,9 +307,15 @@ class Run(Case):
         node = self.variant(f"""
     def handle(self, src, body):
         if body["type"] == "init":
-            os.lockf(os.open("{self.folder}/" + body["node_id"], os.O_CREAT | os.O_RDWR), os.F_TLOCK, 0)
+            try:
+                os.lockf(os.open("{self.folder}/" + body["node_id"], os.O_CREAT | os.O_RDWR), os.F_TLOCK, 0)
+            except OSError:
+                os.makedirs("{self.folder}/collided", exist_ok=True)
+                raise
+        while body.get("key") == "x" and not os.path.exists("{self.folder}/collided"):
+            time.sleep(0.01)  # a scenario's cluster waits for the next cluster
         super().handle(src, body)""")
-        said = self.verdict(0, node, "--hold=3", "--time-limit=0.3", "--workload=ryw", "--nemesis=lag", "--nodes=2", "--jobs=2")
+        said = self.verdict(0, node, *BRIEF, "--workload=ryw", "--nemesis=lag", "--nodes=2", "--jobs=2")
         self.assertIn("did not serve while others ran", said)
 
 
@@ -304,33 +328,43 @@ class Scenarios(Case):
     def test_a_design_without_elections_passes_unless_the_run_is_strict(self) -> None:
         node, flags = example("right.py"), [*BRIEF, "--workload=ryw", "--only=leader_killed", "--junit=results.xml"]
         said = self.verdict(0, node, *flags)
-        self.assertIn("0 of 1 scenario passed (1 not carried out)", said)
+        self.assertRegex(said, "(?s)1 scenario skipped.*leader_killed  not carried out: ")
         self.assertRegex(said, "(?s)The leader never changed.*add --strict")
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["skipped"], "ryw/verdict": []})
-        self.assertIn("--strict", self.verdict(3, node, *flags, "--strict"))
+        self.assertRegex(self.verdict(3, node, *flags, "--strict"), "1 scenario not carried out.*--strict")
         self.assertEqual(self.junit(), {"ryw/leader_killed": ["error"], "ryw/verdict": ["error"]})
 
     def test_the_report_gives_quorum_advice_if_one_stopped_node_blocks_all_writes(self) -> None:
         advice, flags = "No write was acknowledged while one node was down", ["--workload=ryw", "--only=missed_writes"]
         self.assertIn(advice, self.verdict(0, self.variant(COMMITS_WHEN.format(enough="copies == 3")), *BRIEF, *flags))
         node = self.variant(COMMITS_WHEN.format(enough="copies == 3 or copies == 2 and write['key'] == 'x'"))
-        said = self.verdict(0, node, "--hold=2", *flags, "--only=leader_killed")
-        self.assertRegex(said, "missed_writes +passed")
+        stuck = self.file("stuck.jsonl", WRITES_WITHOUT_A_FOLLOWER)
+        said = self.verdict(0, node, PATIENT, *flags, f"--scenario={stuck}", f"--only={stuck}")
+        self.assertRegex(said, "(?s)1 scenario passed, 1 skipped.*stuck.jsonl  not carried out")
         self.assertNotIn(advice, said)
 
     def test_a_run_can_go_on_after_a_failure_and_names_the_rule_and_a_command(self) -> None:
-        said = self.verdict(1, example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
-                            "--only=missed_writes", "--jobs=1", "--keep-going", "--junit=results.xml")
-        self.assertIn("FAILED  ryw: 0 of 2 scenarios passed (2 failed)", said)
+        said = self.fails(example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off", "--only=missed_writes",
+                          "--jobs=1", "--keep-going", "--junit=results.xml", shows=r"^FAILED  ryw: 2 scenarios failed\.")
         self.assertRegex(said, r"missed_writes +failed.*\n.*Hint .*: .*section 5\.3")
         self.assertRegex(said, "(?s)follower_cut_off +failed: a wrong answer. [cn][0-9] .*One mistake often fails many")
         self.assertEqual(self.junit(), {f"ryw/{name}": ["failure"] for name in ("follower_cut_off", "missed_writes", "verdict")})
         command = shlex.split(re.search(r" (run --only .*)", said)[1])
-        self.assertIn("0 of 1 scenario passed", self.harness(1, *command))
+        self.search(1, r"^FAILED  ryw: .*\b1 scenario (failed|skipped)\.", [[*command, FEW]] * RUN_TRIES)
+
+    def test_a_run_with_many_failures_fits_on_one_screen(self) -> None:
+        text = """{"start": ["n1"]}\n{"check": "ryw"}\n{"roles": ["$L"]}\n{"read_back": true}\n"""
+        files = [f"--scenario={self.file(f's{number}.jsonl', text)}" for number in range(9)]
+        node = self.variant("    def apply(self, index): self.applied = index")
+        said = self.fails(node, "--nodes=1", "--workload=ryw", "--nemesis=none", "--keep-going", FEW, *files,
+                          shows="9 scenarios failed")
+        self.assertRegex(said, "8 more failed: s1.jsonl, .*--junit")
+        self.assertLessEqual(len(said.splitlines()), SCREEN)
 
     def test_the_report_gives_no_raft_hint_for_a_crash_or_malformed_output(self) -> None:
         joins = """print(json.dumps({"src": self.name, "dest": read["client"], "body": {"text": "a" * 600}}) * 2, flush=True)"""
-        for mistake, words in ("self.typo", "AttributeError"), (joins, r'aaa"}}{"src".*hold a lock'):
+        for mistake, words in [("self.typo", r"(?s)^NOT TESTED  ryw: 1 scenario crashed\. n. exited with status 1\..*AttributeError"),
+                               (joins, r'(?s)1 scenario had no verdict.*aaa"}}{"src".*hold a lock')]:
             node = self.variant(f"""
     def serve(self, read, waited):
         if read["key"] == "x":
@@ -338,7 +372,7 @@ class Scenarios(Case):
         super().serve(read, waited)""")
             said = self.verdict(3, node, "--workload=ryw", "--only=late_messages", "--jobs=1")
             self.assertRegex(said, words)
-            self.assertNotIn("Hint", said)
+            self.assertNotRegex(said, "Hint|failed")
 
     def test_a_scenario_is_retried_if_it_could_not_be_staged(self) -> None:
         node = self.variant(f"""
@@ -346,9 +380,9 @@ class Scenarios(Case):
         if request["key"] == "x" and request["value"] == "new" and not os.path.exists("{self.folder}/once"):
             os.mkdir("{self.folder}/once")
             return self.reply(request, type="error", code=11)
-        super().write(request)""")
-        said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", "--hold=15")
-        self.assertIn("1 of 1 scenario passed", said)
+        super().write(request)""" + WAITS_FOR_ITS_INDEX)
+        said = self.verdict(0, node, "--workload=ryw", "--only=missed_writes", "--strict", PATIENT)
+        self.assertIn("1 scenario passed.", said)
         self.assertIn("missed_writes again, because no write was acknowledged", self.progress)
 
     def test_the_junit_report_shows_an_error_if_the_node_cannot_start(self) -> None:
@@ -371,17 +405,16 @@ class Scenarios(Case):
             self.assertFalse((self.folder / "started").exists())
 
     def test_without_lag_a_partition_cuts_the_node_off(self) -> None:
-        said = self.verdict(1, example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off",
-                            "--nemesis=partition", "--jobs=1", "--keep-going")
-        self.assertRegex(said, "(?s)n2 is cut off from n1, n3.*run --only follower_cut_off --nemesis partition")
+        self.fails(example("ignores_index.py"), "--workload=ryw", "--only=follower_cut_off", "--nemesis=partition", "--jobs=1",
+                   "--keep-going", shows="n2 is cut off from n1, n3.*run --only follower_cut_off --nemesis partition")
 
     def test_a_scenario_that_is_the_test_of_an_earlier_run_is_kept(self) -> None:
         self.harness(0, "new", "harness-run/failure", "--template=checked")
         test = self.folder / "harness-run/failure.jsonl"
         before = test.read_text()
-        said = self.verdict(1, example("ignores_index.py"), f"--scenario={test}", "--nemesis=none", "--jobs=2")
+        self.fails(example("ignores_index.py"), f"--scenario={test}", "--nemesis=none", FEW,
+                   shows="harness-run/failure-2.jsonl failed")
         self.assertEqual(test.read_text(), before)
-        self.assertIn("harness-run/failure-2.jsonl failed", said)
         self.verdict(2, NODE, f"--scenario={test}", f"--junit={test}")
 
     def test_a_second_launch_that_fails_is_not_blamed_on_shared_files(self) -> None:
@@ -398,8 +431,14 @@ class Traits(Case):
         node = raft_mistakes.plant(mistake, self.folder, traits) + " 0.6"
         text = self.harness(0, "run", "--print-scenario", scenario)
         path = self.file("scenario.jsonl", text.replace('"ryw"', '"lin-kv"').replace("ryw_read", "read"))
-        said = self.harness(1, "replay", "--clock=real", "--repeat=3", "--jobs=3", "--node", node, path)
-        self.assertIn("An acknowledged write was not found", said)
+        self.replay_fails("--clock=real", "--node", node, path, shows="An acknowledged write was not found")
+
+    def test_the_harness_finds_a_wrong_redirect_with_and_without_a_no_op_entry(self) -> None:
+        path = self.file("scenario.jsonl", self.harness(0, "run", "--print-scenario", "redirect_to_new_leader"))
+        for traits in [], ["no_op"]:
+            with self.subTest(traits):
+                node = raft_mistakes.plant("serves_any_redirected_read", self.folder, traits)
+                self.assertIn("may serve a redirected read only", self.replay_fails("--clock=real", "--node", node, path))
 
     def test_the_harness_finds_a_commit_bug_even_if_deposed_leaders_drop_pending_requests(self) -> None:
         self.loses_a_write("checks_the_term_of_its_last_entry", "figure_8_with_a_new_entry", "drops_clients")

@@ -13,6 +13,7 @@
 #include "common/process/workspace_path.h"
 #include "common/text/one_line.h"
 #include "common/text/shell_word.h"
+#include "common/text/spelling.h"
 #include "common/text/text_file.h"
 #include "harness/run/built_in_scenarios.h"
 #include "harness/transcript/lines.h"
@@ -167,9 +168,11 @@ Scenario Prepared(const BuiltInScenario& built_in, const Options& options) {
 }
 
 absl::Status NoSuchScenario(const std::string& name) {
+  std::vector<std::string> known;
+  for (const BuiltInScenario& built_in : BuiltInScenarios()) known.emplace_back(built_in.name);
   return absl::NotFoundError(
-      Concat("there is no scenario \"", name,
-             "\"; --list-scenarios shows their names, and --scenario adds a file"));
+      Concat("there is no scenario \"", name, "\"", DidYouMean(name, known),
+             "; --list-scenarios shows their names, and --scenario adds a file"));
 }
 
 absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& options) {
@@ -181,7 +184,8 @@ absl::StatusOr<Scenario> UsersScenario(const std::string& path, const Options& o
   const std::optional<Workload> check = script->check;
   if (!check || !script->starts_itself || script->expects) {
     return absl::InvalidArgumentError(
-        Concat(path, R"(: a scenario has a "start" and a "check", and no expected lines)"));
+        Concat(path, R"(: a scenario needs a "start" and a "check", and no expected lines. )",
+               "`new NAME --template checked` writes one"));
   }
   if (check == Workload::kLinKv && options.workloads == std::vector{Workload::kRyw}) {
     return absl::InvalidArgumentError(

@@ -16,20 +16,23 @@
 #include "common/text/one_line.h"
 #include "harness/run/signals.h"
 #include "harness/run/testbed.h"
-#include "harness/transcript/files.h"
+#include "harness/transcript/report.h"
 
 namespace tidemark::run {
 namespace {
+
+// Returns how a node has ended in the middle of the scenario; empty if none has.
+std::string CrashIn(const transcript::Played& played) {
+  if (!played.mismatch) return "";
+  const absl::StatusOr<json::Json> actual = json::ParseJson(played.mismatch->actual);
+  return actual.ok() ? OneLine(transcript::HowItEnded(*actual)) : "";
+}
 
 std::string TroubleOf(const transcript::Played& played, const transcript::Script& script,
                       const transcript::PlayOptions& play) {
   using Kind = transcript::Mismatch::Kind;
   const auto stderr_of = [&](const std::string& node) {
-    const std::string tail = transcript::TailOf(StderrFile(play, node), 20);
-    return tail.empty()
-               ? ""
-               : Concat("\nThe end of ", node, "'s stderr:\n",
-                        ManyLines(tail.substr(tail.size() - std::min<size_t>(tail.size(), 3000))));
+    return EndOfStderr(node, StderrFile(play, node));
   };
   if (!played.run.ok()) {
     const std::string node = played.run_error.substr(0, played.run_error.find(' '));
@@ -39,13 +42,12 @@ std::string TroubleOf(const transcript::Played& played, const transcript::Script
   const transcript::Mismatch& mismatch = *played.mismatch;
   const std::string what = OneLine(mismatch.actual, 500);
   if (mismatch.kind == Kind::kCannot) return Concat("No answer was wrong, but ", what, ".");
-  const bool ended = what.starts_with(R"({"exit": )");
-  if (const std::string bad = ended ? "" : BadLineTrouble(mismatch.node, mismatch.actual);
-      !bad.empty())
+  if (const std::string crash = CrashIn(played); !crash.empty())
+    return Concat(crash, ".", stderr_of(mismatch.node));
+  if (const std::string bad = BadLineTrouble(mismatch.node, mismatch.actual); !bad.empty())
     return bad + stderr_of(mismatch.node);
-  return Concat(mismatch.node,
-                ended ? " ended by itself: " : " printed a line that is no reply to a request: ",
-                what, stderr_of(mismatch.node));
+  return Concat(mismatch.node, " printed a line that does not answer any request: ", what,
+                stderr_of(mismatch.node));
 }
 
 // Returns the time from the scenario's first successful reply to the scenario's end. The nodes'
@@ -73,6 +75,7 @@ std::optional<PlayedScenario> PlayOne(const Scenario& scenario, const std::strin
   Outcome outcome = {std::move(played.checked).value_or(workload::Result()),
                      TroubleOf(played, *script, play), play.dir, scenario.name};
   outcome.took = {(std::chrono::steady_clock::now() - began) / std::chrono::microseconds(1)};
+  outcome.crashed = played.ended_at_init || !CrashIn(played).empty();
   if (!played.not_carried_out.empty()) {
     const std::string& first = played.not_carried_out[0];
     outcome.not_carried_out = OneLine(first.substr(first.find(' ') + 1));
@@ -150,8 +153,7 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
     replaces_leaders_ = replaces_leaders_ || played.outcome.ReplacedLeader();
     last.took = {last.took.us + TimeAfterStart(played.outcome).us};
     if (IsWorthAnotherTry(last, played.outcome)) {
-      status_.Begin(
-          Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
+      status_.Log(Concat(last.scenario->name, " again, because ", played.outcome.not_carried_out));
       return waiting.push_front({last.scenario, last.number + 1, last.took});
     }
     // With Until::kViolation, start no more scenarios after any failure. Cancel the running
@@ -165,7 +167,7 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
     const Time now = Time() + status_.Elapsed();
     if (may_start() && running.size() < jobs() && now >= next_start) {
       const Scenario& scenario = *waiting.front().scenario;
-      if (!IsLimited()) status_.Begin(scenario.title);
+      if (!IsLimited()) status_.Log(scenario.title);
       transcript::PlayOptions play = NewPlayOptions();
       play.cancelled = cancelled;
       play.checks_first_roles = scenario.built_in;
@@ -181,7 +183,8 @@ std::vector<PlayedScenario> ScenarioRunner::Play(const std::vector<Scenario>& sc
         take(one.first, *std::move(played));
       return true;
     });
-    status_.Update(Concat(ended.size(), " of ", scenarios.size(), " transcripts played"));
+    status_.Update(Concat(ended.size(), " of ", scenarios.size(),
+                          IsLimited() ? " replays done" : " scenarios played"));
   }
   return ended;
 }

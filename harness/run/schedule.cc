@@ -19,8 +19,9 @@ constexpr size_t kTokenClient = 1;
 
 std::string WhatCameOf(const Call& call) {
   return Concat("\n  to ", call.node, ":   ", call.request.Spaced(), "\n  answer:  ",
-                call.reply ? OneLine(call.reply->Spaced(), 300)
-                           : "none. Does it flush its output, and repeat msg_id as in_reply_to?");
+                call.reply
+                    ? OneLine(call.reply->Spaced(), 300)
+                    : "none. Does the node flush its output, and repeat msg_id as in_reply_to?");
 }
 
 }  // namespace
@@ -77,7 +78,7 @@ Reached Schedule::SurveyWrites() {
   const Duration limit = std::max(options_.init_limit, options_.ElectionLimit());
   const Call& first = pool_.WriteSomewhere(kPlainClient, limit);
   if (!first.ok) {
-    bed_.Fail(Concat("No node acknowledged a write. The last attempt:", WhatCameOf(first)));
+    bed_.Fail(Concat("No node acknowledged a write.\nThe last attempt:", WhatCameOf(first)));
     return Reached::kNoWrite;
   }
   const Call& second = pool_.WriteSomewhere(kPlainClient, limit);
@@ -90,7 +91,7 @@ Reached Schedule::SurveyWrites() {
   dialect_.has_tokens = dialect_.try_tokens && HasTokens(optional ? pool_.timeout() * 4 : limit);
   if (dialect_.try_tokens && !bed_.trouble().empty()) return Reached::kBadToken;
   if (!has_index && !dialect_.has_tokens) {
-    bed_.Fail(Concat("A write_ok needs an integer as its commit_index:", WhatCameOf(first)));
+    bed_.Fail(Concat("A write_ok needs an integer as its commit_index.", WhatCameOf(first)));
     return Reached::kNotOffered;
   }
   // With --stock-replies, only a request with a token is told its index.
@@ -122,7 +123,7 @@ Reached Schedule::SurveyReads() {
       [&] { return &pool_.ReadSomewhere(kPlainClient, optional ? pool_.timeout() * 4 : limit); });
   if (!read->ok) {
     bed_.Fail(Concat("No node served a ", IsRyw() ? "ryw_read" : "read",
-                     ". The last attempt:", WhatCameOf(*read)));
+                     ".\nThe last attempt:", WhatCameOf(*read)));
     return Reached::kNotOffered;
   }
   if (!optional) return Reached::kTested;
@@ -133,7 +134,7 @@ Reached Schedule::SurveyReads() {
     return &call;
   });
   if (cas->served) return Reached::kTested;
-  bed_.Fail(Concat("No node served a cas:", WhatCameOf(*cas)));
+  bed_.Fail(Concat("No node served a cas.", WhatCameOf(*cas)));
   return Reached::kNotOffered;
 }
 
@@ -176,7 +177,7 @@ void Schedule::RandomFaults(bool must_recover) {
   if (trial_.over()) return;
   if (read.kind == Kind::kNoLeader && !must_recover) {
     return trial_.Note(
-        "The nodes did not serve again after the random faults. Do they send again what was lost?");
+        "The nodes did not serve again after the random faults. Do they resend lost messages?");
   }
   if (read.kind != Kind::kRead) {
     return bed_.Fail(

@@ -18,6 +18,10 @@ std::string_view WordsFor(Score score) {
       return "passed";
     case Score::kFailed:
       return "failed";
+    case Score::kCrashed:
+      return "crashed";
+    case Score::kNoVerdict:
+      return "had no verdict";
     case Score::kNotCarriedOut:
       return "not carried out";
     case Score::kNotPlayed:
@@ -36,19 +40,21 @@ std::string RuleLine(const Scenario& scenario) {
 
 }  // namespace
 
-Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios,
-                       const std::vector<Outcome>& outcomes) {
+Scoreboard::Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes,
+                       bool strict)
+    : strict_(strict) {
   for (const Scenario& scenario : scenarios) {
     const auto outcome = std::ranges::find(outcomes, scenario.name, &Outcome::scenario);
     if (outcome == outcomes.end()) {
       rows_.push_back({&scenario, nullptr,
                        scenario.left_out.empty() ? Score::kNotPlayed : Score::kLeftOut,
                        scenario.left_out});
-    } else if (outcome->failed()) {
+    } else if (!outcome->result.violations.empty()) {
       rows_.push_back({&scenario, &*outcome, Score::kFailed,
-                       outcome->result.violations.empty()
-                           ? OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)
-                           : "a wrong answer. " + Explain(outcome->result).sentence});
+                       "a wrong answer. " + Explain(outcome->result).sentence});
+    } else if (outcome->failed()) {
+      rows_.push_back({&scenario, &*outcome, outcome->crashed ? Score::kCrashed : Score::kNoVerdict,
+                       OneLine(outcome->trouble.substr(0, outcome->trouble.find('\n')), 120)});
     } else {
       rows_.push_back({&scenario, &*outcome,
                        outcome->not_carried_out.empty() ? Score::kPassed : Score::kNotCarriedOut,
@@ -61,53 +67,81 @@ std::string Scoreboard::Row::Words() const {
   return Concat(WordsFor(score), why.empty() ? "" : ": ", why);
 }
 
-std::string Scoreboard::Counts() const {
-  const auto count = [this](Score score) { return std::ranges::count(rows_, score, &Row::score); };
-  std::string others;
-  for (const Score score :
-       {Score::kFailed, Score::kNotCarriedOut, Score::kNotPlayed, Score::kLeftOut}) {
-    if (count(score) > 0)
-      ConcatTo(&others, others.empty() ? " (" : ", ", count(score), " ", WordsFor(score));
-  }
-  return Concat(count(Score::kPassed), " of ", rows_.size(),
-                rows_.size() == 1 ? " scenario" : " scenarios", " passed", others,
-                others.empty() ? "." : ").");
+bool Scoreboard::IsSkipped(Score score) const {
+  return score == Score::kNotPlayed || score == Score::kLeftOut ||
+         (score == Score::kNotCarriedOut && !strict_);
 }
 
-std::string Scoreboard::Lines() const {
-  size_t width = 0;
-  for (const Row& row : rows_) width = std::max(width, row.scenario->name.size());
-  std::string lines;
+std::string Scoreboard::Counts() const {
+  std::string text;
+  const auto add = [&text](int64_t count, std::string_view words) {
+    if (count == 0) return;
+    text += text.empty() ? Concat(count, count == 1 ? " scenario " : " scenarios ", words)
+                         : Concat(", ", count, " ", words);
+  };
+  for (const Score score : {Score::kFailed, Score::kCrashed, Score::kNoVerdict,
+                            Score::kNotCarriedOut, Score::kPassed}) {
+    if (!IsSkipped(score)) add(std::ranges::count(rows_, score, &Row::score), WordsFor(score));
+  }
+  add(std::ranges::count_if(rows_, [this](const Row& row) { return IsSkipped(row.score); }),
+      "skipped");
+  return text + ".";
+}
+
+std::string Scoreboard::LinesOf(Score score) const {
+  constexpr size_t kMaxExplained = 2, kMaxNamed = 6;
+  std::vector<const Row*> rows;
   for (const Row& row : rows_) {
-    const std::string& name = row.scenario->name;
-    ConcatTo(&lines, "  ", name, std::string(width + 2 - name.size(), ' '), row.Words(), "\n",
-             row.HasWrongAnswer() ? RuleLine(*row.scenario) : "");
+    if (row.score == score) rows.push_back(&row);
   }
-  if (std::ranges::count_if(rows_, &Row::HasWrongAnswer) > 1) {
-    lines +=
-        "  One mistake often fails many scenarios, so most of these hints may not apply. The "
-        "failure at the top is only the first in this list.\n";
+  if (IsSkipped(score) && rows.size() > kMaxExplained) {
+    return Concat("  Of the skipped scenarios, ", rows.size(),
+                  " could not be carried out. For example, ", rows[0]->scenario->name, ": ",
+                  rows[0]->why, ".\n");
   }
+  const size_t explained = rows.size() > kMaxExplained ? 1 : rows.size();
+  std::string lines, names;
+  for (size_t i = 0; i < std::min(rows.size(), explained + kMaxNamed); ++i) {
+    const Scenario& scenario = *rows[i]->scenario;
+    if (i < explained) {
+      ConcatTo(&lines, "  ", scenario.name, "  ", rows[i]->Words(), "\n",
+               score == Score::kFailed ? RuleLine(scenario) : "");
+    } else {
+      ConcatTo(&names, names.empty() ? "" : ", ", scenario.name);
+    }
+  }
+  if (!names.empty()) {
+    ConcatTo(&lines, "  ", rows.size() - explained, " more ", WordsFor(score), ": ", names,
+             rows.size() > explained + kMaxNamed ? ", … (--junit FILE lists all)\n" : "\n");
+  }
+  if (score == Score::kFailed && rows.size() > 1)
+    lines += "  One mistake often fails many scenarios, so begin with the first.\n";
   return lines;
 }
 
-void Scoreboard::AddResults(Workload workload, bool strict,
-                            std::vector<transcript::Result>* results) const {
+std::string Scoreboard::Lines() const {
+  const std::string failures =
+      Concat(LinesOf(Score::kFailed), LinesOf(Score::kCrashed), LinesOf(Score::kNoVerdict));
+  return failures.empty() ? LinesOf(Score::kNotCarriedOut) : failures;
+}
+
+void Scoreboard::AddResults(Workload workload, std::vector<transcript::Result>* results) const {
   for (const Row& row : rows_) {
     transcript::Result& result = results->emplace_back();
     result.path = Concat(NameOf(workload), "/", row.scenario->name);
     result.text = row.Words();
     if (row.outcome != nullptr) result.ms = static_cast<double>(row.outcome->took.ToMillis());
-    if (row.HasWrongAnswer()) {
+    if (row.score == Score::kFailed) {
       const workload::Explanation explanation = Explain(row.outcome->result);
       result.verdict = transcript::Verdict::kMismatch;
       result.text =
           Concat(explanation.headline, "\n", explanation.details, RuleLine(*row.scenario));
-    } else if (row.score == Score::kFailed || (strict && row.score == Score::kNotCarriedOut)) {
+    } else if (IsSkipped(row.score)) {
+      result.skipped = true;
+    } else if (row.score != Score::kPassed) {
       result.verdict = transcript::Verdict::kCannotRun;
-      if (row.score == Score::kFailed) result.text = Concat("failed: ", row.outcome->trouble);
-    } else {
-      result.skipped = row.score != Score::kPassed;
+      if (row.outcome->failed())
+        result.text = Concat(WordsFor(row.score), ": ", row.outcome->trouble);
     }
   }
 }

@@ -14,18 +14,28 @@ namespace tidemark::run {
 
 class Scoreboard {
  public:
-  enum class Score : uint8_t { kPassed, kFailed, kNotCarriedOut, kNotPlayed, kLeftOut };
+  enum class Score : uint8_t {
+    kFailed,  // an answer was wrong
+    kCrashed,
+    kNoVerdict,  // other trouble, such as a line that is not a message
+    kNotCarriedOut,
+    kPassed,
+    kNotPlayed,
+    kLeftOut,
+  };
 
-  // Both must outlive this object.
-  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes);
+  // Both lists must outlive this object. Unless the run is `strict`, a scenario that could not be
+  // carried out counts as skipped.
+  Scoreboard(const std::vector<Scenario>& scenarios, const std::vector<Outcome>& outcomes,
+             bool strict);
 
-  // Returns, for example, "20 of 32 scenarios passed (4 not carried out, 8 left out)."
+  // Returns, for example, "1 scenario failed, 20 passed, 12 skipped."
   std::string Counts() const;
-  // Returns an indented line for each scenario. If a scenario found a wrong answer, adds a hint
-  // that states the rule that the scenario tests.
+  // Returns a few indented lines about the scenarios that were played and did not pass. A wrong
+  // answer gets a hint that states the rule that the scenario tests.
   std::string Lines() const;
   // Adds a test case for each scenario.
-  void AddResults(Workload workload, bool strict, std::vector<transcript::Result>* results) const;
+  void AddResults(Workload workload, std::vector<transcript::Result>* results) const;
 
  private:
   struct Row {
@@ -34,12 +44,13 @@ class Scoreboard {
     Score score = Score::kNotPlayed;
     std::string why = {};  // may be empty
 
-    bool HasWrongAnswer() const {
-      return outcome != nullptr && !outcome->result.violations.empty();
-    }
     std::string Words() const;
   };
 
+  bool IsSkipped(Score score) const;
+  std::string LinesOf(Score score) const;
+
+  const bool strict_;
   std::vector<Row> rows_;
 };
 

@@ -35,6 +35,10 @@ void StatusLine::Begin(const std::string& step) {
   next_update_ = Time() + Elapsed() + (on_terminal_ ? Duration() : kMaxSilence);
 }
 
+void StatusLine::Log(const std::string& step) {
+  if (!on_terminal_) Begin(step);
+}
+
 void StatusLine::Update(const std::string& text) {
   if (Time() + Elapsed() < next_update_) return;
   next_update_ = Time() + Elapsed() + (on_terminal_ ? Duration::Millis(100) : kMaxSilence);

@@ -17,6 +17,9 @@ class StatusLine {
   Duration Elapsed() const;
   // Tells the user what comes next.
   void Begin(const std::string& step);
+  // The same for one of many small steps. A terminal does not get these, because they would push
+  // the results off the screen.
+  void Log(const std::string& step);
   // A terminal gets one line that changes, and anything else a new line every two seconds.
   void Update(const std::string& text);
   // To be called before anything else is printed.

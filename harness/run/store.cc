@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "cluster/node_command.h"
 #include "cluster/world.h"
 #include "common/base/concat.h"
@@ -129,21 +130,25 @@ void SaveOutcome(const Options& options, const Outcome& outcome, const Verdict& 
   const auto path = [&](std::string_view ending) {
     return PathOf(options, result.workload, ending);
   };
+  bool has_logs = false;
   for (const std::string& node : result.names) {
-    CopyResult(fs::path(outcome.scratch) / (node + ".stderr"), path(Concat("-", node, ".log")));
+    has_logs |=
+        CopyResult(fs::path(outcome.scratch) / (node + ".stderr"), path(Concat("-", node, ".log")));
   }
+  std::vector<std::string> others;
+  if (has_logs) others.push_back(path("-n*.log") + " (stderr)");
   if (!result.calls.empty()) {
-    PrintRow("the seed:", Concat(options.seed));
     std::string history;
     check::AppendJsonl(result.history, &history);
-    if (Save(path(".history"), history)) PrintRow("the history:", path(".history"));
+    if (Save(path(".history"), history)) others.push_back(path(".history"));
     report::Run picture = PictureOf(result, verdict);
     picture.source = Concat("harness run --seed ", options.seed);
-    if (Save(path(".html"), report::Page(picture))) PrintRow("the page:", path(".html"));
-    PrintRow("nodes' stderr:", path("-n*.log"));
+    if (Save(path(".html"), report::Page(picture)))
+      PrintRow("the page:", Concat(path(".html"), " (seed ", options.seed, ")"));
   }
   if (CopyResult(cluster::WorkFolder(outcome.scratch), path("-files")))
-    PrintRow("nodes' files:", path("-files"));
+    others.push_back(path("-files"));
+  if (!others.empty()) PrintRow("the files:", absl::StrJoin(others, ", "));
 }
 
 void SaveRegressionTest(const Options& options, const std::optional<RegressionTest>& test,

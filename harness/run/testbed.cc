@@ -15,6 +15,7 @@
 #include "common/text/one_line.h"
 #include "harness/run/signals.h"
 #include "harness/transcript/files.h"
+#include "harness/workload/trial.h"
 
 namespace tidemark::run {
 namespace {
@@ -68,6 +69,15 @@ std::string BadLineTrouble(const std::string& node, std::string_view line) {
   if (why.empty()) return "";
   return Concat(node, " printed a line that is not a message: ", OneLine(line, kShownBytes), "\n",
                 "What is wrong: ", why, ".");
+}
+
+std::string EndOfStderr(const std::string& node, const std::string& path) {
+  constexpr int kMaxLines = 15;  // the verdict must fit on the same screen
+  constexpr size_t kMaxBytes = 3000;
+  const std::string tail = transcript::TailOf(path, kMaxLines);
+  if (tail.empty()) return "";
+  return Concat("\nThe end of ", node, "'s stderr:\n",
+                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMaxBytes))));
 }
 
 Testbed::Testbed(const Options& options, Place place)
@@ -224,8 +234,7 @@ void Testbed::HandleInitReply(const std::string& name, const Json& body) {
 void Testbed::NoteExit(const cluster::Exit& exit) {
   some_node_ended_ = true;
   const cluster::ExitStatus status = exit.status;
-  const std::string how = status.signal == 0 ? Concat("ended by itself, with ", status.code)
-                          : status.signal == SIGKILL
+  const std::string how = status.signal == SIGKILL
                               ? "closed its stdout, or was killed by another program"
                               : status.ToString();
   Fail(Concat(exit.node, " ", how, ".", FatalMessage(exit.node)));
@@ -237,7 +246,8 @@ void Testbed::CheckInits() {
     if (world_.Paused(name)) node.init_due = Now() + options_.init_limit;
     if (Now() <= node.init_due) continue;
     const std::string_view unfinished = world_.UnfinishedLine(name);
-    Fail(Concat(name, " has not answered init with init_ok. ",
+    Fail(Concat(name, " has not answered init within ", workload::Seconds(options_.init_limit),
+                " (--init-seconds). ",
                 unfinished.empty() ? "Does it flush its output after each line?"
                                    : Concat("It printed this without a newline: ",
                                             OneLine(unfinished, kShownBytes)),
@@ -246,11 +256,7 @@ void Testbed::CheckInits() {
 }
 
 std::string Testbed::FatalMessage(const std::string& name) const {
-  constexpr size_t kMaxBytes = 3000;
-  const std::string tail = transcript::TailOf(Concat(place_.scratch, "/", name, ".stderr"), 20);
-  if (tail.empty()) return "";
-  return Concat(" The end of its stderr:\n",
-                ManyLines(tail.substr(tail.size() - std::min(tail.size(), kMaxBytes))));
+  return EndOfStderr(name, Concat(place_.scratch, "/", name, ".stderr"));
 }
 
 // --- Messages between nodes ---

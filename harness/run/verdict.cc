@@ -94,10 +94,12 @@ std::string FaultsText(const std::vector<Outcome>& outcomes, const Options& opti
     if (std::ranges::any_of(outcomes, had))
       ConcatTo(&names, names.empty() ? "" : ", ", kind.second);
   }
-  return Concat("Faults: ", names.empty() ? "none" : names, ".\n",
-                options.faults.contains(FaultKind::kRestart)
-                    ? ""
-                    : "Nodes did not have to keep anything on disk: --durable demands that.\n");
+  const bool restarted = std::ranges::any_of(
+      outcomes, [](const Outcome& one) { return one.result.faults.Had(FaultKind::kRestart); });
+  return Concat("Faults: ", names.empty() ? "none" : names, ".",
+                restarted || options.faults.contains(FaultKind::kRestart)
+                    ? "\n"
+                    : " To test restarts too, add --durable.\n");
 }
 
 bool SomeWasNotCarriedOut(const std::vector<Outcome>& outcomes) {
@@ -172,7 +174,7 @@ std::string Remarks(const std::vector<Outcome>& outcomes, const Options& options
   if (!silent.empty()) add(Concat("No read was served at ", absl::StrJoin(silent, ", "), "."));
   const size_t nodes = outcomes.back().result.names.size();
   if (nodes > 3 && outcomes.size() > 1)
-    add("The scenarios find more bugs with three nodes, so run those too.");
+    add("The scenarios find more bugs with three nodes, so also run with --nodes 3.");
   if (SomeWasNotCarriedOut(outcomes)) {
     if (const std::string missing = WhatIsMissing(outcomes); !missing.empty()) add(missing);
     if (!options.strict) {
@@ -208,12 +210,13 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
     Verdict verdict =
         NotTested("No answer was wrong, but too few requests were served to tell.", served);
     const Call* const failure = writes.Enough() ? reads.failure : writes.failure;
-    if (failure != nullptr) verdict.details += Exchange("one that was not", *failure);
+    if (failure != nullptr) verdict.details += Exchange("a request that was not served", *failure);
     return verdict;
   }
   if (options.strict && SomeWasNotCarriedOut(outcomes)) {
-    return NotTested("No answer was wrong, but --strict demands that all are carried out.",
-                     Concat(served, Remarks(outcomes, options)));
+    return NotTested(
+        "No answer was wrong, but --strict demands that every scenario is carried out.",
+        Concat(served, Remarks(outcomes, options)));
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {

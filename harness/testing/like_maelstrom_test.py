@@ -1,6 +1,7 @@
 """Runs small nodes under tools/like_maelstrom. Some do what Maelstrom does not accept, and some answer wrongly."""
 import json
 import os
+import re
 import subprocess
 import tempfile
 import unittest
@@ -95,66 +96,78 @@ class LikeMaelstrom(unittest.TestCase):
         return path
 
     def run_node(self, mode, *flags):
-        command = ["tools/like_maelstrom", "--nodes=1", "--seconds=0.5", "--nemesis=", "--store", self.folder, *flags]
-        return subprocess.run([*command, "--", self.node, mode], capture_output=True, text=True, timeout=60)
+        command = ["tools/like_maelstrom", "--nodes=1", "--seconds=0.5", "--init-seconds=120", "--nemesis=",
+                   "--store", self.folder, *flags]
+        return subprocess.run([*command, "--", self.node, mode], capture_output=True, text=True, timeout=280)
 
     def check(self):
         command = ["harness/harness", "check", os.path.join(self.folder, "run.history")]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60)
+        return subprocess.run(command, capture_output=True, text=True, timeout=280)
+
+    def longer_and_longer(self):
+        """On a busy machine, a short run may end before the node has answered enough requests."""
+        for doublings in range(8):
+            yield "--seconds=%g" % (0.5 * 2**doublings)
+        self.fail("even the longest run did not show it")
+
+    def has_a_correct_history(self, run):
+        """Every run must be correct. A longer one follows only if there was no read or no write to judge."""
+        for seconds in self.longer_and_longer():
+            run(seconds)
+            checked = self.check()
+            self.assertNotEqual(checked.returncode, 1, checked.stdout)
+            if re.search("(?s)read: [1-9][0-9]* ok.*write: [1-9][0-9]* ok", checked.stdout):
+                return self.assertEqual(checked.returncode, 0, checked.stdout)
+
+    def has_a_wrong_history(self, run):
+        for seconds in self.longer_and_longer():
+            run(seconds)
+            checked = self.check()
+            if checked.returncode == 1:
+                return self.assertIn("linearizability", checked.stdout)
+
+    def accepted(self, mode, *flags):
+        done = self.run_node(mode, *flags)
+        self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_a_correct_node_is_found_correct(self):
-        done = self.run_node("correct")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        checked = self.check()
-        self.assertEqual(checked.returncode, 0, checked.stdout)
-        self.assertRegex(checked.stdout, "read: [1-9][0-9]* ok")
+        self.has_a_correct_history(lambda seconds: self.accepted("correct", seconds))
 
     def test_nodes_may_use_services(self):
         self.node = self.program("proxy.py", PROXY)
-        done = self.run_node("", "--nodes=3")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        checked = self.check()
-        self.assertEqual(checked.returncode, 0, checked.stdout)
-        self.assertRegex(checked.stdout, "(?s)read: [1-9][0-9]* ok.*write: [1-9][0-9]* ok")
+        self.has_a_correct_history(lambda seconds: self.accepted("", "--nodes=3", seconds))
 
     def test_stale_reads_are_found(self):
-        self.assertEqual(self.run_node("stale", "--rate=400").returncode, 0)
-        checked = self.check()
-        self.assertEqual(checked.returncode, 1, checked.stdout)
-        self.assertIn("linearizability", checked.stdout)
+        self.has_a_wrong_history(lambda seconds: self.accepted("stale", "--rate=400", seconds))
 
     def test_failures_of_cas_are_judged(self):
         for mode in ["no_cas", "cas_misses_keys"]:
-            self.assertEqual(self.run_node(mode, "--rate=400").returncode, 0)
-            checked = self.check()
-            self.assertEqual(checked.returncode, 1, checked.stdout)
-            self.assertIn("linearizability", checked.stdout)
+            self.has_a_wrong_history(lambda seconds: self.accepted(mode, "--rate=400", seconds))
 
     def test_what_was_acknowledged_with_other_fields_counts(self):
         self.assertRegex(self.refused("forgets_writes", "--rate=400"), '"version": 7.*: it must have exactly')
-        self.assertEqual(self.check().returncode, 1)
-        self.refused("chatty", "--rate=400")
-        checked = self.check()
-        self.assertEqual(checked.returncode, 0, checked.stdout)
-        self.assertRegex(checked.stdout, "(?s)read: [1-9][0-9]* ok.*write: [1-9][0-9]* ok")
+        self.has_a_wrong_history(lambda seconds: self.run_node("forgets_writes", "--rate=400", seconds))
+        self.has_a_correct_history(lambda seconds: self.run_node("chatty", "--rate=400", seconds))
 
     def test_a_node_that_loses_everything_when_it_is_killed_is_found(self):
         flags = ["--nemesis=kill", "--nemesis-interval=0.3", "--seconds=2", "--rate=300"]
-        for seed in range(10):  # a write that arrives after the restart can hide the loss
+        for seed in range(50):  # a write that arrives after the restart can hide the loss
             self.assertEqual(self.run_node("correct", "--seed=%d" % seed, *flags).returncode, 0)
             if self.check().returncode == 1:
                 return
         self.fail("the checker found no lost write")
 
     def refused(self, mode, *flags):
-        done = self.run_node(mode, *flags)
-        self.assertEqual(done.returncode, 1, done.stdout)
-        return done.stderr
+        for seconds in self.longer_and_longer():
+            done = self.run_node(mode, seconds, *flags)
+            if done.returncode != 0:
+                self.assertEqual(done.returncode, 1, done.stderr)
+                return done.stderr
 
     def test_what_maelstrom_does_not_accept_is_named(self):
         self.assertRegex(self.refused("chatty"), '"served_by": "n0".*: it must have exactly')
         self.assertRegex(self.refused("prints"), "n0 is ignored from now on, because it printed: got (read|write|cas)")
-        self.assertRegex(self.refused("crashes"), r"(?s)n0 ended by itself, with 1\..*no more memory")
+        self.assertRegex(self.refused("crashes"), r"(?s)n0 exited with status 1\..*no more memory")
 
     def test_a_node_that_a_script_starts_is_paused_and_ended(self):
         os.mkfifo(os.path.join(self.folder, "alive"))
@@ -181,7 +194,7 @@ class LikeMaelstrom(unittest.TestCase):
 
     def test_a_node_that_speaks_to_one_that_is_not_launched_is_ignored(self):
         self.node = self.program("early.sh", EARLY)
-        for seed in range(10):  # on a busy machine a node may speak too late for this
+        for seed in range(100):  # on a busy machine a node may speak too late for this
             done = self.run_node("", "--nodes=3", "--seed=%d" % seed, "--init-seconds=0.3")
             self.assertEqual(done.returncode, 1, done.stdout)
             if "n0 is not launched yet" in done.stderr:

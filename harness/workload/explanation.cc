@@ -47,8 +47,11 @@ std::string Cause(const Result& result, const Call& write, const Call& read) {
                   "was committed.");
   }
   const int64_t ms = (read.ended - read.invoked).ToMillis();
-  if (read.Redirected())
-    return Concat(read.node, " redirected the read, and the answer came after ", ms, " ms.");
+  if (read.Redirected()) {
+    return Concat(
+        read.node, " redirected the read, and the answer came after ", ms, " ms. ",
+        "Even a leader may serve a redirected read only once it has applied last_write_index.");
+  }
   if (read.node != write.node && WasCutOff(result, read.node, write.invoked, read.ended)) {
     return Concat(read.node, " was cut off, and answered anyway after ", ms, " ms. ",
                   "A node that is behind must go on waiting, ask the leader, or answer an error.");
@@ -137,7 +140,9 @@ Explanation WrongRead(const Result& result, const check::Violation& violation,
   }
   explanation.calls.push_back(*missed);
   if (refused) {
-    explanation.cause = "That error promises that nothing happens. If the outcome is open, use 13.";
+    explanation.cause =
+        "That error code promises that the write has no effect. If the outcome is unknown, reply "
+        "with code 13.";
   } else if (violation.check == "read-your-writes") {
     explanation.cause = Cause(result, *other, read);
   }
@@ -215,6 +220,7 @@ const Call* MissedUpdate(const Result& result, const std::set<size_t>& conflicti
 }
 
 std::string AnswerInWords(const Call& call, const Call* missed) {
+  constexpr std::string_view kContradicts = ", which the other requests cannot explain";
   const std::string key = OneLine(call.key().Spaced(), 60);
   if (missed != nullptr) {
     return Concat("An acknowledged write was not found: ", missed->client, " wrote ",
@@ -223,14 +229,14 @@ std::string AnswerInWords(const Call& call, const Call* missed) {
                   call.node);
   }
   if (call.IsRead()) {
-    return Concat("It fits nowhere that ", call.client, " read ", ValueOf(call), " for the key ",
-                  key, " at ", call.node);
+    return Concat(call.client, " read ", ValueOf(call), " for the key ", key, " at ", call.node,
+                  kContradicts);
   }
   const json::Json* const from = call.request.Find("from");
-  return Concat("It fits nowhere that ", call.node, call.ok ? " acknowledged " : " refused ",
-                call.client, "'s ", check::FunctionName(call.function), " of the key ", key,
+  return Concat(call.node, call.ok ? " acknowledged " : " refused ", call.client, "'s ",
+                check::FunctionName(call.function), " of the key ", key,
                 from != nullptr ? Concat(" from ", OneLine(from->Spaced(), 60)) : "", " to ",
-                ValueOf(call));
+                ValueOf(call), kContradicts);
 }
 
 Explanation NoOrder(const Result& result, const check::Violation& violation) {
@@ -247,7 +253,7 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
       const Call& call = result.calls[i];
       const std::string_view name = check::FunctionName(call.function);
       explanation.details +=
-          Exchange(i == explanation.calls[0] ? Concat("the ", name, " that fits nowhere")
+          Exchange(i == explanation.calls[0] ? Concat("the ", name, " that cannot be explained")
                                              : Concat("a ", name),
                    call);
       from = std::min(from, call.invoked);
@@ -258,7 +264,7 @@ Explanation NoOrder(const Result& result, const check::Violation& violation) {
     explanation.sentence = AnswerInWords(wrong, MissedUpdate(result, conflicting, wrong)) + ".";
     explanation.cause =
         explanation.sentence +
-        " These answers cannot all be right, whatever became of the other requests.";
+        " These answers cannot all be right, whatever became of the requests that are not shown.";
   }
   explanation.details += Indented(explanation.cause);
   return explanation;
