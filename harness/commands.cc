@@ -16,6 +16,7 @@
 #include "common/process/progress.h"
 #include "common/text/spelling.h"
 #include "harness/check_command.h"
+#include "harness/help.h"
 #include "harness/recording_commands.h"
 #include "harness/replay_command.h"
 #include "harness/report_command.h"
@@ -104,6 +105,7 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   verification.add_explore(&app, &exit_status);
   AddSessionCommands(&app, &exit_status);
   app.footer("`COMMAND --help` explains a command.");
+  GroupOptions(&app);
   GuardValues(&app);
   std::optional<Progress> progress;
   if (argc > 1 && std::ranges::count(kMayTakeLong, argv[1]) > 0) {
@@ -111,6 +113,8 @@ int RunCommand(int argc, char** argv, const VerificationCommands& verification) 
   }
   try {
     app.parse(argc, argv);
+  } catch (const CLI::CallForHelp&) {
+    PrintHelp(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     const std::string typo = error.get_exit_code() == 0 ? "" : Mistyped(app);
     const CLI::ParseError shown = typo.empty() ? error : CLI::ParseError(typo, kWrongArguments);
