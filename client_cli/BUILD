@@ -125,6 +125,7 @@ bundled_library(
         "//common/process",
         "//common/text",
         "//common/text:files",
+        "//common/text:spelling",
         "//protocol:codec",
         "//protocol/replica_tree",
         "//third_party:absl",
