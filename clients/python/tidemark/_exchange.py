@@ -45,7 +45,7 @@ class Exchange:
         self._sent_at = math.inf
         self.session._exchange = self
         outer = (current := current_session()) and current._exchange
-        if outer and outer._cookie.name == cookie.name:
+        if isinstance(outer, Exchange) and outer._cookie.name == cookie.name:
             self._nest_in(outer)
         # These may enclose this request, so it must not wait for them.
         self._earlier_writes = self.session._writes.copy()
@@ -67,12 +67,10 @@ class Exchange:
             own._doubt(wrote=False)
 
     def is_outdated(self) -> bool:
-        """Whether the user may have written, in a later request, what the session does not know."""
         is_old = time.monotonic() - self._sent_at >= _OPEN_BODY_SECONDS
         return not self.has_ended and (self.is_stream or (is_old and not self._is_page))
 
     def note_write(self) -> None:
-        """Is called after each write of the session that may have taken effect."""
         if outer := self._outer:
             for token in self.session._held():
                 outer.session._advance((), token)

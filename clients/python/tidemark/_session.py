@@ -9,12 +9,9 @@ import re
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple, Protocol
 
 from ._errors import HistoryLost, NoEffect
-
-if TYPE_CHECKING:
-    from ._exchange import Exchange
 
 _TOKEN = re.compile(r"([0-9a-f]{8}):([0-9]{1,16})(-[0-9]{1,16})?:([0-9]{1,16}):([0-9a-f]{8})")
 _MAX_INCLUDED_LINES = 4  # so that the cookie stays small
@@ -39,6 +36,16 @@ class Token(NamedTuple):
         return Token(int(index), f"{cluster}:{term}:{stamp}", text)
 
 
+class WebRequest(Protocol):
+    """What a session needs of the request for which a middleware has made the session."""
+
+    def is_outdated(self) -> bool:
+        """Whether the user may have written, in a later request, what the session does not know."""
+
+    def note_write(self) -> None:
+        """Is called after each write of the session that may have taken effect."""
+
+
 class Session:
     """What one user has written and seen. Threads and tasks may share it.
 
@@ -54,7 +61,7 @@ class Session:
         self._has_included = False
         self._stand_in: Session | None = None
         self._stale_age: float | None = None
-        self._exchange: Exchange | None = None  # if a middleware has made this session for a request
+        self._exchange: WebRequest | None = None
         self._writes: set[concurrent.futures.Future[None]] = set()  # its calls in flight that may write
         self._doubts = self._settled = 0  # writes with an open outcome, and how many came before a linearizable reply
         # Requests that overlap can be answered from several terms, or even histories. Only a node can compare those.
