@@ -222,6 +222,44 @@ ONLY_WITH_BROWSER_SETUP = [
     ]
 ]
 
+[
+    python_test(
+        name = framework.lower() + "_outages_test",
+        src = "testing/store_outages_test.py",
+        args = [framework],
+        data = DATA,
+        needs = [
+            framework.lower(),
+            "redis",
+        ],
+        tags = ["long"],
+    )
+    for framework in [
+        "Django",
+        "Express",
+    ]
+]
+
+# The JavaScript package's tests once more, on a current Node.js. There, a warning of Node.js fails a test.
+python_test(
+    name = "current_node_test",
+    timeout = "long",
+    src = "testing/with_nodes.py",
+    args = ["clients/" + file for file in glob(
+        ["js/tests/*.test.js"],
+        exclude = ["js/tests/million_sessions.test.js"],
+    )],
+    data = DATA,
+    needs = [
+        "current-node",
+        "express",
+        "adapters",
+        "fastify",
+        "redis",
+    ],
+    tags = ["long"],
+)
+
 python_test(
     name = "check_client_test",
     size = "large",

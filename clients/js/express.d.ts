@@ -16,9 +16,13 @@ export interface StoreOptions {
   prefix?: string;
   /** For sessions whose cookie has no `maxAge`: a day by default. */
   ttlMs?: number;
+  /** Stores a session in about half the space. Packages before release 0.5 cannot read such a session. */
+  compact?: boolean;
 }
 
 export interface ExpressStoreOptions extends StoreOptions {
+  /** Only a save extends a session's lifetime, and a page view does not. */
+  disableTouch?: boolean;
   /** Migrates sessions from another store, such as connect-redis. Deploy step 1, then step 2 (docs/redis.md). */
   move?: { from: object; step: 1 | 2 };
 }
@@ -26,8 +30,16 @@ export interface ExpressStoreOptions extends StoreOptions {
 /** Three of the methods that express-session declares as optional. */
 export interface AllSessions {
   length(done: (error: any, length?: number) => void): void;
+  /** Each session has an `id`, which `destroy` accepts. */
   all(done: (error: any, sessions?: any[]) => void): void;
   clear(done?: (error?: any) => void): void;
+}
+
+export interface SessionIds {
+  /** The ids of the sessions that `all` lists. */
+  ids(done: (error: any, ids?: string[]) => void): void;
+  /** Whether two ids name the same session. Each is a `req.sessionID`, or an id from `all` or `ids`. */
+  isSameId(id: string, other: string): boolean;
 }
 
 /** Carries each user's session token in a signed cookie, and makes that session current for the request. */
@@ -38,7 +50,7 @@ export function sessionStore<Store>(
   expressSession: { Store: abstract new (...all: any[]) => Store },
   client: Client,
   options?: ExpressStoreOptions,
-): Store & AllSessions;
+): Store & AllSessions & SessionIds;
 
 export interface RateLimitInfo {
   totalHits: number;

@@ -13,8 +13,9 @@ const secret = process.env.SECRET ?? "";
 const app = express();
 
 const db = new Client(endpoints, { maxStalenessMs: Number(bound) });
+const store = sessionStore(session, db, { compact: true });
 app.use(middleware({ secret }));
-app.use(session({ secret, store: sessionStore(session, db), resave: false, saveUninitialized: false }));
+app.use(session({ secret, store, resave: false, saveUninitialized: false }));
 
 /** It asks for no password. @type {Handler} */
 const login = (req, res, next) => req.session.regenerate((/** @type {unknown} */ error) => {

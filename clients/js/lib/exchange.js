@@ -27,6 +27,8 @@ class Exchange {
   /** The response's type, as far as it is known. @type {() => unknown} */
   contentType = () => undefined;
   isBodyOpen = () => true;
+  /** Gives the status 500 to a response that has begun, but is still held back. @type {(() => void) | undefined} */
+  failHeldResponse;
   /** Whether a wrapper further out will set a cookie for the writes of this request. */
   outerSetsCookie = false;
   hasWritten = false;
@@ -39,12 +41,14 @@ class Exchange {
   #earlierWrites;
 
   /**
-   * @param {Cookie} cookie @param {unknown} request for `onLost`
+   * @param {Cookie} cookie @param {unknown} request the framework's object
    * @param {{cookies?: string | null, method?: string, upgrade?: string | null, needsOwnSession?: boolean}} head
    * @param {Session} [given] the session that another wrapper has made for this very request
    */
   constructor(cookie, request, { cookies, method = "GET", upgrade, needsOwnSession = false }, given) {
     this.cookie = cookie;
+    /** @type {any} */
+    this.request = request;
     this.header = cookies ?? "";
     this.isSafe = method === "GET" || method === "HEAD";
     this.isWebSocket = method === "CONNECT" || /websocket/i.test(upgrade ?? "");

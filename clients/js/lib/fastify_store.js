@@ -26,7 +26,7 @@ function isNamedByCookie(session, sid, data) {
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
-  const { keyOf, fetch, find, expiryOf, put } = sessionKeys(db, options);
+  const { keyOf, fetch, find, expiryOf, put, extend } = sessionKeys(db, options);
   /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
   const bases = new WeakMap();
 
@@ -65,8 +65,9 @@ function sessionStore(db, options) {
       if (isRenewal && Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
       const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie: data.cookie }) : data;
       // A renewal has a session of its own, so that a page view sets no token.
-      const how = { ifVersion: stored.version, session: isRenewal ? new Session() : session };
-      saved = await put(sid, merged, how).catch(unlessConditionFailed);
+      const write = isRenewal ? extend(sid, stored, data.cookie, new Session()) :
+        put(sid, merged, { ifVersion: stored.version, session });
+      saved = await write.catch(unlessConditionFailed);
     }
     bases.set(session, data);
   }
@@ -83,7 +84,7 @@ function sessionStore(db, options) {
     set: (sid, object, done) => save((session) => create(sid, object, session), done),
     compareAndSet: (sid, generation, object, done) =>
       save((session) => replace(sid, generation, object, session), done),
-    destroy: (sid, done) => save((session) => db.delete(keyOf(sid), { session }), done),
+    destroy: (sid, done) => save(async (session) => db.delete(keyOf(sid), { session }), done),
   };
   return store;
 }

@@ -68,6 +68,12 @@ class HeldResponse {
     return !this.#owesDrain;
   }
 
+  /** Replaces the status with 500, if the response is held. */
+  fail() {
+    this.#statusCode = 500;
+    for (const call of this.#calls) if (call[0] === "writeHead") call[1] = [500];
+  }
+
   /** After the response, a handler may close the connection, as Express does after an error. That has to wait. */
   keepConnection() {
     const res = this.#res;

@@ -6,12 +6,11 @@
 // session in the old store, only to change the marker key's version. A server copies a session only if the marker key
 // has not changed since before the server read the old store. Otherwise the copy could undo a logout or a save.
 
-const { promisify } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { stringify } = require("./json.js");
-const { noOthers } = require("./reads.js");
+const { callStore } = require("./old_store.js");
 const { Session } = require("./session.js");
-const { areAlike, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, hashOf, isDataFull, isOpaque, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -47,32 +46,25 @@ const inOldStore = (data) => ({ version: stringify(data), data: renewed(data), e
  * @param {any} db @param {ReturnType<typeof import("./session_keys.js").sessionKeys>} keys
  * @param {{from: any, step: 1 | 2}} move
  */
-function movingKeys(db, keys, move) {
-  const { from, step, ...rest } = move ?? {};
-  noOthers(rest);
-  // Check for `createSession` too, in case the user passes a Redis client instead of a session store. A Redis client
-  // also has `get`, `set` and `destroy`, but its `destroy` closes the connection.
-  if (!["get", "set", "destroy", "createSession"].every((name) => typeof from?.[name] === "function")) {
-    throw new TypeError("move.from must be a store of express-session");
-  }
-  if (step !== 1 && step !== 2) throw new TypeError("move.step must be the number 1 or 2");
+function movingKeys(db, keys, { from, step }) {
   const markers = `${keys.prefix}moved/`;
   const clearedKey = `${markers}cleared`; // `clear` writes this key to abort any concurrent copying of sessions
   let hasWarned = false;
 
-  /** @param {string} sid */
-  const markerKeyOf = (sid) => markers + keys.keyOf(sid).slice(keys.prefix.length);
+  /** @param {string} id real or opaque */
+  const markerKeyOf = (id) => markers + hashOf(id);
 
   const linearizable = () => ({ session: new Session(), maxStalenessMs: /** @type {const} */ (0) });
 
   /** @param {string} sid @returns {Promise<Marker>} */
   const markerOf = (sid) => db.read(markerKeyOf(sid), linearizable());
 
-  /** @param {string} method @param {unknown[]} all @returns {Promise<any>} */
-  async function old(method, ...all) {
-    if (!from[method]) throw new TypeError(`the store in move.from has no ${method}()`);
-    return promisify(from[method]).call(from, ...all);
-  }
+  /** @param {string} method @param {unknown[]} all */
+  const old = (method, ...all) => callStore(from, method, ...all);
+
+  /** Whether the session expires in the old store at its cookie's date, which a copy then keeps. @param {Data} data */
+  const hasFixedExpiry = (data) =>
+    from.disableTouch && !from.disableTTL && typeof from.ttl !== "function" && keys.expiryOf(data) > Date.now();
 
   /** @param {string} sid @returns {Promise<Data | undefined>} */
   async function loadOld(sid) {
@@ -103,7 +95,7 @@ function movingKeys(db, keys, move) {
       const data = await loadOld(sid);
       if (!data || step === 1) return data && inOldStore(data);
       try {
-        await copy(sid, renewed(data), marker, cleared);
+        await copy(sid, hasFixedExpiry(data) ? data : renewed(data), marker, cleared);
         return await keys.fetch(sid, linearizable());
       } catch (error) {
         if (error instanceof ConditionFailed) continue;
@@ -159,21 +151,40 @@ function movingKeys(db, keys, move) {
     return keys.put(sid, data, how);
   }
 
-  /** @param {string} sid @param {Session} session */
-  async function remove(sid, session) {
-    // Write a marker key, which tells all servers to ignore this session in the old store. If the old store has the
-    // session, the marker key gets no TTL, because the session's expiry time in the old store is unknown.
-    const isInOldStore = await loadOld(sid).then(Boolean, () => true);
+  /**
+   * Ends a session in each store that can be reached. The old store comes last, because a call of it may never return.
+   * @param {string} id real or opaque @param {Session} session
+   */
+  async function remove(id, session) {
     try {
-      await db.put(markerKeyOf(sid), true, { session, ttlMs: isInOldStore ? undefined : IN_FLIGHT_MS });
-      await keys.remove(sid, session);
+      // The marker has no TTL, because the session's expiry in the old store is unknown. In a full store, the deletion
+      // makes room for the marker.
+      await db.txn([["w", markerKeyOf(id), true], ["delete", keys.prefix + hashOf(id)]], { session });
+    } catch (error) {
+      await keys.remove(id, session);
+      throw error;
     } finally {
-      await old("destroy", sid);
+      if (!isOpaque(id)) await old("destroy", id);
     }
   }
 
-  /** Returns the sessions that are only in the old store. */
-  async function allOld() {
+  /**
+   * Ends a session whose id no browser has received. Nobody can copy such a session, and a marker would let anonymous
+   * requests fill the store.
+   * @param {string} sid @param {Session} session @param {string} [missed] the id in the request's cookie
+   */
+  async function removeUnsent(sid, session, missed) {
+    // The old store may have reported its outage as a miss. The logout is then meant for the id in the cookie, which is
+    // signed, and so cannot be made up.
+    if (missed && !(await markerOf(missed))?.value) {
+      await remove(missed, session).catch((error) => isDataFull(error) || Promise.reject(error));
+    }
+    await keys.remove(sid, session);
+    if (step === 1) await old("destroy", sid);
+  }
+
+  /** Returns all ids in the old store, and the sessions that are only there. */
+  async function listOld() {
     const listed = (await old("all")) ?? [];
     /** @type {[string, Data][]} */
     const pairs = Array.isArray(listed) ? listed.map(({ id, ...data }) => [id, data]) : Object.entries(listed);
@@ -183,9 +194,16 @@ function movingKeys(db, keys, move) {
     for (let at = 0; at < pairs.length; at += BATCH_SIZE) {
       const batch = pairs.slice(at, at + BATCH_SIZE);
       const areMoved = await db.getMany(batch.map(([sid]) => markerKeyOf(sid)), linearizable());
-      sessions.push(...batch.filter((_, i) => !areMoved[i]).map(([, data]) => data));
+      sessions.push(...batch.filter((_, i) => !areMoved[i]).map(([id, data]) => ({ ...data, id })));
     }
-    return sessions;
+    return { ids: pairs.map(([sid]) => sid), sessions };
+  }
+
+  /** A copied session keeps its real id, so that `destroy` deletes in the old store too. @type {typeof keys.all} */
+  async function all(sids) {
+    const { ids, sessions } = await listOld();
+    const both = sessions.concat(await keys.all(ids.concat(sids)));
+    return [...new Map(both.map((one) => [one.id, one])).values()];
   }
 
   /** @type {typeof keys.clear} */
@@ -203,9 +221,8 @@ function movingKeys(db, keys, move) {
     /** @param {string} sid @param {Data} data */
     touch: async (sid, data) => void (from.touch && (await old("touch", sid, data))),
     // Read the old store first. A session that is copied between the two reads may be counted twice, but is not missed.
-    count: async () => (await allOld()).length + (await keys.count()),
-    all: async () => (await allOld()).concat(await keys.all()),
-    put, remove, clear,
+    count: async () => (await listOld()).sessions.length + (await keys.count()),
+    put, remove, removeUnsent, all, clear,
   };
 }
 

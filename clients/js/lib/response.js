@@ -108,6 +108,7 @@ function holdResponse(res, exchange, isHttps) {
   let givenType;
   exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
   exchange.isBodyOpen = () => !res.writableEnded;
+  exchange.failHeldResponse = () => held.fail();
   /** @type {CookieCheck[]} */
   const checks = [];
   cookieChecks.set(session, checks);

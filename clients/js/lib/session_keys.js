@@ -6,16 +6,35 @@ const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
 const { noOthers } = require("./reads.js");
 const { Session } = require("./session.js");
-const { decode, encode, encodeShort } = require("./stored_session.js");
+const { decode, encode, encodeCompact, encodeShort, encoderOf } = require("./stored_session.js");
 
 /**
  * @typedef {Record<string, any>} Data
  * @typedef {(error?: unknown, result?: unknown) => void} Callback
- * @typedef {{version: string, data: Data, expires: number, isInOldStore?: boolean}} Stored
+ * @typedef {import("./stored_session.js").Encoder} Encoder
+ * @typedef {{version: string, data: Data, expires: number, encoder?: Encoder, isInOldStore?: boolean}} Stored
  */
 
+const DEFAULT_TTL_MS = 86_400_000;
 const MAX_TTL_MS = 3650 * 86_400_000;
 const HASH = /^[0-9a-f]{64}$/;
+// A key has only the hash of a session's id. So `all` lists an opaque id, which is this prefix followed by the hash.
+const OPAQUE = "tidemark-hash-";
+
+/** @param {unknown} id */
+const isOpaque = (id) => typeof id === "string" && id.startsWith(OPAQUE) && HASH.test(id.slice(OPAQUE.length));
+
+/** @param {string} id a session's real or opaque id */
+const hashOf = (id) => (isOpaque(id) ? id.slice(OPAQUE.length) : createHash("sha256").update(id).digest("hex"));
+
+/** Refuses an opaque id, because a stored hash must not become a login. @param {string} sid */
+function checkedId(sid) {
+  if (isOpaque(sid)) throw new TypeError("an id from all() or ids() can only be given to destroy()");
+  return sid;
+}
+
+/** @param {any} error */
+const isDataFull = (error) => error?.reason === "data_full";
 
 /**
  * Whether two cookies differ only by the time at which they were renewed. express-session loses milliseconds.
@@ -39,11 +58,14 @@ function report(work, done = (error) => error && process.emitWarning(String(erro
 }
 
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
-function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } = {}) {
+function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact = false, ...rest } = {}) {
   noOthers(rest);
+  if (typeof compact !== "boolean") throw new TypeError("compact must be true or false");
+  if (typeof ttlMs === "function") throw new TypeError("ttlMs must be a number; a session can set its cookie.maxAge");
+  const ownEncoder = compact ? encodeCompact : encode;
 
   /** Who may list keys does not learn the ids. @param {string} sid */
-  const keyOf = (sid) => prefix + createHash("sha256").update(sid).digest("hex");
+  const keyOf = (sid) => prefix + hashOf(checkedId(sid));
 
   /**
    * @param {string} sid @param {{session: Session, maxStalenessMs?: 0}} how
@@ -53,7 +75,9 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
     // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
     const entry = await db.read(keyOf(sid), how.maxStalenessMs === 0 ? how : { ...how, staleIfErrorMs: 0 });
     // A key outlives its time while the cluster has no leader.
-    return entry?.value.expires > Date.now() ? { ...decode(entry.value), version: entry.version ?? "*" } : undefined;
+    if (!(entry?.value.expires > Date.now())) return undefined;
+    const { value, version } = entry;
+    return { version: version ?? "*", data: decode(value), expires: value.expires, encoder: encoderOf(value) };
   }
 
   /** @param {string} sid @param {Session} session */
@@ -77,24 +101,41 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   /**
    * Calls `write` with the encoded session and its TTL. If the value is too large, tries again with a shorter encoding.
    * @template T @param {Data} data @param {number} expires @param {(value: object, ttlMs: number) => Promise<T>} write
+   * @param {Encoder} [encoder]
    */
-  function writeWith(data, expires, write) {
+  function writeWith(data, expires, write, encoder = ownEncoder) {
     const leftMs = Math.min(Math.max(Math.ceil(expires - Date.now()), 1), MAX_TTL_MS);
-    return write(encode(data, expires), leftMs).catch((error) => {
+    return write(encoder(data, expires), leftMs).catch((error) => {
       if (error.reason !== "too_large" && error.problem?.status !== 413) throw error;
       return write(encodeShort(data, expires), leftMs);
     });
   }
 
-  /** @param {string} sid @param {Data} data @param {Record<string, any>} how @returns {Promise<Stored>} */
-  async function put(sid, data, how) {
-    const expires = expiryOf(data);
-    const { version } = await writeWith(data, expires, (value, ms) => db.put(keyOf(sid), value, { ...how, ttlMs: ms }));
-    return { version, data, expires };
+  /**
+   * @param {string} sid @param {Data} data @param {Record<string, any>} how @param {Encoder} [encoder]
+   * @returns {Promise<Stored>}
+   */
+  async function put(sid, data, how, encoder) {
+    const [key, expires] = [keyOf(sid), expiryOf(data)];
+    const written = await writeWith(data, expires, (value, ms) => db.put(key, value, { ttlMs: ms, ...how }), encoder);
+    return { version: written.version, data, expires, encoder };
   }
 
-  /** @param {string} sid @param {Session} session @returns {Promise<unknown>} */
-  const remove = (sid, session) => db.delete(keyOf(sid), { session });
+  /**
+   * Gives a stored session the cookie's expiry date. A full store refuses a value that grows by even a byte, so there
+   * the session keeps its encoding and the rest of its cookie.
+   * @param {string} sid @param {Stored} stored @param {Data | undefined} cookie @param {Session} session
+   */
+  function extend(sid, { data, version, encoder }, cookie, session) {
+    const how = { ifVersion: version, session };
+    return put(sid, { ...data, cookie }, how).catch((error) => {
+      if (!isDataFull(error)) throw error;
+      return put(sid, { ...data, cookie: { ...data.cookie, expires: cookie?.expires } }, how, encoder);
+    });
+  }
+
+  /** @param {string} id real or opaque @param {Session} session @returns {Promise<unknown>} */
+  const remove = (id, session) => db.delete(prefix + hashOf(id), { session });
 
   /**
    * Whether the key holds a session, that is, whether the prefix is followed by a hash. Other keys under the prefix may
@@ -112,11 +153,15 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
     return total;
   }
 
-  async function all() {
+  /** @param {string[]} sids the real ids that the caller knows. All other sessions get opaque ids */
+  async function all(sids) {
+    const known = new Map(sids.map((sid) => [hashOf(sid), sid]));
     /** @type {Data[]} */
     const sessions = [];
     for await (const { key, value } of scan(false)) {
-      if (isSessionKey(key) && value?.expires > Date.now()) sessions.push(decode(value).data);
+      if (!isSessionKey(key) || !(value?.expires > Date.now())) continue;
+      const hash = key.slice(prefix.length);
+      sessions.push(Object.assign(decode(value), { id: known.get(hash) ?? OPAQUE + hash }));
     }
     return sessions;
   }
@@ -124,7 +169,9 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = 86_400_000, ...rest } =
   /** @param {Session} session */
   const clear = async (session) => void (await deletePrefix(db, prefix, { session, only: isSessionKey }));
 
-  return { prefix, keyOf, fetch, find, expiryOf, writeWith, put, remove, count, all, clear };
+  return { prefix, keyOf, fetch, find, expiryOf, writeWith, put, extend, remove, count, all, clear };
 }
 
-module.exports = { areAlike, report, sessionKeys, unlessConditionFailed };
+module.exports = {
+  DEFAULT_TTL_MS, areAlike, checkedId, hashOf, isDataFull, isOpaque, report, sessionKeys, unlessConditionFailed,
+};

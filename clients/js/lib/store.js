@@ -6,9 +6,10 @@ const { inspect, isDeepStrictEqual } = require("node:util");
 const { ConditionFailed, TidemarkError } = require("./errors.js");
 const { IS_STORE, openRequests } = require("./middleware.js");
 const { movingKeys } = require("./moving_keys.js");
+const { withOldOptions } = require("./old_store.js");
 const { addCookieCheck } = require("./response.js");
 const { Session, chosen } = require("./session.js");
-const { areAlike, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
+const { areAlike, checkedId, hashOf, report, sessionKeys, unlessConditionFailed } = require("./session_keys.js");
 const { areEqual, copyOf } = require("./stored_session.js");
 
 /**
@@ -54,9 +55,11 @@ const requestsOf = (sid) => [...openRequests.values()].filter((req) => req.sessi
 
 /**
  * @param {{Store: any}} expressSession @param {any} db
- * @param {import("../express.js").ExpressStoreOptions} [options]
+ * @param {import("../express.js").ExpressStoreOptions} [given]
  */
-function sessionStore(expressSession, db, { move, ...options } = {}) {
+function sessionStore(expressSession, db, given = {}) {
+  const { move, disableTouch = false, ...options } = withOldOptions(given);
+  if (typeof disableTouch !== "boolean") throw new TypeError("disableTouch must be true or false");
   const keys = sessionKeys(db, options);
   const moving = move === undefined ? undefined : movingKeys(db, keys, move);
   const { fetch, find, expiryOf, put, remove, count, all, clear } = { ...keys, ...moving };
@@ -66,6 +69,12 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
    * @type {WeakMap<object, Known>}
    */
   const knowledge = new WeakMap();
+  /**
+   * During a move: the id that a request has made, and the id in its cookie if no store has had that session.
+   * @type {WeakMap<Session, {req: any, sid: string, missed?: string}>}
+   */
+  const newIds = new WeakMap();
+  const loaders = new WeakSet(); // the requests that have begun to load their sessions
   let pausedUntil = 0; // of what a page view can do without, so that not every one waits for a failure
 
   /** @param {Known} known @param {unknown[]} holders */
@@ -75,6 +84,14 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
 
   /** @param {string} sid @param {any[]} holders */
   const recall = (sid, ...holders) => holders.map((holder) => knowledge.get(holder)).find((one) => one?.sid === sid);
+
+  /** Returns the request for which express-session loads this session. @param {string} sid @param {Session} context */
+  function loaderOf(sid, context) {
+    const own = context._exchange?.request;
+    const req = (own?.sessionID === sid ? [own] : requestsOf(sid)).find((one) => !one.session && !loaders.has(one));
+    if (req) loaders.add(req);
+    return req;
+  }
 
   /** @param {string} what @param {unknown} error */
   function pause(what, error) {
@@ -130,10 +147,9 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     const cookie = cookieOf(known, stored, data);
     const expires = expiryOf({ cookie });
     if (Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
-    // In a session of its own, so that a page view sets no cookie.
-    const how = { ifVersion: stored.version, session: new Session(session.token) };
     try {
-      const renewed = await put(known.sid, { ...stored.data, cookie }, how);
+      // In a session of its own, so that a page view sets no cookie.
+      const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
       known.stored &&= renewed;
     } catch (error) {
       if (error instanceof ConditionFailed) return; // another write was later
@@ -164,7 +180,8 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
   /** @param {Known} known @param {Data} data @param {Session} session */
   async function touch(known, data, session) {
     const names = await hiddenChanges(known, data);
-    return names.length ? merge(known, data, names, session) : renew(known, data, session);
+    if (names.length) await merge(known, data, names, session);
+    else if (!disableTouch) await renew(known, data, session);
   }
 
   /**
@@ -193,7 +210,7 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     // The request is a surer guide than the context, which is that of whoever ends the response.
     const session = chosen(object.req?.tidemark);
     const data = copyOf(object);
-    let known = recall(sid, object, object.cookie, object.req, session) ?? { sid };
+    let known = recall(sid, object, object.cookie, object.req, session) ?? { sid: checkedId(sid) };
     if (known.isDestroyed && object.req && !recall(sid, object)) {
       // It was made after the logout, and `genid` has repeated the id. If the content is the same too, express-session
       // believes that it is saved, and only touches it.
@@ -203,6 +220,14 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     const work = Promise.resolve(known.saving).then(() => action(known, data, session));
     known.saving = work.catch(() => {});
     await (action === save || known.latest ? session._track(work, { isSave: true }) : work);
+  }
+
+  /** Returns the function that ends this session. @param {string} sid @param {Session} session */
+  function removalOf(sid, session) {
+    const made = [session, ...requestsOf(sid).map((req) => req.tidemark)].map((one) => newIds.get(one))
+      .find((one) => one?.sid === sid);
+    const isUnsent = made && !(made.req.res?.headersSent && recall(sid, made.req));
+    return () => (moving && isUnsent ? moving.removeUnsent(sid, session, made.missed) : remove(sid, session));
   }
 
   /** @param {string} sid */
@@ -218,15 +243,36 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
     const known = recall(sid, owner, session);
     if (known) known.isDestroyed = true;
     // After a save in flight, which might create the session again.
-    let work = Promise.resolve(known?.saving).then(() => remove(sid, session)).then(() => {});
+    let work = Promise.resolve(known?.saving).then(removalOf(sid, session));
+    // With `unset: "destroy"`, or if the handler does not wait, the response has begun and would report success.
+    work.catch(() => (owner ?? requestsOf(sid).find((req) => !req.session))?.tidemark._exchange?.failHeldResponse?.());
     // Any of these may have asked for it. Without a token, the next read of its browser is linearizable.
     const suspects = owner ? [] : users.map((req) => req.tidemark);
     work = work.finally(() => suspects.forEach((one) => one._addDoubt()));
     return Promise.all([session, ...suspects].map((one) => one._track(work, { isSave: true }))).then(() => {});
   }
 
+  /** The sessions of open requests have their real ids, so that `id !== req.sessionID` spares the present browser. */
+  const list = () => all([...openRequests.values()].map((req) => req.sessionID).filter((id) => typeof id === "string"));
+
+  /** @type {((req: any) => void) | undefined} */
+  let generate;
+
   class TidemarkStore extends expressSession.Store {
     [IS_STORE] = true;
+
+    /** express-session assigns this function, and calls it to give a request a new id. */
+    get generate() {
+      return generate;
+    }
+
+    set generate(assigned) {
+      generate = !moving ? assigned : (req) => {
+        const missed = req.session ? undefined : req.sessionID;
+        assigned?.call(this, req);
+        if (req.tidemark) newIds.set(req.tidemark, { req, sid: req.sessionID, missed });
+      };
+    }
 
     /** @param {string} sid @param {Callback} done */
     get(sid, done) {
@@ -234,12 +280,17 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
       // After the callback of a pool the context may be another user's, whose token does not cover this one's logout.
       const isSuspect = openRequests.get(context)?.sessionID !== sid && context.token && requestsOf(sid).length;
       const session = isSuspect ? new Session() : context;
+      const req = loaderOf(sid, context);
       report(find(sid, session).then((stored) => {
         if (!stored) return null;
         const [known, object] = [{ sid, stored, base: stored.data }, copyOf(stored.data)];
         remember(known, object, object.cookie, session);
         watch(known, object);
         return object;
+      }, (error) => {
+        // With `unset: "destroy"`, express-session takes a request that has an id but no session for a logout.
+        if (req) req.sessionID = undefined;
+        throw error;
       }), done);
     }
 
@@ -285,7 +336,17 @@ function sessionStore(expressSession, db, { move, ...options } = {}) {
 
     /** @param {Callback} done */
     all(done) {
-      report(all(), done);
+      report(list(), done);
+    }
+
+    /** @param {Callback} done */
+    ids(done) {
+      report(list().then((sessions) => sessions.map(({ id }) => id)), done);
+    }
+
+    /** @param {string} id @param {string} other */
+    isSameId(id, other) {
+      return hashOf(id) === hashOf(other);
     }
 
     /** @param {Callback} [done] */

@@ -2,11 +2,15 @@
 // The value of a web session's key: {data, expires, json}.
 //
 // A node sorts the members of objects, and refuses half of a surrogate pair and deep nesting. So `json` has the session
-// as text. Earlier releases read and write only `data`, and may serve the same site, so `data` has what a node accepts.
+// as text. Releases before 0.5 read and write only `data`, and may serve the same site, so `data` has what a node
+// accepts. The option `compact` leaves `data` out.
 
 const { parse, stringify } = require("./json.js");
 
-/** @typedef {Record<string, any>} Data */
+/**
+ * @typedef {Record<string, any>} Data
+ * @typedef {(data: Data, expires: number) => object} Encoder
+ */
 
 const MAX_DEPTH = 100;
 
@@ -34,7 +38,13 @@ const encode = (data, expires) => ({ data: acceptable(data, MAX_DEPTH), expires,
 /** For a session that is too large to be stored twice. @param {Data} data @param {number} expires */
 const encodeShort = (data, expires) => ({ data: acceptable(data, Infinity), expires });
 
-/** @param {any} value @returns {{data: Data, expires: number}} */
-const decode = ({ data, expires, json }) => ({ data: json === undefined ? data : parse(json), expires });
+/** @param {Data} data @param {number} expires */
+const encodeCompact = (data, expires) => ({ expires, json: textOf(data) });
 
-module.exports = { areEqual, copyOf, decode, encode, encodeShort };
+/** Returns the function that has made a value. @param {any} value @returns {Encoder} */
+const encoderOf = ({ data, json }) => (json === undefined ? encodeShort : data === undefined ? encodeCompact : encode);
+
+/** @param {any} value @returns {Data} */
+const decode = ({ data, json }) => (json === undefined ? data : parse(json));
+
+module.exports = { areEqual, copyOf, decode, encode, encodeCompact, encodeShort, encoderOf };

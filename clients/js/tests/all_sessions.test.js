@@ -1,5 +1,5 @@
 "use strict";
-// Tests the methods `length`, `all` and `clear` of the store for express-session.
+// Tests the methods `length`, `all`, `ids` and `clear` of the store for express-session.
 
 const assert = require("node:assert/strict");
 const { createHash } = require("node:crypto");
@@ -7,6 +7,7 @@ const { test } = require("node:test");
 const { promisify } = require("node:util");
 const session = require("express-session");
 const { sessionStore } = require("../express.js");
+const { run } = require("./manual.js");
 const { clock, site } = require("./site.js");
 const { fixture, times } = require("./support.js");
 
@@ -48,4 +49,30 @@ test("a request in flight does not undo clear()", async (t) => {
   slow.req.session.theme = "light";
   await slow.end();
   assert.equal((await visit("/me")).body, "nobody");
+});
+
+test("a listed id ends its session, but is no login", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const store = sessionStore(session, db, { prefix, disableTouch: true });
+  for (const user of ["ada", "bob"]) await call(store, "set", `id of ${user}`, { user, cookie: {} });
+  const listed = await call(store, "all");
+  assert.deepEqual(await call(store, "ids"), listed.map(({ id }) => id));
+  const { id } = listed.find(({ user }) => user === "ada");
+  assert.deepEqual([store.isSameId(id, "id of ada"), store.isSameId(id, "id of bob")], [true, false]);
+  await assert.rejects(call(store, "get", id), /only be given to destroy/);
+  for (const method of ["set", "touch"]) await assert.rejects(call(store, method, id, { cookie: {} }), /to destroy/);
+  assert.equal(await call(store, "get", id.slice(-64)), null);
+  await call(store, "destroy", id);
+  assert.deepEqual((await call(store, "all")).map(({ user }) => user), ["bob"]);
+});
+
+test("the manual's logout everywhere spares the present browser", async (t) => {
+  const { app, visit, cookies, db, prefix, stored } = await site(t);
+  await run("store.all(", { app, store: sessionStore(session, db, { prefix }) });
+  for (let browsers = 0; browsers < 3; ++browsers) {
+    delete cookies["connect.sid"];
+    await visit("/login");
+  }
+  assert.equal((await visit("/logout-others", { method: "POST" })).status, 204);
+  assert.deepEqual([(await stored()).length, (await visit("/me")).body], [1, "ada"]);
 });

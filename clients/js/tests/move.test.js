@@ -7,17 +7,18 @@ const { randomUUID } = require("node:crypto");
 const { once } = require("node:events");
 const { readFileSync } = require("node:fs");
 const { after, before, test } = require("node:test");
-const { promisify } = require("node:util");
 const { RedisStore } = require("connect-redis");
 const express = require("express");
 const session = require("express-session");
 const { createClient } = require("redis");
 const { middleware, sessionStore } = require("../express.js");
+const { clock } = require("./site.js");
 const { fixture, listen, problem, send, times } = require("./support.js");
 
 // The web servers are numbered: 0 uses only Redis, 1 and 2 run migration steps 1 and 2, and 3 uses only Tidemark.
 const DAY = 86_400_000;
-const call = (store, method, ...all) => promisify(store[method]).call(store, ...all);
+const call = (store, method, ...all) =>
+  new Promise((resolve, reject) => store[method](...all, (error, result) => (error ? reject(error) : resolve(result))));
 let server, redis;
 
 before(async () => {
@@ -220,6 +221,48 @@ test("length() and all() count a session once even if both stores hold it", asyn
   for (const store of stores.slice(1, 3)) {
     assert.equal(await call(store, "length"), 3);
     assert.deepEqual((await call(store, "all")).map(({ user }) => user).sort(), ["a", "b", "c"]);
+  }
+});
+
+test("destroying the ids from all() ends the sessions in both stores", async (t) => {
+  const { db, prefix, login, stores } = await fleet(t);
+  for (const step of [1, 2]) {
+    const users = await Promise.all([login(0), login(0), login(2)]);
+    await users[1].visit(2, "/me");
+    for (const { id } of await call(stores[step], "all")) await call(stores[step], "destroy", id);
+    for (const user of users) for (const at of [0, 1, 2, 3]) assert.deepEqual(await user.seenAt(at), {});
+    assert.equal(await db.count(`${prefix}moved/`), 3 * step);
+  }
+});
+
+test("a copy keeps the lifetime that disableTouch and ttl of connect-redis have given the session", async (t) => {
+  const { db, prefix } = await fixture(t);
+  const from = new RedisStore({ client: redis, prefix, disableTouch: true, ttl: 1000 });
+  const store = sessionStore(session, db, { prefix, move: { from, step: 2 } });
+  await call(from, "set", "dated", { cookie: { originalMaxAge: DAY, expires: new Date(Date.now() + 1_000_000) } });
+  await call(from, "set", "undated", { cookie: {} });
+  const moveTo = clock(t);
+  for (const seconds of [0, 500, 1100]) {
+    moveTo(seconds);
+    for (const sid of ["dated", "undated"]) {
+      const loaded = await call(store, "get", sid);
+      assert.equal(Boolean(loaded), seconds < 1000, `${sid} after ${seconds} s`);
+      if (loaded) await call(store, "touch", sid, loaded);
+    }
+  }
+});
+
+test("the store warns of each option of connect-redis that would be lost", async (t) => {
+  const { db } = await fixture(t);
+  const warnings = [];
+  t.mock.method(process, "emitWarning", (text) => warnings.push(text));
+  for (const [theirs, ours, expected] of [
+    [{ prefix: "a:", scanCount: 5 }, {}, /^$/], [{ disableTouch: true, ttl: 5 }, { disableTouch: true, ttlMs: 1 }, /^$/],
+    [{ disableTouch: true }, {}, /disableTouch: true/], [{ ttl: 5 }, {}, /ttlMs: 5000/],
+    [{ ttl: () => 5 }, {}, /function/], [{ disableTTL: true }, {}, /disableTTL/], [{ serializer: {} }, {}, /serializer/],
+  ]) {
+    sessionStore(session, db, { ...ours, move: { from: new RedisStore({ client: redis, ...theirs }), step: 1 } });
+    assert.match(warnings.splice(0).join(), expected);
   }
 });
 

@@ -13,9 +13,10 @@ const { HOUR, Queue, fixture, indexOf, problem } = require("./support.js");
 
 async function bareStore(t, options) {
   const given = await fixture(t);
-  const store = sessionStore(session, given.db, { prefix: given.prefix, ...options });
-  const [get, set, destroy] = ["get", "set", "destroy"].map((name) => promisify(store[name]).bind(store));
-  return { ...given, get, set, destroy, keyOf: (sid) => given.prefix + createHash("sha256").update(sid).digest("hex") };
+  const store = sessionStore(session, given.through, { prefix: given.prefix, ...options });
+  const methods = ["get", "set", "touch", "destroy"].map((name) => [name, promisify(store[name]).bind(store)]);
+  const keyOf = (sid) => given.prefix + createHash("sha256").update(sid).digest("hex");
+  return { ...given, ...Object.fromEntries(methods), keyOf };
 }
 
 /** From now on, each read of a key that is not linearizable gets what the last one got, as at a lagging follower. */
@@ -72,6 +73,43 @@ test("the first release and this one read each other's sessions", async (t) => {
   await set("sid", Object.assign(loaded, { name: "\ud83d" }));
   const stored = await db.get(keyOf("sid"));
   assert.deepEqual([stored.data, stored.expires > Date.now()], [{ ...data, name: "\ufffd" }, true]);
+});
+
+test("a compact session is stored once, and a store without that option reads and changes the session", async (t) => {
+  const { db, get, set, keyOf, prefix } = await bareStore(t, { compact: true });
+  const [plain, data] = [await bareStore(t, { prefix }), { cookie: {}, z: "\ud83d", a: 1 }];
+  await set("sid", data);
+  assert.deepEqual({ ...(await db.get(keyOf("sid"))), expires: 0 }, { expires: 0, json: JSON.stringify(data) });
+  await plain.set("sid", Object.assign(await plain.get("sid"), { a: 2 }));
+  assert.deepEqual(await get("sid"), { ...data, a: 2 });
+});
+
+test("a full store renews a session whose usual renewal would be longer", async (t) => {
+  const { db, get, touch, keyOf, prefix, proxy } = await bareStore(t);
+  const cookieOf = (originalMaxAge) => ({ originalMaxAge, expires: new Date(Date.now() + originalMaxAge) });
+  await (await bareStore(t, { prefix, compact: true })).set("sid", { cookie: cookieOf(999_999) });
+  const { length } = JSON.stringify(await db.get(keyOf("sid")));
+  proxy.meddle = (request) => (request.body.length > length ? problem(507, 22, "data_full") : request.forward());
+  clock(t)(500);
+  await touch("sid", Object.assign(await get("sid"), { cookie: cookieOf(1_000_000) }));
+  assert.equal((await db.get(keyOf("sid"))).expires, Date.now() + 1_000_000);
+});
+
+test("with disableTouch, a save extends a session, and a page view does not", async (t) => {
+  const { get, set, touch } = await bareStore(t, { disableTouch: true, ttlMs: 1_000_000 });
+  for (const sid of ["viewed", "saved"]) await set(sid, { cookie: {} });
+  const moveTo = clock(t);
+  moveTo(500);
+  await touch("viewed", await get("viewed"));
+  await set("saved", await get("saved"));
+  moveTo(1100);
+  assert.deepEqual([await get("viewed"), await get("saved")], [null, { cookie: {} }]);
+});
+
+test("options of the wrong type are refused", async (t) => {
+  for (const options of [{ compact: "false" }, { disableTouch: 1 }, { ttlMs: () => 1 }, { disableTTL: true }]) {
+    await assert.rejects(bareStore(t, options), TypeError);
+  }
 });
 
 test("a session may be nearly as large as a value", async (t) => {

@@ -11,7 +11,7 @@ from unittest import mock
 
 import django
 from django.conf import settings
-from django.contrib.sessions.backends import cache
+from django.contrib.sessions.backends import cache, file
 from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 from django.http import JsonResponse
@@ -213,6 +213,35 @@ class Move(Case):
             for user, url in (ada, "/me"), (bob, "/logout"):
                 self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
         self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
+
+    def test_the_start_refuses_engines_that_cannot_move_and_warns_of_what_is_lost(self):
+        def start(engine, **more):
+            move = {"from": f"django.contrib.sessions.backends.{engine}", "step": 1}
+            with server(1), override_settings(TIDEMARK_SESSION_MOVE=move, **more):
+                django_move._warn_once.cache_clear()
+                django_move.plain.middleware(view)
+
+        for engine in "signed_cookies", "misspelt", "base":
+            self.assertRaisesRegex(ImproperlyConfigured, engine, start, engine)
+        ignoring = {"default": settings.CACHES["default"] | {"OPTIONS": {"IGNORE_EXCEPTIONS": True}}}
+        for engine, word in ("db", "table"), ("cached_db", "table"), ("cache", "IGNORE_EXCEPTIONS"):
+            with self.assertLogs("tidemark") as logs:
+                start(engine, CACHES=ignoring)
+            self.assertIn(word, logs.output[0])
+        with self.assertNoLogs("tidemark"):
+            start("cache")
+
+    def test_sessions_move_from_files_unless_they_have_expired(self):
+        move = {"from": file.__name__, "step": 2}
+        with server(2), override_settings(TIDEMARK_SESSION_MOVE=move, SESSION_FILE_PATH=str(STACK.dir)):
+            for expiry, user in (1000, "ada"), (-1, None):
+                (old := file.SessionStore()).update({"user": "ada", "_session_expiry": expiry})
+                old.save()
+                session = django_move.SessionStore(old.session_key)
+                self.assertEqual((session.get("user"), session.session_key), (user, user and old.session_key))
+            session = django_move.SessionStore("NO NAME OF A FILE")
+            self.assertEqual(session.load(), {})
+            session.flush()
 
     def test_the_documented_settings_work_and_invalid_settings_are_refused(self):
         ada, names = User(0), {"MIDDLEWARE": [SESSIONS]}

@@ -129,6 +129,19 @@ class Django(Case):
         with self.later(2200):
             self.assertEqual(browser.get("/").content, b"nobody")
 
+    def test_a_renewal_never_grows_because_a_full_store_would_refuse_it(self):
+        browser, start = Client(), int(time.time())
+        with override_settings(SESSION_SERIALIZER=f"{__name__}.EnvelopeSerializer"):
+            sizes = []
+            for step, seconds in enumerate([0, 200.5, 400.123456]):
+                with (unittest.mock.patch("time.time", return_value=start + seconds),
+                      unittest.mock.patch("uuid.uuid4", return_value=unittest.mock.Mock(hex="abcdef"[:3 * step]))):
+                    browser.get("/" if step else "/?user=ada")
+                stored = next(self.db.scan(self.prefix)).value
+                self.assertAlmostEqual(stored["expires"], start + seconds + 1000, delta=1)
+                sizes.append(len(json.dumps(stored)))
+        self.assertEqual(sizes, sizes[:1] * 3)
+
     def test_neither_a_late_renewal_nor_a_late_save_undoes_a_logout(self):
         late, logout = self.two_requests()
         logout.flush()

@@ -9,8 +9,10 @@ import asyncio
 import contextlib
 import functools
 import hashlib
+import importlib
 import inspect
 import logging
+import math
 import pickle
 import time
 from collections.abc import Callable
@@ -34,6 +36,7 @@ from ._sync import Client
 _log = logging.getLogger("tidemark")
 _MAX_TTL = 3650 * 86400
 _BACKOFF_SECONDS = 30
+_MAX_NEW_IDS = 3
 _Stored = tuple[str, str | None, dict[str, Any]]  # key, version and value
 
 history_lost = Signal()  # with `request` and `error`, when the cluster refuses a user's token
@@ -74,6 +77,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
     if is_our_engine and any(name.endswith(".SessionMiddleware") for name in before):
         # The cookie would leave with a token from before the login.
         raise exceptions.ImproperlyConfigured(f"{__name__}.middleware must stand before SessionMiddleware")
+    if settings.SESSION_ENGINE == "tidemark.django_move":
+        importlib.import_module(settings.SESSION_ENGINE).check_settings()
     cookie = Cookie(**{
         "secret": [settings.SECRET_KEY, *getattr(settings, "SECRET_KEY_FALLBACKS", ())],
         "domain": settings.SESSION_COOKIE_DOMAIN,
@@ -193,11 +198,13 @@ class SessionStore(base.SessionBase):
         # A key outlives its time while the cluster has no leader.
         return (key, entry.version, entry.value) if entry and entry.value["expires"] > time.time() else None
 
-    def _value_and_ttl(self, data: dict[str, Any], age: float) -> tuple[dict[str, Any], float]:
-        return {"data": self.encode(dict(data)), "expires": time.time() + age}, min(max(age, 0.001), _MAX_TTL)
+    @staticmethod
+    def _value_and_ttl(encoded: str, age: float) -> tuple[dict[str, Any], float]:
+        # A fraction would vary in length, and a full store refuses a renewal that grows by even a byte.
+        return {"data": encoded, "expires": math.ceil(time.time() + age)}, min(max(age, 0.001), _MAX_TTL)
 
-    def _put(self, key: str, data: dict[str, Any], age: float, **options: Any) -> _Stored:
-        value, ttl = self._value_and_ttl(data, age)
+    def _put(self, key: str, encoded: str, age: float, **options: Any) -> _Stored:
+        value, ttl = self._value_and_ttl(encoded, age)
         return key, client().put(key, value, ttl=ttl, **options).version, value
 
     def _find(self, key: str) -> _Stored | None:
@@ -232,12 +239,14 @@ class SessionStore(base.SessionBase):
         # A login copies the session to a new id, and the loaded session may be stale.
         if self._stored and (present := self._fetch(self._stored[0], max_staleness=0)):
             self._rebase(present, self._changes(self._stored))
-        while True:
+        for _ in range(_MAX_NEW_IDS):
             self._session_key = self._get_new_session_key()
             with contextlib.suppress(base.CreateError):
                 self.save(must_create=True)
                 self.modified = True
                 return
+        # During a move, a cache that ignores its errors reports every id as taken.
+        raise RuntimeError("no session could be created, probably because the session store is unavailable")
 
     def save(self, must_create: bool = False) -> None:
         data = self._get_session(no_load=must_create) if self.session_key else None
@@ -258,7 +267,7 @@ class SessionStore(base.SessionBase):
             raise (base.CreateError if must_create else base.UpdateError) from None
 
     def _write(self, key: str, **condition: Any) -> None:
-        self._stored = self._put(key, self._session, self.get_expiry_age(), **condition)
+        self._stored = self._put(key, self.encode(dict(self._session)), self.get_expiry_age(), **condition)
         self._session_cache, self._may_be_replaced = _Data(self._session), False
 
     def _changes(self, stored: _Stored) -> set[Any]:
@@ -311,8 +320,10 @@ class SessionStore(base.SessionBase):
         self._may_be_replaced, age = False, self.get_expiry_age()
         if abs(time.time() + age - value["expires"]) <= age / 10 or time.monotonic() < self._renews_from:
             return
+        # A new encoding has the present SECRET_KEY. But a renewal must not grow, as it may with a custom serializer.
+        encoded = min(self.encode(dict(self._session)), value["data"], key=len)
         try:
-            self._stored = self._put(key, self._session, age, if_version=version or "*", session=Session())
+            self._stored = self._put(key, encoded, age, if_version=version or "*", session=Session())
         except ConditionFailed as error:
             # Another write was later. It has renewed the session, unless it has deleted it.
             if not error.problem.get("mod_index"):

@@ -20,7 +20,12 @@ import logging
 from typing import Any
 
 from django.conf import settings  # type: ignore[import]
-from django.contrib.sessions.backends import base  # type: ignore[import]
+from django.contrib.sessions.backends import (  # type: ignore[import]
+    base,
+    cache,
+    db,
+    signed_cookies,
+)
 from django.core import exceptions  # type: ignore[import]
 
 from . import django as plain
@@ -33,11 +38,23 @@ _IN_FLIGHT_SECONDS = 3600
 _log = logging.getLogger("tidemark")
 
 
+def _store_of(engine: str) -> Any:
+    try:
+        store = importlib.import_module(engine).SessionStore
+    except (ImportError, AttributeError, ValueError) as error:
+        raise exceptions.ImproperlyConfigured(f"TIDEMARK_SESSION_MOVE: {engine!r} is no session engine") from error
+    if issubclass(store, signed_cookies.SessionStore):
+        raise exceptions.ImproperlyConfigured(
+            f"TIDEMARK_SESSION_MOVE: the sessions of {engine} cannot move, because they have no ids. "
+            'Set SESSION_ENGINE = "tidemark.django", after which users have to log in again')
+    return store
+
+
 def _move() -> tuple[Any, int]:
     """Returns the old store's class and the migration step (1 or 2) from the settings."""
     match getattr(settings, "TIDEMARK_SESSION_MOVE", None):
         case {"from": str(engine), "step": 1 | 2 as step, **rest} if not rest and not engine.startswith("tidemark."):
-            return importlib.import_module(engine).SessionStore, step
+            return _store_of(engine), step
     raise exceptions.ImproperlyConfigured(
         f'{__name__} needs the setting TIDEMARK_SESSION_MOVE = {{"from": "the old SESSION_ENGINE", "step": 1 or 2}}')
 
@@ -45,6 +62,18 @@ def _move() -> tuple[Any, int]:
 @functools.lru_cache(maxsize=100)  # so that a warning is not repeated at every page view
 def _warn_once(text: str) -> None:
     _log.warning("%s", text)
+
+
+def check_settings() -> None:
+    """Refuses a move that cannot work, and warns of what does not carry over. The middleware calls this at its start."""
+    store, _ = _move()
+    if issubclass(store, db.SessionStore):
+        _warn_once("from step 2 on, the database's table of sessions is out of date: deleting a row logs nobody out")
+    if not store.__module__.startswith("django.contrib.sessions."):
+        _warn_once(f"only the data of a session moves to Tidemark, and not the methods that {store.__module__} adds")
+    if issubclass(store, cache.SessionStore) and getattr(store()._cache, "_ignore_exceptions", False):
+        _warn_once("with IGNORE_EXCEPTIONS, an outage of Redis logs out the visitors whose sessions are only in Redis. "
+                   "The option does not apply to Tidemark, whose errors are raised")
 
 
 def _is_final(marker: Entry | None) -> bool:
@@ -56,6 +85,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         super().__init__(session_key)
         self._old, self._step = _move()
         self._in_old_store: dict[str, Any] | None = None  # the data as last seen in the old store
+        # The id that `load` was given, and whether a store has had that session.
+        self._loaded: tuple[str | None, bool] = None, False
 
     def _marker_key(self, session_key: str) -> str:
         key = self._key(session_key)
@@ -64,35 +95,58 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def _marker(self, session_key: str) -> Entry | None:
         return plain.client().read(self._marker_key(session_key), max_staleness=0, session=Session())
 
+    def _exists_old(self, session_key: str) -> bool | None:
+        """Returns None if the old store has ignored an error, as django-redis does with IGNORE_EXCEPTIONS."""
+        old = self._old(session_key)
+        try:
+            if type(old).exists is cache.SessionStore.exists:  # which would turn None into False
+                return old._cache.has_key(old.cache_key_prefix + session_key)
+            return bool(old.exists(session_key))
+        except exceptions.SuspiciousOperation:  # the file engine refuses some characters
+            return False
+
     def _load_old(self, session_key: str) -> dict[str, Any] | None:
         for _ in range(2):
             old = self._old(session_key)
             data = old.load()
-            if old.session_key:
+            if old.session_key == session_key:  # the file engine replaces the id of an expired session
                 return dict(data)
             # The cache backend's `load` reports an outage as a missing session, which would log the user out. `exists`
             # raises an error in an outage, so it tells the two cases apart.
-            if not old.exists(session_key):
+            if not self._exists_old(session_key):
                 break
         return None
 
     def load(self) -> dict[str, Any]:
-        session_key, self._in_old_store = self.session_key, None
-        data = super().load()
-        if self._stored or not session_key:
+        self._stored = self._in_old_store = None
+        if not (session_key := self.session_key):
+            return {}
+        # If a store fails here, the id has to stay. Otherwise Django's error page would delete the login cookie.
+        data = self._load_from_either(session_key)
+        self._loaded = session_key, data is not None
+        if data is None:
+            self._session_key = None
+            return {}
+        return plain._Data(data)
+
+    def _load_new(self, session_key: str) -> dict[str, Any] | None:
+        self._stored = self._find(self._key(session_key))
+        return self.decode(self._stored[2]["data"]) if self._stored else None
+
+    def _load_from_either(self, session_key: str) -> dict[str, Any] | None:
+        if (data := self._load_new(session_key)) is not None:
             return data
         while not _is_final(marker := self._marker(session_key)):
             if (old_data := self._load_old(session_key)) is None:
-                return {}
+                return None
             try:
                 if self._step == 2 and self._copy(session_key, old_data, marker):
                     break
             except ConditionFailed:
                 continue
-            self._session_key, self._in_old_store = session_key, copy.deepcopy(old_data)
-            return plain._Data(old_data)
-        self._session_key = session_key
-        return super().load()
+            self._in_old_store = copy.deepcopy(old_data)
+            return old_data
+        return self._load_new(session_key)
 
     def _can_be_stored(self, data: dict[str, Any]) -> bool:
         """Whether SESSION_SERIALIZER accepts the data. The cache backend uses pickle, which accepts more types."""
@@ -108,7 +162,7 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         if not self._can_be_stored(data):
             return False
         key, marker_key = self._key(session_key), self._marker_key(session_key)
-        value, ttl = self._value_and_ttl(data, self.get_expiry_age(expiry=data.get("_session_expiry")))
+        value, ttl = self._value_and_ttl(self.encode(data), self.get_expiry_age(expiry=data.get("_session_expiry")))
         try:
             # Pass a throwaway Session object. Otherwise this write would advance the user's session token, and a plain
             # page view would set a cookie.
@@ -128,8 +182,11 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
     def exists(self, session_key: str | None) -> bool:
         if not session_key:
             return False
-        is_old = self._old().exists(session_key) and not _is_final(self._marker(session_key))
-        return is_old or super().exists(session_key)
+        if super().exists(session_key):
+            return True
+        if _is_final(self._marker(session_key)):  # the session may have been copied just now
+            return bool(self._fetch(self._key(session_key), max_staleness=0))
+        return bool(self._exists_old(session_key))
 
     def save(self, must_create: bool = False) -> None:
         data = self._get_session(no_load=must_create) if self.session_key else None
@@ -140,6 +197,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             self._stored = None
         elif must_create or self._stored:
             super().save(must_create)
+        elif self._in_old_store is None and self._fetch(self._key(self.session_key), max_staleness=0):
+            super().save()  # after `clear`, which must not depend on the old store either
         else:
             self._update_old(self.session_key, data)
 
@@ -167,7 +226,8 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         if (stored := self._fetch(self._key(session_key), max_staleness=0)) is None:
             # The session has ended (by a logout, for example), but `_write_old` above may have recreated it in the old
             # store. Delete it there, or servers that use only the old store would still accept it.
-            self._old().delete(session_key)
+            if _is_final(self._marker(session_key)):  # otherwise the old store may only have hidden an outage
+                self._old().delete(session_key)
             raise base.UpdateError
         if before is None:
             super().save()
@@ -195,18 +255,39 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
         return False
 
     def delete(self, session_key: str | None = None) -> None:
-        if not (session_key := session_key or self.session_key):
+        """Ends a session in each store that can be reached. The old store comes last, because it may never answer."""
+        # After a miss, Django has forgotten the id. But the miss may have been an outage that the old store has hidden.
+        if not (session_key := session_key or self.session_key or self._loaded[0]):
             return
-        # The marker key hides the session in the old store. The session's remaining lifetime there is unknown, so the
-        # marker gets a TTL only if the old store does not have the session.
-        ttl = None
-        with contextlib.suppress(Exception):  # delete the session from Tidemark even if the old store is down
-            ttl = None if self._old().exists(session_key) else _IN_FLIGHT_SECONDS
         try:
-            plain.client().put(self._marker_key(session_key), True, ttl=ttl)
+            if self._loaded == (session_key, True) or self._needs_marker(session_key):
+                # The marker has no TTL, because the session's expiry in the old store is unknown. In a full store, the
+                # deletion makes room for the marker.
+                plain.client().txn([("w", self._marker_key(session_key), True), ("delete", self._key(session_key))])
+        except Error:
             super().delete(session_key)
+            raise
         finally:
-            self._old().delete(session_key)
+            with contextlib.suppress(exceptions.SuspiciousOperation):
+                self._old().delete(session_key)
+
+    def _needs_marker(self, session_key: str) -> bool:
+        """Whether the id is real. A client can make up any number of ids, whose markers would fill the store."""
+        marker = self._marker(session_key)
+        if (marker and marker.ttl is None) or self._fetch(self._key(session_key), max_staleness=0):
+            return True
+        try:
+            if (exists := self._exists_old(session_key)) is None:
+                raise ConnectionError("the logout may not be final, because the old session store has failed")
+        except Exception:
+            # Hide the session for as long as sessions usually live.
+            try:
+                plain.client().compare_and_set(self._marker_key(session_key), marker, True,
+                                               ttl=settings.SESSION_COOKIE_AGE)
+            except ConditionFailed:
+                return True  # another request has copied or saved the session
+            raise
+        return exists
 
     @classmethod
     def clear_expired(cls) -> None:

@@ -1,0 +1,48 @@
+"use strict";
+// The Express site of clients/testing/store_outages_test.py, which describes the arguments.
+
+const http = require("node:http");
+const { RedisStore } = require("connect-redis");
+const express = require("express");
+const session = require("express-session");
+const { createClient } = require("redis");
+const { middleware, sessionStore } = require("../express.js");
+const { Client } = require("../index.js");
+
+const { port, step, tidemark, redis, ignores, gate } = JSON.parse(process.argv[2]);
+// With its offline queue, the client would treat a Redis that is down like a silent one.
+const client = createClient({ url: `redis://${redis}`, disableOfflineQueue: true, socket: { reconnectStrategy: 50 } });
+const ignoring = Object.fromEntries(["get", "set", "del", "expire"].map((name) =>
+  [name, (...all) => client[name](...all).catch(() => null)]));
+const from = new RedisStore({ client: ignores ? ignoring : client });
+const store = step ? sessionStore(session, new Client(tidemark), step < 3 ? { move: { from, step } } : {}) : from;
+const call = (object, method) =>
+  new Promise((resolve, reject) => object[method]((error) => (error ? reject(error) : resolve())));
+
+async function replace(req, data) {
+  await call(req.session, "regenerate");
+  await call(Object.assign(req.session, data), "save");
+}
+
+const OPERATIONS = {
+  view() {},
+  change: (req) => call(Object.assign(req.session, { theme: "dark" }), "save"),
+  login: (req) => replace(req, { user: "ada" }),
+  new_id: (req) => replace(req, { user: req.session.user }),
+  logout: (req) => call(req.session, "destroy"),
+  logout_by_unset: (req) => (req.session = null),
+  logout_as_passport: (req) => call(req.session, "save").then(() => call(req.session, "regenerate")),
+};
+
+const app = express();
+app.get("/redis", async (req, res) => res.json(await client.ping()));
+if (step) app.use(middleware({ secret: "secret" }));
+app.use(session({
+  secret: "secret", store, resave: false, saveUninitialized: false, unset: "destroy", cookie: { maxAge: 86_400_000 },
+}));
+app.get("/:operation", async (req, res) => {
+  if (req.query.pause) await new Promise((resolve) => http.get(gate, (answer) => resolve(answer.resume())));
+  await OPERATIONS[req.params.operation](req);
+  res.json({ ...req.session, cookie: undefined });
+});
+client.on("error", () => {}).connect().then(() => app.listen(port, "127.0.0.1"));
