@@ -1,4 +1,4 @@
-"""The scenario with the costs that an application meets first: the libraries' CPU time, an import and a restart."""
+"""The scenario with the costs that an application meets: CPU time for calls and pages, an import and a restart."""
 import contextlib
 import functools
 import pathlib
@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from measure import DAY_MS, Contender, in_turn, median, ratio, short
+from pages import measure_pages
 from report import Report, table
 from settings import TOP, Failed, Json, Settings, run, say
 from sizes import expect_keys
@@ -30,8 +31,12 @@ def has_library(name: str, *probe: object) -> bool:
     return True
 
 
-def reader(program: list[object], kind: str, port: int, reads: float) -> Contender:
-    return lambda: {"cost": float(run(*program, kind, port, max(1, round(reads))).stdout)}
+def has_modules(*names: str) -> bool:
+    return has_library(names[0], "node", "--eval", f"{list(names)}.forEach((name) => require.resolve(name))")
+
+
+def caller(program: list[object], kind: str, port: int, calls: float) -> Contender:
+    return lambda: {"cost": float(run(*program, kind, port, max(1, round(calls))).stdout)}
 
 
 def measure_libraries(settings: Settings) -> Iterator[Json]:
@@ -39,26 +44,35 @@ def measure_libraries(settings: Settings) -> Iterator[Json]:
         http = stack.enter_context(TidemarkWithHttp(settings, size=1)).http_ports[0]
         redis = stack.enter_context(Redis(settings)).ports[0] if settings.has("redis") else 0
 
-        def row(title: str, contenders: dict[str, Contender]) -> Json:
+        def row(title: str, program: list[object], per_second: int, peer: str | None,
+                kinds: tuple[str, str] = ("tidemark", "redis")) -> Json:
             say(title)
+            contenders = {"Tidemark": caller(program, kinds[0], http, per_second * settings.seconds)}
+            if peer:
+                contenders[peer] = caller(program, kinds[1], redis, per_second * settings.seconds)
             return {"title": f"{title}, in µs", "rounds": in_turn(settings, contenders, "cost")}
 
         if has_library("Node.js", "node", "--version"):
-            has_peer = redis and has_library("ioredis", "node", "--eval", "require('ioredis')")
-            for title, at_a_time, per_second in ("", 1, 5_000), (", 32 at a time", 32, 25_000):
-                program, reads = ["node", READERS / "read.js", at_a_time], per_second * settings.seconds
-                contenders = {"Tidemark": reader(program, "tidemark", http, reads)}
-                if has_peer:
-                    contenders["ioredis"] = reader(program, "redis", redis, reads)
-                yield row(f"JavaScript: CPU for a read{title}", contenders)
-        program, reads = [*PYTHON, READERS / "read.py"], 1_500 * settings.seconds
-        single = reader(program, "tidemark", http, reads)
-        contenders = {"Tidemark": single}
-        if redis and has_library("redis-py", *PYTHON, "-c", "import redis"):
-            contenders["redis-py"] = reader(program, "redis", redis, reads)
-        yield row("Python: CPU for a read", contenders)
-        yield row("Python: CPU for a key in a batch of 100",
-                  {"a batch": reader(program, "batch", http, reads / 10), "a single read": single})
+            peer = "ioredis" if redis and has_modules("ioredis") else None
+            yield row("JavaScript: CPU for a read", ["node", READERS / "read.js", 1], 5_000, peer)
+            yield row("JavaScript: CPU for a read, 32 at a time", ["node", READERS / "read.js", 32], 25_000, peer)
+            peer = "node-redis" if redis and has_modules("redis") else None
+            yield row("JavaScript: CPU for a put", ["node", READERS / "put.js"], 5_000, peer)
+        peer = "redis-py" if redis and has_library("redis-py", *PYTHON, "-c", "import redis") else None
+        yield row("Python: CPU for a read", [*PYTHON, READERS / "read.py"], 1_500, peer)
+        yield row("Python: CPU for a key in a batch of 100", [*PYTHON, READERS / "read.py"], 150,
+                  peer and f"{peer}'s MGET", ("batch", "mget"))
+        yield row("Python: CPU for a put", [*PYTHON, READERS / "put.py"], 1_500, peer)
+
+
+def measure_sites(settings: Settings) -> Iterator[Json]:
+    if has_modules("express-session", "express"):
+        peer = "connect-redis" if settings.has("redis") and has_modules("connect-redis", "redis") else None
+        yield from measure_pages(settings, "Express", ["node", READERS / "express_site.js"], peer, 1_500)
+    if has_library("Django", *PYTHON, "-c", "import django"):
+        has_peer = settings.has("redis") and has_library("django-redis", *PYTHON, "-c", "import django_redis")
+        yield from measure_pages(settings, "Django", [*PYTHON, READERS / "django_site.py"],
+                                 "django-redis" if has_peer else None, 300)
 
 
 def write_files(folder: pathlib.Path, keys: int) -> None:
@@ -138,7 +152,7 @@ def measure_bulk(settings: Settings) -> Iterator[Json]:
 
 
 def measure_applications(settings: Settings) -> list[Json]:
-    return [*measure_libraries(settings), *measure_bulk(settings)]
+    return [*measure_sites(settings), *measure_libraries(settings), *measure_bulk(settings)]
 
 
 def report_applications(results: list[Json]) -> Report:
@@ -146,5 +160,7 @@ def report_applications(results: list[Json]) -> Report:
     for row in results:
         sides = [rounds for _, rounds in row["rounds"]]
         beside = [row["rounds"][1][0], ratio(sides[0], sides[1], "cost")] if len(sides) == 2 else ["-", "-"]
-        lines.append([row["title"], *beside, " vs ".join(short(median(rounds, "cost")) for rounds in sides)])
-    return Report(table(["what", "beside", "ratio (lower is better)", "cost"], lines, texts=2))
+        figures = [" vs ".join(short(median(rounds, field)) for rounds in sides) if field in sides[0][0] else "-"
+                   for field in ("cost", "requests", "writes")]
+        lines.append([row["title"], *beside, *figures])
+    return Report(table(["what", "beside", "ratio (lower is better)", "cost", "requests", "writes"], lines, texts=2))

@@ -53,7 +53,7 @@ class Scenario(NamedTuple):
 SCENARIOS = {
     "table": Scenario(rates.measure_table, rates.report_table, "rates beside etcd and Redis (the default)"),
     "applications": Scenario(applications.measure_applications, applications.report_applications,
-                             "the libraries' CPU time, an import and a restart, beside Redis"),
+                             "CPU time for pages and calls, an import and a restart, beside Redis"),
     "distance": Scenario(followers.measure_distance, followers.report_distance,
                          "a read after one's own write, 0, 10 and 50 ms from the leader"),
     "regions": Scenario(regions.measure_regions, regions.report_regions,
