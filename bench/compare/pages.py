@@ -12,7 +12,7 @@ from stores import HOST, Redis, TidemarkWithHttp
 PAGES = {"view": "a page view", "change": "a change of the session", "login": "a login"}
 USERS = 100
 WRITES = ("write", "delete", "txn", "set", "del", "expire")  # Tidemark's types of requests, and Redis's commands
-READS = ("read", "batch_read", "get", "exists")
+READS = ("read", "ryw_read", "batch_read", "get", "exists")
 SessionStore = TidemarkWithHttp | Redis
 
 

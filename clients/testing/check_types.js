@@ -16,8 +16,11 @@ const GIVEN = `
   declare const app: import("express").Express;
   declare const secret: string;
   declare const redisStore: import("express-session").Store;
+  declare const store: import("tidemark/express").AllSessions & Pick<typeof redisStore, "destroy">;
   declare const queue: { add(name: string, data: object): any; process(name: string, work: (job: any) => any): void };
   declare function sendReport(how: { fencingToken: number; signal: AbortSignal }): Promise<void>;`;
+const SESSION_DATA =
+  'import "express-session"; declare module "express-session" { interface SessionData { user: string } }';
 
 const folder = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "tidemark-types-")));
 process.on("exit", () => fs.rmSync(folder, { recursive: true }));
@@ -46,7 +49,7 @@ function examplesOf(page) {
 
 const entryPoints = Object.entries(PACKAGES).flatMap(entryPointsOf);
 const checked = [
-  write("given.d.ts", GIVEN), ...entryPoints.map(({ types }) => types),
+  write("given.d.ts", GIVEN), write("session_data.d.ts", SESSION_DATA), ...entryPoints.map(({ types }) => types),
   ...fs.readdirSync(path.join(root, "docs")).filter((page) => page.endsWith(".md")).flatMap(examplesOf),
 ];
 const program = ts.createProgram([...checked, ...entryPoints.map(({ code }) => code)], {

@@ -286,7 +286,7 @@ class Caller {
       const [firstOpen] = writer.open.add(seq);
       const once = `${writer.client}:${seq}:${writer.key}:${firstOpen}`;
       try {
-        const reply = await this.#try(request, { ...headers, "Tidemark-Once": once }, deadline);
+        const reply = await this.#try(request, { "Tidemark-Once": once, ...headers }, deadline);
         if (reply.found) writer.forgotten = Math.max(writer.forgotten, firstOpen - 1);
         if (reply.body.txn?.some(hasDeletedValue)) this.#forgetDeletionSoon(writer, seq);
         return reply;
@@ -314,7 +314,7 @@ class Caller {
       await routing.prepare(request, kind !== "read", patienceMs, deadline);
       now = performance.now();
     }
-    const headers = { ...this.#access.header, ...own, ...request.condition };
+    const headers = Object.assign({}, this.#access.header, own, request.condition);
     const isUrgent = Boolean(request.urgentMs);
     const attempts = new Attempts(routing.router, { kind, deadline, patienceMs, waitsMs, hasFallback, isUrgent },
       Math.random);

@@ -102,7 +102,7 @@ class Client {
 
   /** @param {string} key @param {ReadOptions} [options] */
   async read(key, options = {}) {
-    return (await this.#reads.get(key, { ...howOf(options), withMeta: true })).entry;
+    return (await this.#reads.get(key, Object.assign(howOf(options), { withMeta: true }))).entry;
   }
 
   /** @param {Iterable<string>} keys @param {ReadOptions} [options] */
@@ -117,8 +117,8 @@ class Client {
   async put(key, value, options = {}) {
     const { ttlMs, session, ...rest } = options;
     noOthers(rest, "ifVersion", "ifAbsent");
-    const targets = targetsOf(key, { ttl_ms: ttlMs });
-    const request = { method: "PUT", ...targets, body: stringify(value), condition: conditionOf(options) };
+    const { target, pathTarget } = targetsOf(key, { ttl_ms: ttlMs });
+    const request = { method: "PUT", target, pathTarget, body: stringify(value), condition: conditionOf(options) };
     return entryOf(key, value, (await this.#write(request, session)).headers, ttlMs);
   }
 
@@ -271,9 +271,9 @@ class Client {
   }
 
   /** @param {Request} request @param {unknown} given */
-  #write(request, given) {
+  #write({ method, target, pathTarget, body, condition }, given) {
     const session = chosen(given);
-    return session._track(this.#caller.call({ ...request, writes: true }, session));
+    return session._track(this.#caller.call({ method, target, pathTarget, body, condition, writes: true }, session));
   }
 }
 

@@ -12,6 +12,7 @@ const NO_TOKEN_MS = 3_600_000; // how long it is kept only for the sake of mirro
 // While the second cookie lasts, an earlier request may write what the token lacks. It needs no signature, because it
 // only makes reads linearizable.
 const PENDING_MS = 30_000;
+const MAX_VERIFIED = 1024;
 // The defaults of common frameworks and libraries for logins.
 const LOGIN_COOKIES = [
   "connect.sid", "sessionId", "sessionid", "session", "__session", "authjs.session-token", "next-auth.session-token",
@@ -30,6 +31,8 @@ const lineOf = ({ name, value, maxAge, sameSite, domain, secure }) =>
 class Cookie {
   #secrets;
   #options;
+  /** The tokens of recent cookies, because a browser sends one value until it writes. @type {Map<string, string>} */
+  #verified = new Map();
   #hasWarned = false;
   #hasWarnedOfLateWrite = false;
 
@@ -103,9 +106,19 @@ class Cookie {
       .some((name) => this.#options.loginCookies.includes(name));
   }
 
+  /** Returns the token if its signature is right. @param {string} value */
+  #verify(value) {
+    let token = this.#verified.get(value);
+    if (!token && (token = verifyToken(value, this.#secrets).token)) {
+      if (this.#verified.size >= MAX_VERIFIED) this.#verified.clear();
+      this.#verified.set(value, token);
+    }
+    return token;
+  }
+
   /** @param {string[]} values */
   #tokenIn(values) {
-    const tokens = new Set(values.map((value) => verifyToken(value, this.#secrets).token).filter(Boolean));
+    const tokens = new Set(values.map((value) => this.#verify(value)).filter(Boolean));
     if (!tokens.size && !this.#hasWarned && values.some((value) => !["", '""', NO_TOKEN].includes(value))) {
       this.#hasWarned = true;
       const what = `the cookie ${this.name} has a wrong signature, so its user's reads go to the leader`;

@@ -26,7 +26,7 @@ function isNamedByCookie(session, sid, data) {
 /** @param {any} db @param {import("../express.js").StoreOptions} [options] */
 function sessionStore(db, options) {
   if (!db?.put) throw new TypeError("call sessionStore(client)");
-  const { keyOf, fetch, find, expiryOf, put, extend } = sessionKeys(db, options);
+  const { keyOf, fetch, find, isFresh, put, extend } = sessionKeys(db, options);
   /** What each request has last loaded or saved. Its changes count from there. @type {WeakMap<Session, Data>} */
   const bases = new WeakMap();
 
@@ -61,8 +61,7 @@ function sessionStore(db, options) {
       if (!stored || generationOf(sid, stored.data) !== generation) {
         throw Object.assign(new Error("the session does not exist, or a login has replaced it"), { code: "ENOENT" });
       }
-      const expires = expiryOf(data);
-      if (isRenewal && Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
+      if (isRenewal && isFresh(stored, data.cookie)) return;
       const merged = base ? copyOf({ ...stored.data, ...Object.fromEntries(changes), cookie: data.cookie }) : data;
       // A renewal has a session of its own, so that a page view sets no token.
       const write = isRenewal ? extend(sid, stored, data.cookie, new Session()) :

@@ -7,7 +7,13 @@ const { randomUUID } = require("node:crypto");
 const MARK = randomUUID();
 const MARKED = new RegExp(`"${MARK}([^"]*)"`, "g");
 const LONG_INTEGER = /(?<![\w."])\d{16,}(?![\w."])/; // or such a word amid a string
+const MAX_PLAIN_DEPTH = 20;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+// Unlike for a counted repetition, V8 skips ahead in its search for these.
+const SIXTEEN_DIGITS = new RegExp("\\d".repeat(16));
+
+/** @param {string} text */
+const hasLongInteger = (text) => SIXTEEN_DIGITS.test(text) && LONG_INTEGER.test(text);
 
 /** @param {any} value @returns {boolean} */
 function hasLargeNumber(value) {
@@ -20,15 +26,39 @@ function hasLargeNumber(value) {
 /** @param {string} text @returns {any} */
 function parse(text) {
   const rounded = JSON.parse(text);
-  if (!LONG_INTEGER.test(text) || !hasLargeNumber(rounded)) return rounded;
+  if (!hasLongInteger(text) || !hasLargeNumber(rounded)) return rounded;
   const marked = text.replace(STRING_OR_NUMBER, (word) =>
     /^-?\d+$/.test(word) && !Number.isSafeInteger(Number(word)) ? `"${MARK}${word}"` : word);
   return JSON.parse(marked, (_, value) =>
     typeof value === "string" && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value);
 }
 
+/**
+ * Whether JSON.stringify needs no replacer for the value, which makes that call several times faster.
+ * @param {any} value @param {number} depth that is left, in case of a cycle @returns {boolean}
+ */
+function isPlain(value, depth) {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  if (typeof value !== "object" || value === null) return typeof value !== "bigint" && typeof value !== "function";
+  if (!depth || value.toJSON || value instanceof Map || value instanceof Set) return false;
+  return (Array.isArray(value) ? value : Object.values(value)).every((one) => isPlain(one, depth - 1));
+}
+
+/** Returns nothing if the value needs a replacer. @param {unknown} whole @param {boolean} isLenient */
+function plainText(whole, isLenient) {
+  if (!isLenient) return isPlain(whole, MAX_PLAIN_DEPTH) ? JSON.stringify(whole) : undefined;
+  try {
+    const text = JSON.stringify(whole);
+    return hasLongInteger(text) ? undefined : text;
+  } catch {
+    return undefined; // a bigint
+  }
+}
+
 /** @param {unknown} whole @param {{isLenient?: boolean}} [options] to do as JSON.stringify with what JSON lacks */
 function stringify(whole, { isLenient = false } = {}) {
+  const plain = plainText(whole, isLenient);
+  if (plain !== undefined) return plain;
   const text = JSON.stringify(whole, (_, value) => {
     if (typeof value === "bigint") return MARK + value;
     if (isLenient && !Number.isFinite(value)) return value;

@@ -29,7 +29,8 @@ const isHttps = (req, request) => Boolean(req.secure || request.protocol === "ht
 function noteOpen(req, res) {
   if (!res.socket || res.socket.destroyed) return; // no event would remove it
   openRequests.set(req.tidemark, req);
-  for (const event of ["finish", "close"]) res.once(event, () => openRequests.delete(req.tidemark));
+  const forget = () => openRequests.delete(req.tidemark);
+  for (const event of ["finish", "close"]) res.on(event, forget);
 }
 
 /**

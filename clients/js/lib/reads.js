@@ -61,8 +61,11 @@ function targetOf(path, query) {
  * @param {string} key @param {Query} [query]
  */
 function targetsOf(key, query = {}) {
-  const path = "/v1/keys/" + encodeURIComponent(text(key, "a key")).replaceAll(".", "%2E");
-  return { target: targetOf("/v1/key", { key, ...query }), pathTarget: targetOf(path, query) };
+  const [encoded, rest] = [encodeURIComponent(text(key, "a key")), targetOf("", query)];
+  return {
+    target: `/v1/key?key=${encoded}${rest && `&${rest.slice(1)}`}`,
+    pathTarget: `/v1/keys/${encoded.replaceAll(".", "%2E")}${rest}`,
+  };
 }
 
 /**
@@ -134,11 +137,12 @@ class Reads {
       if (reply.mark) how.onStale?.(reply.mark.ageMs);
       return { entry: "value" in item ? entryOfItem(item, reply) : undefined, token: reply.token, judged };
     }
-    const request = { method: "GET", ...targetsOf(key, this.#boundOf(how)), deadline };
+    const { target, pathTarget } = targetsOf(key, this.#boundOf(how));
+    const request = { method: "GET", target, pathTarget, deadline };
     const { found, body, headers, mark, token, judged } = await this.#call(request, how);
     this.#batches?.notePosition(token);
     const ttl = headers["tidemark-ttl-ms"];
-    const entry = found ? { ...entryOf(key, body, headers, ttl && Number(ttl)), ...mark } : undefined;
+    const entry = found ? Object.assign(entryOf(key, body, headers, ttl && Number(ttl)), mark) : undefined;
     return { entry, token, judged };
   }
 

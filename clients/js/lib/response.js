@@ -22,7 +22,7 @@ function addCookieCheck(session, check) {
 }
 
 /** @param {any} res @returns {string[]} */
-const cookiesOf = (res) => [res.getHeader("Set-Cookie") ?? []].flat();
+const cookiesOf = (res) => [].concat(res.getHeader("Set-Cookie") ?? []);
 
 /**
  * Returns a header's value without what lets a shared cache store the response.

@@ -98,7 +98,8 @@ class Session {
   }
 
   _held() {
-    return [...this.#tokens.values()].sort((one, other) => one.index - other.index);
+    const held = [...this.#tokens.values()];
+    return held.length > 1 ? held.sort((one, other) => one.index - other.index) : held;
   }
 
   /**

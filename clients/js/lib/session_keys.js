@@ -1,7 +1,7 @@
 "use strict";
 // The keys that hold web sessions, for the stores of Express and Fastify.
 
-const { createHash } = require("node:crypto");
+const crypto = require("node:crypto");
 const { deletePrefix } = require("./delete_prefix.js");
 const { ConditionFailed, HistoryLost } = require("./errors.js");
 const { noOthers } = require("./reads.js");
@@ -24,8 +24,12 @@ const OPAQUE = "tidemark-hash-";
 /** @param {unknown} id */
 const isOpaque = (id) => typeof id === "string" && id.startsWith(OPAQUE) && HASH.test(id.slice(OPAQUE.length));
 
+/** Node.js has this faster function from version 20.12 on. @type {(algorithm: string, text: string) => string} */
+const hashText = /** @type {any} */ (crypto).hash ??
+  ((name, text) => crypto.createHash(name).update(text).digest("hex"));
+
 /** @param {string} id a session's real or opaque id */
-const hashOf = (id) => (isOpaque(id) ? id.slice(OPAQUE.length) : createHash("sha256").update(id).digest("hex"));
+const hashOf = (id) => (isOpaque(id) ? id.slice(OPAQUE.length) : hashText("sha256", id));
 
 /** Refuses an opaque id, because a stored hash must not become a login. @param {string} sid */
 function checkedId(sid) {
@@ -73,7 +77,8 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
    */
   async function fetch(sid, how) {
     // Overrides a node's --stale-if-error-ms, which would keep a session alive after its logout.
-    const entry = await db.read(keyOf(sid), how.maxStalenessMs === 0 ? how : { ...how, staleIfErrorMs: 0 });
+    const options = how.maxStalenessMs === 0 ? how : { session: how.session, staleIfErrorMs: 0 };
+    const entry = await db.read(keyOf(sid), options);
     // A key outlives its time while the cluster has no leader.
     if (!(entry?.value.expires > Date.now())) return undefined;
     const { value, version } = entry;
@@ -97,6 +102,15 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
 
   /** @param {Data} data */
   const expiryOf = ({ cookie }) => (cookie?.expires ? new Date(cookie.expires).getTime() : Date.now() + ttlMs);
+
+  /**
+   * Whether a renewal would change the session's lifetime by at most a tenth.
+   * @param {Stored} stored @param {Data | undefined} cookie
+   */
+  function isFresh(stored, cookie) {
+    const expires = expiryOf({ cookie });
+    return Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10;
+  }
 
   /**
    * Calls `write` with the encoded session and its TTL. If the value is too large, tries again with a shorter encoding.
@@ -169,7 +183,7 @@ function sessionKeys(db, { prefix = "sessions/", ttlMs = DEFAULT_TTL_MS, compact
   /** @param {Session} session */
   const clear = async (session) => void (await deletePrefix(db, prefix, { session, only: isSessionKey }));
 
-  return { prefix, keyOf, fetch, find, expiryOf, writeWith, put, extend, remove, count, all, clear };
+  return { prefix, keyOf, fetch, find, expiryOf, isFresh, writeWith, put, extend, remove, count, all, clear };
 }
 
 module.exports = {

@@ -9,7 +9,7 @@ const { Session } = require("./session.js");
 
 /** @param {Secret} secret */
 function secretsOf(secret) {
-  const secrets = /** @type {(string | Uint8Array)[]} */ ([secret].flat());
+  const secrets = /** @type {(string | Uint8Array)[]} */ (Array.isArray(secret) ? [...secret] : [secret]);
   if (!secrets.length || !secrets.every((one) => one?.length)) {
     throw new TypeError("a signed token needs a secret, which is the same for all web servers");
   }

@@ -62,7 +62,7 @@ function sessionStore(expressSession, db, given = {}) {
   if (typeof disableTouch !== "boolean") throw new TypeError("disableTouch must be true or false");
   const keys = sessionKeys(db, options);
   const moving = move === undefined ? undefined : movingKeys(db, keys, move);
-  const { fetch, find, expiryOf, put, remove, count, all, clear } = { ...keys, ...moving };
+  const { fetch, find, put, remove, count, all, clear } = { ...keys, ...moving };
   if (!expressSession?.Store || !db?.put) throw new TypeError("call sessionStore(require('express-session'), client)");
   /**
    * By the object that a request has. A copy is known by the cookie that they share, by the request or by its session.
@@ -145,8 +145,7 @@ function sessionStore(expressSession, db, given = {}) {
     if (stored?.isInOldStore) return moving?.touch(known.sid, data);
     if (!stored || performance.now() < pausedUntil) return;
     const cookie = cookieOf(known, stored, data);
-    const expires = expiryOf({ cookie });
-    if (Math.abs(expires - stored.expires) <= (expires - Date.now()) / 10) return;
+    if (keys.isFresh(stored, cookie)) return;
     try {
       // In a session of its own, so that a page view sets no cookie.
       const renewed = await keys.extend(known.sid, stored, cookie, new Session(session.token));
@@ -184,6 +183,13 @@ function sessionStore(expressSession, db, given = {}) {
     else if (!disableTouch) await renew(known, data, session);
   }
 
+  /** Spares most page views a copy of their session. @param {string} sid @param {Data} object */
+  function needsNoTouch(sid, object) {
+    const known = recall(sid, object);
+    if (!known?.stored || known.stored.isInOldStore || known.saving || known.latest) return false;
+    return disableTouch || keys.isFresh(known.stored, object.cookie);
+  }
+
   /**
    * Other requests may have saved meanwhile. Only this one's own changes go on top of that. If the session is gone, the
    * save counts as made before the logout.
@@ -204,7 +210,7 @@ function sessionStore(expressSession, db, given = {}) {
 
   /**
    * Runs the saves of one request one after the other.
-   * @param {typeof save} action @param {string} sid @param {Data} object
+   * @param {typeof touch} action @param {string} sid @param {Data} object
    */
   async function inTurn(action, sid, object) {
     // The request is a surer guide than the context, which is that of whoever ends the response.
@@ -285,11 +291,11 @@ function sessionStore(expressSession, db, given = {}) {
         if (!stored) return null;
         const [known, object] = [{ sid, stored, base: stored.data }, copyOf(stored.data)];
         remember(known, object, object.cookie, session);
-        watch(known, object);
+        if (!req) watch(known, object); // a request gets another object, from `createSession`
         return object;
       }, (error) => {
         // With `unset: "destroy"`, express-session takes a request that has an id but no session for a logout.
-        if (req) req.sessionID = undefined;
+        if (loaders.delete(req)) req.sessionID = undefined;
         throw error;
       }), done);
     }
@@ -321,7 +327,8 @@ function sessionStore(expressSession, db, given = {}) {
 
     /** @param {string} sid @param {Data} object @param {Callback} [done] */
     touch(sid, object, done) {
-      report(inTurn(touch, sid, object), done);
+      if (done && needsNoTouch(sid, object)) process.nextTick(done, null);
+      else report(inTurn(touch, sid, object), done);
     }
 
     /** @param {string} sid @param {Callback} [done] */

@@ -68,7 +68,7 @@ test("a listed id ends its session, but is no login", async (t) => {
 
 test("the manual's logout everywhere spares the present browser", async (t) => {
   const { app, visit, cookies, db, prefix, stored } = await site(t);
-  await run("store.all(", { app, store: sessionStore(session, db, { prefix }) });
+  await run("/logout-others", { app, store: sessionStore(session, db, { prefix }) });
   for (let browsers = 0; browsers < 3; ++browsers) {
     delete cookies["connect.sid"];
     await visit("/login");

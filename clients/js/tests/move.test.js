@@ -257,9 +257,11 @@ test("the store warns of each option of connect-redis that would be lost", async
   const warnings = [];
   t.mock.method(process, "emitWarning", (text) => warnings.push(text));
   for (const [theirs, ours, expected] of [
-    [{ prefix: "a:", scanCount: 5 }, {}, /^$/], [{ disableTouch: true, ttl: 5 }, { disableTouch: true, ttlMs: 1 }, /^$/],
+    [{ prefix: "a:", scanCount: 5 }, {}, /^$/],
+    [{ disableTouch: true, ttl: 5 }, { disableTouch: true, ttlMs: 1 }, /^$/],
     [{ disableTouch: true }, {}, /disableTouch: true/], [{ ttl: 5 }, {}, /ttlMs: 5000/],
-    [{ ttl: () => 5 }, {}, /function/], [{ disableTTL: true }, {}, /disableTTL/], [{ serializer: {} }, {}, /serializer/],
+    [{ ttl: () => 5 }, {}, /function/], [{ disableTTL: true }, {}, /disableTTL/],
+    [{ serializer: {} }, {}, /serializer/],
   ]) {
     sessionStore(session, db, { ...ours, move: { from: new RedisStore({ client: redis, ...theirs }), step: 1 } });
     assert.match(warnings.splice(0).join(), expected);

@@ -151,6 +151,8 @@ def _now() -> float:
 
 
 def milliseconds(duration: Duration, name: str) -> int:
+    if type(duration) is int and duration >= 0:
+        return duration * 1000
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0 <= seconds < math.inf:
         raise ValueError(f"{name} must be a number of seconds or a timedelta, and not negative; it is {duration!r}")
@@ -208,7 +210,7 @@ def _describe_foreign(response: Response) -> str:
 
 
 def _has_deleted_value(reply: Reply) -> bool:
-    return any(result[0] == "delete" and len(result) > 2 for result in reply.body.get("txn", ()))
+    return "txn" in reply.body and any(result[0] == "delete" and len(result) > 2 for result in reply.body["txn"])
 
 
 class Caller:

@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import functools
 import hmac
 import inspect
 import logging
@@ -28,9 +29,15 @@ LOGIN_COOKIES = (
 _log = logging.getLogger("tidemark")
 
 
+@functools.lru_cache(maxsize=16)  # setting up the key takes longer than signing a token
+def _signer(secret: bytes) -> hmac.HMAC:
+    return hmac.new(secret, b"tidemark-session:", "sha256")
+
+
 def _signature(secret: bytes, token: str) -> str:
-    digest = hmac.digest(secret, b"tidemark-session:" + token.encode(), "sha256")
-    return base64.urlsafe_b64encode(digest).rstrip(b"=").decode()
+    signer = _signer(bytes(secret)).copy()
+    signer.update(token.encode())
+    return base64.urlsafe_b64encode(signer.digest()).rstrip(b"=").decode()
 
 
 def _secrets(secret: Secret) -> list[bytes]:

@@ -91,7 +91,8 @@ class Exchange:
         self.length = 0 if status in (204, 304) else int(length) if re.fullmatch("[0-9]+", length) else math.inf
 
     def wait_for_writes(self) -> None:
-        run(self._wait_for_writes())
+        if self.session._writes:
+            run(self._wait_for_writes())
 
     async def await_writes(self) -> None:
         if not asyncio._get_running_loop():

@@ -36,6 +36,7 @@ _RETRY_SECONDS = 0.2
 _PAGE_SIZE = 1000
 _LEADER_WAIT_SECONDS = 2  # longer than an election, and than the default staleness bound
 _BOUND = re.compile(r"(?<=[?&])max_staleness_ms=([0-9]+)&?")
+_JSON = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 _TOO_OLD = "needs nodes of release 0.4 or later, and this node is older"
 # How a node of release 0.3 refuses a newer operation.
 _UNKNOWN_OPERATION = re.compile(r'expected "r" or "w" or "append" or "if_index", got ("(add|delete|set_ttl\w*)")')
@@ -71,7 +72,7 @@ class SoftBound(float):
 
 
 def encode(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return _JSON.encode(value).encode()
 
 
 def text(value: str, name: str) -> str:
@@ -169,7 +170,7 @@ def _linearizable(request: Request) -> Request:
 
 def put_request(key: str, value: Any, ttl: Duration | None, if_version: str | int | None,
                 if_absent: bool = False) -> Request:
-    target = _target("", ttl_ms=None if ttl is None else milliseconds(ttl, "ttl"))
+    target = "" if ttl is None else f"?ttl_ms={milliseconds(ttl, 'ttl')}"
     return Request("PUT", target, encode(value), writes=True, condition=_condition(if_version, if_absent),
                    key=_key(key))
 
@@ -197,6 +198,8 @@ class Operations:
         return None if seconds is None else milliseconds(seconds, "max_staleness")
 
     def write(self, request: Request, session: Session) -> Steps[Reply]:
+        if not session._exchange:  # no response waits for this write
+            return (yield from self.caller.call(request, session))
         with session._writing():
             return (yield from self.caller.call(request, session))
 
@@ -227,13 +230,18 @@ class Operations:
 
     def _allow_stale(self, request: Request, session: Session, max_age: float) -> Steps[Reply]:
         option = f"stale_if_error_ms={'any' if max_age == math.inf else round(max_age * 1000)}"
-        target = f"{request.target}{'&' if '?' in request.target else '?'}{option}"
+        # In place, because dataclasses.replace is slow, and each page view comes here.
+        plain = request.target
+        request.target += f"{'&' if '?' in plain else '?'}{option}"
         try:
-            reply = yield from self.caller.call(dataclasses.replace(request, target=target), session)
+            reply = yield from self.caller.call(request, session)
         except NoEffect as error:
             if 'unknown parameter "stale_if_error_ms"' not in str(error):
                 raise
-            return (yield from self.caller.call(request, session))  # an older node gives only fresh answers
+            # An older node gives only fresh answers.
+            return (yield from self.caller.call(dataclasses.replace(request, target=plain), session))
+        finally:
+            request.target = plain
         reply.stale_age = _stale_age(request, reply)
         if reply.stale_age is not None:
             session._mark_stale(reply.stale_age)

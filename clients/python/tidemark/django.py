@@ -37,6 +37,7 @@ _log = logging.getLogger("tidemark")
 _MAX_TTL = 3650 * 86400
 _BACKOFF_SECONDS = 30
 _MAX_NEW_IDS = 3
+_IMMUTABLE = (str, bytes, int, float, type(None))
 _Stored = tuple[str, str | None, dict[str, Any]]  # key, version and value
 
 history_lost = Signal()  # with `request` and `error`, when the cluster refuses a user's token
@@ -97,7 +98,8 @@ def middleware(get_response: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
     def finish(request: Any, exchange: Exchange, response: Any) -> Any:
         is_finished = not response.streaming or getattr(response, "file_to_stream", None) is not None
-        exchange.describe(response.status_code, response.items())
+        if not is_finished:
+            exchange.describe(response.status_code, response.items())
         for name, value, max_age in cookie.cookies_of(exchange.session, exchange.send(is_finished)):
             response.set_cookie(name, value, max_age=max_age, domain=cookie.domain,
                                 secure=cookie.is_secure(request.is_secure()), httponly=True, samesite=cookie.same_site)
@@ -144,7 +146,7 @@ class _Data(dict):
 
     def __getitem__(self, name: Any) -> Any:
         value = super().__getitem__(name)
-        if not isinstance(value, str | bytes | int | float | None):
+        if not isinstance(value, _IMMUTABLE):
             self.lent.add(name)
         return value
 

@@ -65,7 +65,7 @@ def _warn_once(text: str) -> None:
 
 
 def check_settings() -> None:
-    """Refuses a move that cannot work, and warns of what does not carry over. The middleware calls this at its start."""
+    """Refuses a move that cannot work, and warns of what does not carry over. The middleware's start calls this."""
     store, _ = _move()
     if issubclass(store, db.SessionStore):
         _warn_once("from step 2 on, the database's table of sessions is out of date: deleting a row logs nobody out")
