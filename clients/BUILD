@@ -225,6 +225,7 @@ ONLY_WITH_BROWSER_SETUP = [
 [
     python_test(
         name = framework.lower() + "_outages_test",
+        timeout = "long",
         src = "testing/store_outages_test.py",
         args = [framework],
         data = DATA,
