@@ -22,7 +22,7 @@ function addCookieCheck(session, check) {
 }
 
 /** @param {any} res @returns {string[]} */
-const cookiesOf = (res) => [res.getHeader("Set-Cookie") ?? []].flat();
+const cookiesOf = (res) => [].concat(res.getHeader("Set-Cookie") ?? []);
 
 /**
  * Returns a header's value without what lets a shared cache store the response.
@@ -108,6 +108,7 @@ function holdResponse(res, exchange, isHttps) {
   let givenType;
   exchange.contentType = () => givenType ?? res.getHeader("Content-Type");
   exchange.isBodyOpen = () => !res.writableEnded;
+  exchange.failHeldResponse = () => held.fail();
   /** @type {CookieCheck[]} */
   const checks = [];
   cookieChecks.set(session, checks);
