@@ -63,7 +63,18 @@ void Applications::Begin(size_t application) {
   ReadAfter(Duration{random_.Between(0, At(application).interval.us)}, application);
 }
 
+void Applications::EnsureReads(Time from, Time to) {
+  agenda_.At(from, [this, from, to] {
+    for (const auto& [number, next] : next_read_at_) {
+      if (next < to || to <= from) continue;
+      agenda_.At(Time{random_.Between(from.us, to.us - 1)},
+                 [this, application = number] { Send(application); });
+    }
+  });
+}
+
 void Applications::ReadAfter(Duration span, size_t application) {
+  next_read_at_[application] = agenda_.now() + span;
   agenda_.After(span, [this, application] {
     Send(application);
     const int64_t mean_us = At(application).interval.us;

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -30,6 +31,9 @@ class Applications {
   // Writes the keys of all applications.
   void Fill();
   void Begin(size_t application);
+  // Adds a read in this period for each application that has begun and reads too rarely to have one
+  // there.
+  void EnsureReads(Time from, Time to);
   // Returns false if the reply is for another client.
   bool Take(const protocol::Reply& reply);
 
@@ -49,6 +53,7 @@ class Applications {
   Users& users_;
   Random random_;
   std::vector<Read> reads_;
+  std::map<size_t, Time> next_read_at_;  // by application
 };
 
 }  // namespace tidemark::simulation::steady

@@ -35,6 +35,7 @@ struct Span {
 struct Served {
   int64_t begun = 0;
   int64_t in_time = 0;
+  int64_t in_time_or_forwarded = 0;
   int64_t forwarded = 0;
 };
 
@@ -48,9 +49,9 @@ class MixedRunner {
     if (!world_.Start()) return false;
     world_.users().Begin();
     if (with_reads) BeginReads(/*overloading=*/false);
-    calm_.from = now();
+    calm_ = {now(), now() + Duration{kCalmSeconds * kSecondUs}};
+    world_.applications().EnsureReads(calm_.from, calm_.to);
     Pass(kCalmSeconds);
-    calm_.to = now();
     if (with_reads) Pass(kServedWithin.us / kSecondUs);
     MakeBacklog();
     if (with_reads) BeginReads(/*overloading=*/true);
@@ -59,14 +60,17 @@ class MixedRunner {
     // would send the follower no reads during that time, so those reads are not checked.
     if (mix_.backlog == Mix::Backlog::kRestart && scenario_.shape.layout == Layout::kFollower)
       backlog_.from = now() + scenario_.round_trip * 2;
+    world_.applications().EnsureReads(backlog_.from, began_at_ + ShortestBacklog());
     const int64_t limit = world_.seconds() + kLongestCatchUpSeconds;
     while (!HasCaughtUp() && world_.seconds() < limit) world_.PassSecond();
     backlog_.to = now();
-    world_.Log(HasCaughtUp() ? "the far region has caught up" : "the far region is still behind");
+    caught_up_ = HasCaughtUp();
+    world_.Log(caught_up_ ? "the far region has caught up" : "the far region is still behind");
     if (with_reads) Pass(kTimeoutSeconds);
     return true;
   }
 
+  bool caught_up() const { return caught_up_; }
   Duration catch_up_time() const { return backlog_.to - began_at_; }
 
   // Checks that forwarded reads did not slow the catch-up too much. `alone` is how long the
@@ -142,6 +146,11 @@ class MixedRunner {
     world_.regions().Start(far);
   }
 
+  Duration ShortestBacklog() const {
+    if (mix_.backlog == Mix::Backlog::kSlowDisk) return Duration{kSlowDiskSeconds * kSecondUs};
+    return TimeFor(mix_.imported_values * mix_.imported_bytes);
+  }
+
   bool HasCaughtUp() {
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
       return now() >= backlog_.from + Duration{kSlowDiskSeconds * kSecondUs};
@@ -166,7 +175,10 @@ class MixedRunner {
     const Duration idle{kIdleMargin.us + scenario_.round_trip.us * 3 +
                         TimeFor(2 * AllAnswers()).us};
     constexpr char kIdle[] = "nothing is held back on an idle link";
-    if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
+    // An application that overloads the link begins to read only with the backlog.
+    if (!one.overloads) {
+      if (Finding finding = Expect(kIdle, number, calm_, 100, idle)) return finding;
+    }
     // The follower with the slow disk gets a burst of log entries after each disk sync. An answer
     // may have to wait behind those entries, so allow extra time.
     if (mix_.backlog == Mix::Backlog::kSlowDisk)
@@ -189,30 +201,46 @@ class MixedRunner {
     constexpr char kCheck[] = "no class is shut out";
     const Application& one = mix_.applications[number];
     const int64_t share = scenario_.bytes_per_second * (100 - mix_.writes_percent) / 300;
-    // The bandwidth, in bytes per second, that each application must get even if the other
+    // The bandwidth, in bytes per second, that is left for each application even if the other
     // applications overload the link.
     const int64_t part = share / 4 / std::ssize(mix_.applications);
     const int64_t need = one.answer_bytes() * kSecondUs / one.interval.us;
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
       return Expect(kCheck, number, backlog_, 95, within);
-    if (one.answer_bytes() > part * kTimeoutSeconds) return std::nullopt;
-    // Check that at least one read was served during the catch-up. Reads that began shortly before
-    // the catch-up ended do not count, because they could succeed just by waiting for the end.
-    const Duration timeout{kTimeoutSeconds * kSecondUs};
-    const Served served = Count(number, {backlog_.from, backlog_.to - timeout}, timeout);
-    if (served.begun < 20 || served.in_time > 0) return std::nullopt;
-    return check::Violation{kCheck, Concat(Describe(one), ": none of ", served.begun,
-                                           " reads was served during the catch-up")};
+    if (Finding finding = ExpectReads(number, backlog_)) return finding;
+    // An answer that is too large for this part must still arrive, if only after the catch-up.
+    if (Count(number, backlog_, Duration{kTimeoutSeconds * kSecondUs}).in_time == 0)
+      return check::Violation{kCheck, Concat(Describe(one), ": no read was served")};
+    // Of the reads that fit into this part, half must be served. A read does not count if it could
+    // succeed just by waiting for the end of the catch-up.
+    const Span early{backlog_.from, backlog_.to - within};
+    const int64_t fit =
+        std::min(Count(number, early, within).begun,
+                 part * (early.to - early.from).us / kSecondUs / one.answer_bytes());
+    const int64_t served = Count(number, early, within).in_time_or_forwarded;
+    if (served >= fit / 2) return std::nullopt;
+    return check::Violation{
+        kCheck, Concat(Describe(one), ": ", served, " reads were served during the catch-up, and ",
+                       fit, " fit into the application's part of the link")};
   }
 
   Finding CheckNotForwarded(size_t number) const {
+    if (Finding finding = ExpectReads(number, backlog_)) return finding;
     if (Count(number, {Time(), Time::Never()}, Duration()).forwarded == 0) return std::nullopt;
     return check::Violation{"the client's choice holds",
                             Concat(Describe(mix_.applications[number]), ": a read was forwarded")};
   }
 
+  Finding ExpectReads(size_t number, Span span) const {
+    if (Count(number, span, Duration()).begun > 0) return std::nullopt;
+    return check::Violation{
+        kNothingToJudge, Concat(Describe(mix_.applications[number]), ": no read began from second ",
+                                span.from.us / kSecondUs, " to ", span.to.us / kSecondUs)};
+  }
+
   Finding Expect(const char* check, size_t number, Span span, int64_t percent,
                  Duration within) const {
+    if (Finding finding = ExpectReads(number, span)) return finding;
     const Served served = Count(number, span, within);
     if (served.in_time * 100 >= served.begun * percent) return std::nullopt;
     return check::Violation{check, Concat(Describe(mix_.applications[number]), ": from second ",
@@ -226,7 +254,9 @@ class MixedRunner {
     for (const Applications::Read& read : world_.applications().reads()) {
       if (read.application != number || read.at < span.from || read.at >= span.to) continue;
       ++served.begun;
-      served.in_time += read.served_after && *read.served_after <= within ? 1 : 0;
+      const bool in_time = read.served_after && *read.served_after <= within;
+      served.in_time += in_time ? 1 : 0;
+      served.in_time_or_forwarded += in_time || read.forwarded ? 1 : 0;
       served.forwarded += read.forwarded ? 1 : 0;
     }
     return served;
@@ -265,6 +295,7 @@ class MixedRunner {
   Span backlog_;
   Time began_at_;  // when the catch-up began
   Time imported_at_;
+  bool caught_up_ = false;
 };
 
 }  // namespace
@@ -280,8 +311,11 @@ Outcome RunMixed(const Scenario& scenario, uint64_t seed, std::string* timeline)
     for (ProcessPlan& process : plain.processes)
       process.upstreams.resize(std::min<size_t>(process.upstreams.size(), 1));
     MixedRunner control(plain, seed, /*logs=*/false);
-    control.Play(/*with_reads=*/false);
-    finding = runner.CheckCatchUp(control.catch_up_time());
+    if (control.Play(/*with_reads=*/false) && control.caught_up()) {
+      finding = runner.CheckCatchUp(control.catch_up_time());
+    } else {
+      finding = {kNothingToJudge, "the far region does not catch up even without reads"};
+    }
   }
   if (timeline != nullptr) *timeline += runner.Timeline();
   return runner.world().OutcomeWith(finding);

@@ -50,7 +50,8 @@ struct Period {
   int64_t homeward_bytes = 0;
 
   bool IsLocal(int64_t excused_seconds) const {
-    return reads.local * 100 * seconds >= reads.begun * (99 * seconds - 100 * excused_seconds);
+    return reads.begun > 0 &&
+           reads.local * 100 * seconds >= reads.begun * (99 * seconds - 100 * excused_seconds);
   }
 };
 
@@ -67,6 +68,7 @@ class Runner {
     if (!world_.Start()) return check::Violation{"start", "not all processes have become ready"};
     users_.Begin();
     usual_ = Watch(seconds() + kWarmUp, kWindow);
+    if (usual_.reads.begun == 0) return check::Violation{kNothingToJudge, "no read began"};
     if (!usual_.IsLocal(0))
       return check::Violation{"steady load", Concat("without any fault, ", Figures(usual_))};
 
@@ -160,7 +162,7 @@ class Runner {
 
   std::string Figures(const Period& period) const {
     const auto share = [this](int64_t bytes) { return bytes * 100 / scenario_.bytes_per_second; };
-    return Concat(period.reads.local * 100 / period.reads.begun,
+    return Concat(period.reads.local * 100 / std::max<int64_t>(period.reads.begun, 1),
                   " % of the reads are served locally and promptly, and the link is ",
                   share(period.outward_bytes), " % full (", share(period.homeward_bytes),
                   " % on the way back)");

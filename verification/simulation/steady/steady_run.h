@@ -17,6 +17,9 @@ namespace tidemark::simulation::steady {
 // longer to recover than a layout with a single replica.
 inline constexpr int64_t kHubMayAdd = 15;
 
+// A run fails with this name if the run lacks what a check needs, such as reads.
+inline constexpr char kNothingToJudge[] = "nothing to judge";
+
 struct Outcome {
   std::optional<check::Violation> violation;
   Time ended;

@@ -50,6 +50,46 @@ TEST(SteadyLoad, FailsIfItDoesNotFitIntoTheLink) {
   EXPECT_EQ(outcome.violation->check, "steady load");
 }
 
+std::string FailedCheck(const Scenario& scenario) {
+  const Outcome outcome = steady::Run(scenario, 1);
+  return outcome.violation ? outcome.violation->check : "";
+}
+
+// A follower catches up with an import while one application reads.
+Scenario ImportWith(const Application& application) {
+  Scenario scenario = DrawScenario(0);
+  scenario.mix->backlog = Mix::Backlog::kImport;
+  scenario.mix->applications = {application};
+  return scenario;
+}
+
+TEST(SteadyLoad, FailsIfNobodyReads) {
+  Scenario scenario = DrawScenario(13);
+  for (ProcessPlan& process : scenario.processes) process.has_readers = false;
+  EXPECT_EQ(FailedCheck(scenario), kNothingToJudge);
+}
+
+TEST(MixedLoad, AnApplicationThatRarelyReadsIsJudgedUnlessThereIsNoBacklog) {
+  for (const auto option : {Application::Option::kToken, Application::Option::kWait}) {
+    Scenario scenario =
+        ImportWith({.name = "rare", .option = option, .interval = Duration::Millis(86'400'000)});
+    EXPECT_EQ(FailedCheck(scenario), "");
+    scenario.mix->imported_values = 0;
+    EXPECT_EQ(FailedCheck(scenario), kNothingToJudge);
+  }
+}
+
+TEST(MixedLoad, FailsIfAnApplicationGetsOnlyAFewOfTheReadsThatItIsOwed) {
+  Scenario scenario = ImportWith({.name = "heavy",
+                                  .value_bytes = 50'000,
+                                  .interval = Duration::Millis(20),
+                                  .overloads = true});
+  EXPECT_EQ(FailedCheck(scenario), "");
+  // Only the checks use this figure. They now take the link for a hundred times as fast.
+  scenario.mix->writes_percent = -10'000;
+  EXPECT_EQ(FailedCheck(scenario), "no class is shut out");
+}
+
 // Each of these seeds produces a rare situation in the region far from the leader. A hub is a
 // replica that feeds other replicas, which are called sidecars.
 class SteadySeed : public ::testing::TestWithParam<uint64_t> {};
