@@ -164,6 +164,7 @@ bundled_tests(
         "//common/json",
         "//common/net:connection",
         "//common/net:sockets",
+        "//common/testing:stopped_clock",
         "//protocol:codec",
         "//third_party:gtest_main",
     ],

@@ -13,6 +13,7 @@
 
 #include "client/testing/fake_node.h"
 #include "common/base/concat.h"
+#include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -275,8 +276,10 @@ TEST_F(ClientTest, AWriteIsRepeatedWithItsId) {
 
 TEST_F(ClientTest, TheFateOfAnUnsettledWriteCanBeAskedFor) {
   FakeConnection connection = OpenClientId();
+  net::StoppedClock clock;
   std::future<WriteResult> write = StartWrite(milliseconds(50));
   connection.Receive();
+  clock.Resume();
   const Unsettled unsettled = std::get<Unsettled>(write.get());
   EXPECT_EQ(unsettled.write.writer, 37u);
   EXPECT_EQ(unsettled.write.seq, 2u);

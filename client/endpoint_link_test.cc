@@ -9,6 +9,7 @@
 #include <string>
 
 #include "common/net/io_thread.h"
+#include "common/testing/stopped_clock.h"
 #include "gtest/gtest.h"
 
 namespace tidemark::client {
@@ -45,6 +46,7 @@ class TwoAddressesTest : public ::testing::Test {
 };
 
 TEST_F(TwoAddressesTest, TheSecondIsTriedIfTheFirstRefuses) {
+  const net::StoppedClock clock;
   shutdown(first_.fd, SHUT_RDWR);
   EXPECT_EQ(Connect(/*token=*/""), "connected");
 }

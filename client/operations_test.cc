@@ -15,6 +15,7 @@
 #include "client/environment.h"
 #include "cluster/testing/served_cluster.h"
 #include "common/base/concat.h"
+#include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -176,11 +177,14 @@ TEST_F(OperationsTest, HoldersOfALockTakeTurnsWithRisingTokens) {
 TEST_F(OperationsTest, ALockIsRenewedUntilAnotherHasItsKey) {
   Watcher watcher = Succeeded(session_.Watch({.key = "lock"}));
   std::promise<std::string> loss;
-  HeldLock held = Succeeded(session_.Lock(
-      "lock", {.ttl = milliseconds(6'000), .on_lost = [&](auto why) { loss.set_value(why); }}));
+  HeldLock held = Succeeded(
+      session_.Lock("lock", {.ttl = hours(3), .on_lost = [&](auto why) { loss.set_value(why); }}));
+  const auto skip_to_renewal = [] { net::StoppedClock().Advance(Duration::Millis(3'600'000)); };
+  skip_to_renewal();
   for (size_t writes = 0; writes < 2;) writes += Succeeded(watcher.Next()).changes.size();
   EXPECT_FALSE(held.lost());
   Succeeded(session_.Call(Write{"lock", "another"}));
+  skip_to_renewal();
   EXPECT_EQ(loss.get_future().get(), "its key was changed or deleted");
   EXPECT_TRUE(held.lost());
   EXPECT_EQ(held.Release(), "its key was changed or deleted");
@@ -189,9 +193,12 @@ TEST_F(OperationsTest, ALockIsRenewedUntilAnotherHasItsKey) {
 
 TEST_F(OperationsTest, ALockIsLostIfNoNodeRenewsIt) {
   std::promise<std::string> loss;
+  Succeeded(session_.Call(Write{"ready", 1}));  // a retry's pause needs a running clock
+  net::StoppedClock clock;
   const HeldLock held = Succeeded(session_.Lock(
       "lock", {.ttl = milliseconds(1'000), .on_lost = [&](auto why) { loss.set_value(why); }}));
   cluster_.process("n1").Kill();
+  clock.Resume();
   EXPECT_EQ(loss.get_future().get(), "it was not renewed in time");
 }
 

@@ -40,4 +40,14 @@ cc_library(
     ],
 )
 
+cc_library(
+    name = "stopped_clock",
+    testonly = True,
+    srcs = ["stopped_clock.cc"],
+    hdrs = ["stopped_clock.h"],
+    linkopts = ["-Wl,--wrap=clock_gettime"],
+    deps = ["//common/base"],
+    alwayslink = True,
+)
+
 exports_files(["certificates.sh"])

@@ -293,6 +293,7 @@ bundled_tests(
         "//common/testing:await",
         "//common/testing:certificates_fixture",
         "//common/testing:client",
+        "//common/testing:stopped_clock",
         "//common/text:files",
         "//common/tls",
         "//node/flags",

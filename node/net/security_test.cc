@@ -24,6 +24,7 @@
 #include "common/testing/await.h"
 #include "common/testing/certificates_fixture.h"
 #include "common/testing/client.h"
+#include "common/testing/stopped_clock.h"
 #include "common/tls/sha256.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -305,7 +306,10 @@ TEST_F(SecureClientsTest, WhoDoesNotFinishTheHandshakeIsDisconnected) {
   handshake_timeout_ = Duration::Millis(50);
   StartWithEverything();
   const auto tls = ClientTls("read");
+  StoppedClock clock;
   Client reader(port_number_, tls.get());
+  EXPECT_THAT(reader.Ask(LineOf(kReads[0])), Optional(HasSubstr("echo_ok")));
+  clock.Resume();
   Client silent(port_number_);
   EXPECT_EQ(silent.Line(), std::nullopt);
   EXPECT_TRUE(Await([this] { return port_->counts().connections == 1; }));

@@ -24,6 +24,7 @@
 #include "common/net/endpoint.h"
 #include "common/testing/await.h"
 #include "common/testing/client.h"
+#include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -264,9 +265,11 @@ TEST_F(ClientPortTest, AClientThatHasClosedItsOutputStillGetsItsAnswers) {
   Client of_same_thread(at_);
   std::string last = Echo(1, "1");
   last.pop_back();
+  StoppedClock clock;
   client.Send(last);
   client.CloseOutput();
   const protocol::ClientRequest request = Asked(1)[0];
+  clock.Resume();
   of_same_thread.Send("{");
   ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
   AnswerEcho(request);
@@ -327,6 +330,7 @@ TEST_F(ClientPortTest, AClientThatDoesNotFinishALineIsDisconnected) {
 // Neither does a line count that has ended, nor the time since a line before the present one.
 TEST_F(ClientPortTest, ALineMayTakeItsTimeAgainAfterTheOneBefore) {
   options_.line_timeout = Duration::Millis(1'000);
+  const StoppedClock clock;
   Listen();
   Client idle(at_);
   const Client of_other_thread(at_);
@@ -346,7 +350,10 @@ TEST_F(ClientPortTest, ALineMayTakeItsTimeAgainAfterTheOneBefore) {
   ask(&busy, line + begin);
   stuck.Send(begin);
   const auto is_disconnected = [this] { return port_->counts().disconnected > 0; };
-  while (!Await(is_disconnected, Duration::Millis(20))) ask(&busy, rest + begin);
+  while (!Await(is_disconnected, Duration::Millis(20))) {
+    clock.Advance(options_.line_timeout / 4);
+    ask(&busy, rest + begin);
+  }
   EXPECT_THAT(stuck.Line(), Optional(HasSubstr("a line had no end after")));
   ask(&busy, rest);
   ask(&idle, line);
@@ -424,12 +431,16 @@ TEST_F(ClientPortTest, ALineThatTheNodeDoesNotReadMayTakeLonger) {
   Client client(at_);
   const Client of_other_thread(at_);
   Client of_same_thread(at_);
-  // The unfinished line's timeout runs until the answer is sent, so build the answer beforehand.
   protocol::EchoOk answer{Concat("\"", std::string(8'000'000, 'x'), "\"")};
+  const StoppedClock clock;
   client.Send(Echo(1, "1") + R"({"body": )");
   port_->Send({Asked(1)[0].from, std::move(answer)});
   port_->Flush();
-  of_same_thread.Send(R"({"body": )");
+  // The thread gives its answers in order, so the long answer now waits for its reader.
+  of_same_thread.Send(Echo(1, "1") + R"({"body": )");
+  AnswerEcho(Asked(1)[0]);
+  ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("echo_ok")));
+  clock.Advance(Duration::Millis(1'000));  // to the port's next check of its timeouts
   ASSERT_THAT(of_same_thread.Line(), Optional(HasSubstr("a line had no end after")));
   client.Send("{\"type\": \"echo\", \"msg_id\": 2, \"echo\": 2}}\n");
   ASSERT_THAT(client.Line(), Optional(HasSubstr(R"("in_reply_to": 1)")));

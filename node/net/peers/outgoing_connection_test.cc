@@ -17,6 +17,7 @@
 #include "common/net/clock.h"
 #include "common/net/endpoint.h"
 #include "common/testing/await.h"
+#include "common/testing/stopped_clock.h"
 #include "gtest/gtest.h"
 #include "node/net/testing/peer_node.h"
 #include "node/wire/peer/frame.h"
@@ -87,6 +88,7 @@ class OutgoingTest : public ::testing::Test {
   }
   // Starts n1, and returns its connection for messages once it uses that.
   int Connect() {
+    const StoppedClock clock;  // otherwise n1 calls again if the hello is late
     n1_.Start();
     const int fd = AcceptAndSendHello(Purpose::kMessages);
     EXPECT_TRUE(n1_.AwaitInput<server::PeerConnected>());

@@ -10,6 +10,7 @@
 
 #include "common/testing/await.h"
 #include "common/testing/client.h"
+#include "common/testing/stopped_clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "node/net/testing/peer_node.h"
@@ -98,8 +99,10 @@ TEST_F(PeerPortTest, AMessageInTheNameOfAnotherNodeEndsTheConnection) {
 TEST_F(PeerPortTest, WhoDoesNotSayHelloIsDisconnected) {
   n1_.links.handshake_timeout = Duration::Millis(50);
   Listen();
+  StoppedClock clock;
   Client n2(at_);
   ASSERT_TRUE(SendHello(&n2));
+  clock.Resume();
   Client silent(at_);
   EXPECT_EQ(silent.Line(), std::nullopt);
   EXPECT_TRUE(AwaitLog("it has not said hello in time"));
