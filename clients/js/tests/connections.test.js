@@ -4,7 +4,9 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Slots } = require("../lib/slots.js");
-const { CUT, HOUR, Queue, fixture, isPoll, listen, nodes, problem, send, then, times } = require("./support.js");
+const {
+  CUT, HOUR, Queue, fixture, isPoll, listen, nodes, problem, send, then, times, virtualTime,
+} = require("./support.js");
 
 const outcomesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "done", (error) => error.name)));
 
@@ -30,7 +32,10 @@ test("a write that never got a connection had no effect", async (t) => {
   const through = client(proxy.endpoint, { maxConnections: 1, timeoutMs: 2000 });
   const open = { status: 200, body: '{"client": 1, "key": "00"}' };
   proxy.meddle = ({ method }) => (method === "PUT" ? new Promise(() => {}) : open);
-  const outcomes = await outcomesOf(times(30, (i) => through.put(key, i)));
+  // The first write keeps the connection until the other writes have given up.
+  let ended = 0;
+  virtualTime(t, { hangs: () => ended === 29 && proxy.headers("PUT", "host").length > 0 });
+  const outcomes = await outcomesOf(times(30, (i) => through.put(key, i).finally(() => ++ended)));
   await send(proxy.endpoint, { url: "/" }); // the proxy has read all that came before
   const delivered = new Set(proxy.seen.map((one) => one.body));
   assert.deepEqual(outcomes, times(30, (i) => (delivered.has(String(i)) ? "MayHaveHappened" : "Unavailable")));

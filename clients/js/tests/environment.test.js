@@ -10,7 +10,7 @@ const { join } = require("node:path");
 const { test } = require("node:test");
 const { Client } = require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
-const { fixture, monotonicClock, nodes } = require("./support.js");
+const { fixture, monotonicClock, nodes, virtualTime } = require("./support.js");
 
 function setVariables(t, variables) {
   const { env } = process;
@@ -67,6 +67,7 @@ test("the default is localhost, and if nothing listens there, the error says how
   // The port is not this test's, so nothing is sent.
   const error = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
   t.mock.method(Endpoint.prototype, "exchange", async () => ({ error }));
+  virtualTime(t);
   await assert.rejects(new Client(undefined, { timeoutMs: 500 }).get("k"),
     /^Unavailable.* 127\.0\.0\.1:7410: .*tidemark-node serve --dev/);
   await assert.rejects(new Client("db1", { timeoutMs: 500 }).get("k"), /ECONNREFUSED$/);

@@ -7,7 +7,7 @@ const { Compacted, ConditionFailed, HistoryLost, MayHaveHappened, NoEffect, Sess
   require("../index.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const {
-  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, send, then,
+  CUT, HOUR, Queue, bare, control, fixture, foreignToken, listen, nodes, problem, send, then, virtualTime,
 } = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
@@ -69,9 +69,8 @@ test("a refused position leaves the session alone", async (t) => {
 
 test("when the time is over", async (t) => {
   const { client, proxy, key } = await fixture(t);
-  // A try that is under way at the end would be open, so the node asks for a long pause.
-  const busy = { ...BUSY, body: BUSY.body.replace(":1}", ":9000}") };
-  for (const [expected, answer] of [[MayHaveHappened, bare(504)], [Unavailable, busy]]) {
+  virtualTime(t);
+  for (const [expected, answer] of [[MayHaveHappened, bare(504)], [Unavailable, BUSY]]) {
     proxy.meddle = ({ method }) => (method === "PUT" ? answer : { status: 200, body: '{"client": 1, "key": "00"}' });
     await assert.rejects(client(proxy.endpoint, { timeoutMs: 2000 }).put(key, 1), expected);
   }
@@ -80,8 +79,7 @@ test("when the time is over", async (t) => {
 
 test("no try follows a pause that lasts until the time is over, though timers are early", async (t) => {
   const { client, proxy, key } = await fixture(t);
-  const now = performance.now.bind(performance);
-  t.mock.method(performance, "now", () => now() * 0.9);
+  virtualTime(t, { earlyMs: 300 });
   const busy = { ...BUSY, body: BUSY.body.replace(":1}", ":9000}") };
   proxy.meddle = ({ method }) => (method === "PUT" ? busy : { status: 200, body: '{"client": 1, "key": "00"}' });
   await assert.rejects(client(proxy.endpoint, { timeoutMs: 3000 }).put(key, 1), Unavailable);

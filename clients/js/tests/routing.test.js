@@ -10,7 +10,9 @@ const { Caller } = require("../lib/caller.js");
 const { Endpoint } = require("../lib/endpoint.js");
 const { Router } = require("../lib/router.js");
 const { Tries } = require("../lib/tries.js");
-const { HOUR, Queue, bare, fixture, listen, monotonicClock, never, nodes, problem } = require("./support.js");
+const {
+  HOUR, Queue, bare, fixture, listen, monotonicClock, never, nodes, problem, virtualTime,
+} = require("./support.js");
 
 const DENIED = problem(401, 10, "access_denied");
 const BUSY = problem(503, 11);
@@ -93,7 +95,9 @@ test("a write stays in doubt while one try is unanswered", async (t) => {
   const opened = { status: 200, body: '{"client": 1, "key": "00"}' };
   proxy.meddle = ({ method }) => (method === "PUT" ? never() : opened);
   second.meddle = ({ method }) => (method === "PUT" ? DENIED : opened);
+  virtualTime(t, { hangs: (name) => name === proxy.endpoint && proxy.headers("PUT", "host").length > 0 });
   await assert.rejects(client([proxy.endpoint, second.endpoint], { timeoutMs: 3000 }).put(key, 1), MayHaveHappened);
+  assert.notEqual(second.headers("PUT", "host").length, 0);
 });
 
 test("an aborted call ends all its tries and frees their connections", async (t) => {

@@ -6,6 +6,7 @@ const { once } = require("node:events");
 const http = require("node:http");
 const { createGunzip } = require("node:zlib");
 const { Client, Session } = require("../index.js");
+const { Tries } = require("../lib/tries.js");
 
 const nodes = JSON.parse(process.env.NODES);
 const HOUR = 3_600_000;
@@ -118,9 +119,25 @@ function monotonicClock(t) {
   return (ms) => (now += ms);
 }
 
+/**
+ * Answers take no time, however slow the machine is, and the clock jumps over a call's pauses. The clock also jumps
+ * over the wait for an endpoint for whose name `hangs` is true. Timers are `earlyMs` early.
+ */
+function virtualTime(t, { hangs = () => false, earlyMs = 0 } = {}) {
+  const [move, { wait }] = [monotonicClock(t), Tries.prototype];
+  t.mock.method(Tries.prototype, "wait", async function (until) {
+    while (!this.open.some((one) => one.result)) {
+      if (this.open.every((one) => hangs(one.endpoint.name))) {
+        return void move(Math.max(until - earlyMs - performance.now(), 0));
+      }
+      await wait.call(this, performance.now() + 10);
+    }
+  });
+}
+
 const indexOf = (token) => Number(token.split(":")[1]);
 
 module.exports = {
   CUT, HOUR, Queue, all, bare, control, fixture, foreignToken, indexOf, isPoll, listen, monotonicClock, never, nodes,
-  problem, send, then, times, withoutOpenFeature,
+  problem, send, then, times, virtualTime, withoutOpenFeature,
 };

@@ -13,6 +13,7 @@ import nodes
 import tidemark
 from loopback import wait_for
 from support import CUT, STACK, Case, Proxy, bare, fake_clock, other_cluster, problem
+from tidemark._steps import Wait
 
 NAME = "localhost:1"  # nodes accept "localhost" in the Host header
 
@@ -133,9 +134,9 @@ class Names(Case):
         self.skipped = 2
         with mock.patch("socket.getaddrinfo", lambda *_, **__: never.wait() and []):
             self.found[0].meddle = lambda _: (200, {}, b"1")
-            began = time.monotonic()
-            db.get(self.key)
-        self.assertLess(time.monotonic() - began, 15)
+            with mock.patch("tidemark._resolver.Wait", side_effect=Wait) as waits:
+                self.assertEqual(db.get(self.key), 1)
+        self.assertLessEqual(sum(call.args[1] for call in waits.call_args_list), 0.25)
 
     def test_the_client_connects_over_ipv4_if_the_ipv6_address_is_unreachable(self):
         self.found = [(socket.AF_INET6, 0, 0, "", ("::1", STACK.port(), 0, 0)), working := self.proxy()]

@@ -142,7 +142,10 @@ class Atomic(Case):
         opened, missing = (200, {}, b'{"client": 1, "key": "00"}'), problem(404, 20)
         answers = {"POST": opened, "GET": missing, "PUT": problem(412, 22, "index_mismatch")}
         self.faults.meddle = lambda request: answers[request.command]
-        self.assertRaises(tidemark.ConditionFailed, self.client(self.faults.endpoint, timeout=1).update, self.key, str)
+        db = self.client(self.faults.endpoint, timeout=3 * HOUR)
+        with mock.patch("tidemark._operations.time", monotonic=lambda: len(self.faults.headers("PUT", "Host")) * HOUR):
+            self.assertRaises(tidemark.ConditionFailed, db.update, self.key, str)
+        self.assertEqual(len(self.faults.headers("PUT", "Host")), 3)
 
     def test_only_the_client_for_asyncio_takes_an_async_function(self):
         if self.is_async:

@@ -9,7 +9,7 @@ from unittest import mock
 
 import tidemark
 from loopback import local_name
-from support import CUT, Case, fake_clock, problem
+from support import CUT, Case, fake_clock, problem, virtual_time
 
 
 class Pool(Case):
@@ -50,8 +50,9 @@ class Pool(Case):
         gate.set()
         self.assertEqual([one.result().value for one in watchers], [1] * 3)
 
+    @virtual_time()
     def test_a_write_that_got_no_connection_had_no_effect(self):
-        db, user = self.client(self.faults.endpoint, max_connections=1, timeout=2), tidemark.Session("new")
+        db, user = self.client(self.faults.endpoint, max_connections=1, timeout=0.2), tidemark.Session("new")
         caller = getattr(db, "_inner", db)._operations.caller
         with mock.patch.object(caller, "_timeout", 1000):
             db.put(self.key, "first")
@@ -131,6 +132,7 @@ class Tasks(Case):
         self.run_with(main, proxy.endpoint, max_connections=1)
         self.assertEqual([one.path[-1] for one in proxy.seen], ["0", "3", "4"])
 
+    @virtual_time()
     def test_a_write_that_was_sent_stays_in_doubt_if_its_retry_gets_no_connection(self):
         proxy = self.proxy()
         gate = self.gate()
@@ -138,7 +140,7 @@ class Tasks(Case):
         async def main(db):
             await db.put(self.key, 1)
             proxy.meddle = lambda request: CUT if request.command == "PUT" else gate.wait() and CUT
-            with mock.patch.object(db._operations.caller, "_timeout", 3):
+            with mock.patch.object(db._operations.caller, "_timeout", 0.3):
                 write = asyncio.create_task(db.put(self.key, 2))
                 await asyncio.sleep(0)
             read = asyncio.create_task(db.get(self.key))

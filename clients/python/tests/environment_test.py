@@ -7,7 +7,7 @@ from unittest import mock
 
 import nodes
 import tidemark
-from support import STACK, Case
+from support import STACK, Case, virtual_time
 
 
 class Environment(Case):
@@ -33,6 +33,7 @@ class Environment(Case):
         self.client(proxy.endpoint).get(self.key)  # another cluster must not get this access token
         self.assertEqual(proxy.headers("GET", "Authorization"), [None])
 
+    @virtual_time()
     def test_without_variables_it_tries_localhost_and_says_how_to_start_a_node(self):
         self.set(URL="")
         connect = self.refuse_connections()

@@ -10,7 +10,7 @@ from unittest import mock
 import nodes
 import tidemark
 from loopback import wait_for
-from support import STACK, Case, bare, fake_clock, lazy_replica, problem
+from support import STACK, Case, bare, fake_clock, lazy_replica, problem, virtual_time
 from tidemark._evidence import Answer
 from tidemark._router import Router
 from tidemark._tries import Tries
@@ -129,7 +129,9 @@ class Routes(Case):
         opened, never = (200, {}, b'{"client": 1, "key": "00"}'), self.gate()
         self.first.meddle = lambda one: never.wait() and "cut" if one.command == "PUT" else opened
         self.second.meddle = lambda one: DENIED if one.command == "PUT" else opened
-        self.assertRaises(tidemark.MayHaveHappened, self.client(self.both, timeout=3).put, self.key, 1)
+        with virtual_time(hangs=lambda name: name == self.first.endpoint and self.first.headers("PUT", "Host")):
+            self.assertRaises(tidemark.MayHaveHappened, self.client(self.both, timeout=3).put, self.key, 1)
+        self.assertTrue(self.second.headers("PUT", "Host"))
 
 
 class AsyncRoutes(Routes):

@@ -11,6 +11,7 @@ import json
 import pathlib
 import re
 import threading
+import time
 import types
 import unittest
 from unittest import mock
@@ -19,6 +20,7 @@ import nodes
 import tidemark
 from loopback import in_background
 from stack import Stack
+from tidemark._tries import Tries
 
 STACK = Stack()
 atexit.register(STACK.close)
@@ -130,6 +132,26 @@ def fake_clock(monotonic):
         for module in "_calls", "_http", "_waiting":
             patches.enter_context(mock.patch(f"tidemark.{module}.time", types.SimpleNamespace(monotonic=monotonic)))
         yield monotonic
+
+
+@contextlib.contextmanager
+def virtual_time(hangs=lambda _: False, early=0):
+    """Answers take no time, however slow the machine is, and the clock jumps over a call's pauses.
+
+    The clock also jumps over the wait for an endpoint for whose name `hangs` is true. Timers are `early` seconds early.
+    """
+    now, real_wait = time.monotonic(), Tries.wait
+
+    def wait(tries, until):
+        nonlocal now
+        while not all(hangs(one.endpoint.name) for one in tries.open):
+            if ended := (yield from real_wait(tries, now + 0.01)):
+                return ended
+        now = max(now, until - early)
+        return None
+
+    with fake_clock(lambda: now), mock.patch.object(Tries, "wait", wait):
+        yield
 
 
 class Blocking:
