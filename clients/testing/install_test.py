@@ -7,6 +7,7 @@ import subprocess
 import sys
 import unittest
 
+from languages import has_node
 from stack import Cluster, Stack
 
 CLIENTS = pathlib.Path(__file__).absolute().parents[1]
@@ -51,6 +52,7 @@ class Install(unittest.TestCase):
             self.run_in(self.checkout, "git", "-c", "user.name=test", "-c", "user.email=test@localhost", *words)
         self.tour_python("git", f"git+file://{self.checkout}#subdirectory=clients/python")
 
+    @unittest.skipUnless(has_node() and shutil.which("npm"), "there is no Node.js or no npm here")
     def test_javascript_from_an_archive(self):
         folder = self.dir / "npm"
         npm = ["npm", "--offline", "--no-audit", "--no-fund", "--no-update-notifier"]

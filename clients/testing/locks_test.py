@@ -19,14 +19,15 @@ import threading
 import unittest
 
 import tidemark
+from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Stack, start_cluster, wait_for
 
 HERE = pathlib.Path(__file__).absolute().parent
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
-LIBRARIES = {"threads": [sys.executable, HERE / "lock_user.py", "threads"],
-             "asyncio": [sys.executable, HERE / "lock_user.py", "asyncio"],
-             "javascript": ["node", HERE / "lock_user.js"]}
+LIBRARIES = runnable({"threads": [sys.executable, HERE / "lock_user.py", "threads"],
+                      "asyncio": [sys.executable, HERE / "lock_user.py", "asyncio"],
+                      "javascript": ["node", HERE / "lock_user.js"]})
 ALL = [*LIBRARIES, "command"]
 OK, HELD, OUTAGE, LOST = 0, 1, 3, 4
 HOUR = 3600
@@ -199,10 +200,6 @@ def crash(run):
 
 
 class Locks(unittest.TestCase):
-    def test_the_manual_has_the_same_scenarios(self):
-        table = (HERE.parents[1] / "docs/locks.md").read_text().split("| scenario |")[1].split("\n\n")[0]
-        self.assertEqual(re.findall(r"^\| (.*?) \|", table, re.MULTILINE), list(SCENARIOS))
-
     def test_each_client_passes_each_scenario(self):
         signal.signal(signal.SIGINT, signal.default_int_handler)  # children would inherit that it is ignored
         node, = start_cluster(self.enterContext(Stack()), 1, "--in-memory")

@@ -1,4 +1,4 @@
-"""Tests the routing rules against the routers of all languages. docs/internals/clients.md lists each scenario."""
+"""Tests the routing rules against the routers of all languages. docs/internals/clients.md gives the reasons."""
 
 import contextlib
 import unittest

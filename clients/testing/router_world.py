@@ -24,6 +24,8 @@ import subprocess
 import sys
 import unittest
 
+from languages import runnable
+
 HERE = pathlib.Path(__file__).absolute().parent
 SILENT = "silent", 0
 ROUND_MS = 2010  # a little more than the time between probes
@@ -33,7 +35,7 @@ def programs(name):
     """Returns each language's command for the program `name`. Set $LANGUAGES, e.g. to "python,c++", for a subset."""
     known = {"python": [sys.executable, HERE / f"{name}.py"], "javascript": ["node", HERE / f"{name}.js"],
              "c++": [f"client/testing/{name}"]}
-    return {language: known[language] for language in os.environ.get("LANGUAGES", ",".join(known)).split(",")}
+    return runnable({one: known[one] for one in os.environ.get("LANGUAGES", ",".join(known)).split(",")})
 
 
 def started(stack, words, **options):

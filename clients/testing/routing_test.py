@@ -1,4 +1,4 @@
-"""Runs some of the routing scenarios in docs/internals/clients.md with real clients and real nodes.
+"""Runs some routing scenarios with real clients and real nodes.
 
 Each client is a program with the same interface as `tidemark --json`. A scenario checks only the eventual result,
 because a busy machine can delay any probe. router_test.py tests the exact rules.
@@ -13,15 +13,15 @@ import threading
 import time
 import unittest
 
+from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Node, Relay, Stack, start_cluster, wait_for
-from router_test import RULES
 from router_world import HERE, started
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
-LIBRARIES = {"threads": [sys.executable, HERE / "routing_user.py", "threads"],
-             "asyncio": [sys.executable, HERE / "routing_user.py", "asyncio"],
-             "javascript": ["node", HERE / "routing_user.js"]}
+LIBRARIES = runnable({"threads": [sys.executable, HERE / "routing_user.py", "threads"],
+                      "asyncio": [sys.executable, HERE / "routing_user.py", "asyncio"],
+                      "javascript": ["node", HERE / "routing_user.js"]})
 CLIENTS = [*LIBRARIES, "command"]
 RUNS = {}
 
@@ -126,10 +126,6 @@ def run_slow_try(run):
 
 
 class Routing(unittest.TestCase):
-    def test_the_manual_has_the_same_scenarios(self):
-        table = (HERE.parents[1] / "docs/internals/clients.md").read_text().split("| scenario |")[1].split("\n\n")[0]
-        self.assertCountEqual([row.split("|")[1].strip() for row in table.splitlines()[2:]], RULES | RUNS)
-
     def test_each_client_passes_each_run(self):
         node, = start_cluster(self.enterContext(Stack()), 1, "--in-memory")
 

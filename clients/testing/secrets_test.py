@@ -9,6 +9,7 @@ import unittest
 
 import nodes
 import tidemark
+from languages import has_node
 from loopback import TIMEOUT, Stack, local_name, start_cluster, wait_for
 
 ROOT = pathlib.Path(__file__).absolute().parents[2]
@@ -19,8 +20,10 @@ def python(code):
     return [sys.executable, "-uc", f"import os, sys, tidemark\ndb = tidemark.Client(timeout=60)\n{code}"]
 
 
-def javascript(code):
-    return ["node", "-e", f"const db = new (require('{ROOT}/clients/js').Client)(undefined, {{timeoutMs: 6e4}});{code}"]
+def javascript(*programs):
+    """Returns a command for each program, or no commands without Node.js."""
+    client = f"const db = new (require('{ROOT}/clients/js').Client)(undefined, {{timeoutMs: 6e4}});"
+    return [["node", "-e", client + code] for code in programs] if has_node() else []
 
 
 class Secrets(unittest.TestCase):
@@ -40,7 +43,7 @@ class Secrets(unittest.TestCase):
         for command in [[CLIENT, "delete-prefix", "a/"], [CLIENT, "take", "a/1"], [CLIENT, "txn", "delete", "a/1"],
                         python("db.delete_prefix('a/'); os._exit(0)"), python("db.take('a/2'); db.take('a/1')"),
                         python("db.take('a/1'); db.close(); os._exit(0)"),
-                        javascript("db.deletePrefix('a/').then(() => process.exit())"), javascript("db.take('a/1')")]:
+                        *javascript("db.deletePrefix('a/').then(() => process.exit())", "db.take('a/1')")]:
             with self.subTest(command):
                 db.txn([("w", "a/1", os.urandom(20_000).hex()), ("w", "a/2", 2)])
                 self.assertGreater(size_after(["true"]) - size_after(command), 15_000)
@@ -82,7 +85,7 @@ class Secrets(unittest.TestCase):
         holder.stdout.readline()
         waiter = start([CLIENT, "lock", "shop/lock", "--ttl", "1h", "--", "true"])
         readers = [start([CLIENT, "--json"]), start(python("for _ in sys.stdin: print(db.get('shop/x'))")),
-                   start(javascript("process.stdin.on('data', () => db.get('shop/x').then(console.log))")),
+                   *map(start, javascript("process.stdin.on('data', () => db.get('shop/x').then(console.log))")),
                    start([CLIENT, "--json", "watch", "shop/x", "--since", db.changes("shop/").since])]
         assert_all_read("before")
         recipe = (ROOT / "docs/operations.md").read_text().split("# Rotating an access token")[1]

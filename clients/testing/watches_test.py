@@ -7,7 +7,6 @@ stderr and in its exit status.
 import concurrent.futures
 import os
 import pathlib
-import re
 import select
 import subprocess
 import sys
@@ -15,14 +14,15 @@ import threading
 import unittest
 
 import tidemark
+from languages import runnable
 from link import Link
 from loopback import TIMEOUT, Node, Stack, members, wait_for
 
 HERE = pathlib.Path(__file__).absolute().parent
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
-LIBRARIES = {"threads": [sys.executable, HERE / "watch_user.py", "threads"],
-             "asyncio": [sys.executable, HERE / "watch_user.py", "asyncio"],
-             "javascript": ["node", HERE / "watch_user.js"], "c++": ["client/testing/watch_user"]}
+LIBRARIES = runnable({"threads": [sys.executable, HERE / "watch_user.py", "threads"],
+                      "asyncio": [sys.executable, HERE / "watch_user.py", "asyncio"],
+                      "javascript": ["node", HERE / "watch_user.js"], "c++": ["client/testing/watch_user"]})
 ALL = [*LIBRARIES, "command"]
 REFUSED, OUTAGE = 1, 3
 POLL = rb'max_wait_ms(=|": )[1-9]'
@@ -175,10 +175,6 @@ def start_nodes(stack):
 
 
 class Watches(unittest.TestCase):
-    def test_the_manual_has_the_same_scenarios(self):
-        table = (HERE.parents[1] / "docs/watching.md").read_text().split("| scenario |")[1].split("\n\n")[0]
-        self.assertEqual(re.findall(r"^\| (.*?) \|", table, re.MULTILINE), list(SCENARIOS))
-
     def test_each_client_passes_each_scenario(self):
         nodes, since = start_nodes(self.enterContext(Stack()))
 

@@ -13,6 +13,7 @@ import threading
 import unittest
 from pathlib import Path
 
+from languages import runnable
 from loopback import NODE, Node, Stack, members, wait_for
 
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
@@ -123,7 +124,7 @@ class OneName(unittest.TestCase):
             self.start(node, "old", self.current, "--bootstrap")
         self.command(self.nodes[0], "write", "x", "1")
         self.applications = [Application(self.stack, kind, route, str(self.dir / "ca.pem"))
-                             for kind in PROGRAMS for route in ("ordered", "nearest")]
+                             for kind in runnable(PROGRAMS) for route in ("ordered", "nearest")]
         self.all_go_on()
 
         self.replace(self.nodes[0], self.nodes[3], "old")

@@ -1,0 +1,20 @@
+"""Lets a test of several clients run without those whose language is not installed."""
+
+import functools
+import shutil
+from typing import TypeVar
+
+T = TypeVar("T")
+
+
+@functools.cache
+def has_node() -> bool:
+    """Tells tools/test if the answer is no."""
+    if shutil.which("node"):
+        return True
+    print("\nSKIPPED: only the JavaScript part, because there is no Node.js here", flush=True)
+    return False
+
+
+def runnable(clients: dict[str, T]) -> dict[str, T]:
+    return {name: client for name, client in clients.items() if name != "javascript" or has_node()}
