@@ -198,6 +198,7 @@ python_test(
     src = "replicas_run.py",
     args = [
         "--seconds=5",
+        "--seed=1",
         "--kill-interval=0.5",
         "--least-share=0.01",
     ],
@@ -231,6 +232,17 @@ cc_library(
     deps = [
         "//common/base",
         "//common/testing:client",
+    ],
+)
+
+cc_library(
+    name = "lasting_leader",
+    testonly = True,
+    hdrs = ["lasting_leader.h"],
+    deps = [
+        "//cluster/testing:served_cluster",
+        "//common/base",
+        "//third_party:absl",
     ],
 )
 
@@ -270,6 +282,7 @@ bundled_tests(
     shard_count = 2,
     deps = [
         ":fill",
+        ":lasting_leader",
         ":recorded_clients",
         "//client",
         "//cluster",

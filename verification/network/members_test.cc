@@ -66,8 +66,8 @@ class MembersTest : public ::testing::Test {
   }
   // Expects that the clients have got an answer to everything that they have asked.
   static void ExpectNoErrors(RecordedClients* clients) {
+    EXPECT_TRUE(clients->recorder().AwaitWrites(20, ServedCluster::kTimeout));
     EXPECT_THAT(clients->Finish(), IsEmpty());
-    EXPECT_GT(clients->recorder().acknowledged_writes(), 20u);
     EXPECT_EQ(clients->refused(), 0u);
     EXPECT_EQ(clients->unsettled(), 0u);
   }

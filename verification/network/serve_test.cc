@@ -1,5 +1,4 @@
 // Clusters of real processes that talk over TCP.
-#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <fstream>
@@ -15,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
+#include "verification/network/lasting_leader.h"
 
 namespace tidemark::network {
 
@@ -93,25 +93,21 @@ TEST(ServeTest, WhatWasAcknowledgedIsThereAfterAllNodesWereKilled) {
   EXPECT_EQ(StringIn(*read, "value"), "kept");
 }
 
-// Nobody starts an election by itself within the time that the writes may take.
+// Nobody starts an election by itself, so only the handover can give the cluster its next leader.
 TEST(ServeTest, ALeaderThatIsToldToStopHandsOverAndExits) {
   constexpr int kWrites = 100;
   ServedCluster cluster({"n1", "n2", "n3"});
-  cluster.StartAll({"--bootstrap", "--election-timeout-ms", "4000", "5000"});
+  ASSERT_EQ(StartWithLastingLeader(&cluster), absl::OkStatus());
   ASSERT_EQ(TypeOf(cluster.Ask("n1", R"("type": "write", "key": 0, "value": 0)")), "write_ok");
-  const auto leader = cluster.AwaitLeader({"n1", "n2", "n3"});
-  ASSERT_TRUE(leader.ok()) << leader.status();
-  const std::string other = *leader == "n1" ? "n2" : "n1";
-  const auto begun_at = std::chrono::steady_clock::now();
   for (int i = 1; i <= kWrites; ++i) {
-    if (i == kWrites / 4) kill(cluster.process(*leader).pid(), SIGTERM);
+    if (i == kWrites / 4) kill(cluster.process("n1").pid(), SIGTERM);
     const std::string write = Concat(R"("type": "write", "key": )", i, R"(, "value": )", i);
-    ASSERT_EQ(TypeOf(cluster.Ask(other, write)), "write_ok") << cluster.LogOf(*leader);
+    ASSERT_EQ(TypeOf(cluster.Ask("n2", write)), "write_ok") << cluster.LogOf("n1");
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - begun_at, std::chrono::seconds(3));
-  EXPECT_EQ(cluster.process(*leader).Reap(Duration::Millis(5'000)), cluster::ExitStatus{});
+  ExpectInLog(cluster, "n1", "hands its leadership");
+  EXPECT_EQ(cluster.process("n1").Reap(kTimeToExit), cluster::ExitStatus{});
   for (int i = 0; i <= kWrites; ++i) {
-    const auto read = cluster.Ask(other, Concat(R"("type": "read", "key": )", i));
+    const auto read = cluster.Ask("n2", Concat(R"("type": "read", "key": )", i));
     ASSERT_EQ(TypeOf(read), "read_ok") << i;
     EXPECT_EQ(read->Find("value")->Canonical(), Concat(i));
   }
@@ -119,21 +115,18 @@ TEST(ServeTest, ALeaderThatIsToldToStopHandsOverAndExits) {
 
 TEST(ServeTest, AFollowerThatIsToldToStopAnswersWhatWasAsked) {
   ServedCluster cluster({"n1", "n2", "n3"});
-  cluster.StartAll({"--bootstrap", "--election-timeout-ms", "4000", "5000"});
+  ASSERT_EQ(StartWithLastingLeader(&cluster), absl::OkStatus());
   ASSERT_EQ(TypeOf(cluster.Ask("n1", R"("type": "write", "key": "x", "value": 1)")), "write_ok");
-  const auto leader = cluster.AwaitLeader({"n1", "n2", "n3"});
-  ASSERT_TRUE(leader.ok()) << leader.status();
-  const std::string other = *leader == "n1" ? "n2" : "n1";
-  ASSERT_EQ(kill(cluster.process(*leader).pid(), SIGSTOP), 0);
-  net::Client client(cluster.client_port(other));
+  ASSERT_EQ(kill(cluster.process("n1").pid(), SIGSTOP), 0);
+  net::Client client(cluster.client_port("n2"));
   client.Send("{\"body\": {\"type\": \"write\", \"msg_id\": 1, \"key\": \"x\", \"value\": 2}}\n");
   EXPECT_THAT(client.Ask(R"({"body": {"type": "echo", "msg_id": 2, "echo": 1}})").value_or(""),
               HasSubstr("echo_ok"));
-  ASSERT_EQ(kill(cluster.process(other).pid(), SIGTERM), 0);
-  ExpectInLog(cluster, other, "is told to stop");
-  ASSERT_EQ(kill(cluster.process(*leader).pid(), SIGCONT), 0);
+  ASSERT_EQ(kill(cluster.process("n2").pid(), SIGTERM), 0);
+  ExpectInLog(cluster, "n2", "is told to stop");
+  ASSERT_EQ(kill(cluster.process("n1").pid(), SIGCONT), 0);
   EXPECT_THAT(client.Line().value_or(""), HasSubstr("write_ok"));
-  EXPECT_EQ(cluster.process(other).Reap(Duration::Millis(5'000)), cluster::ExitStatus{});
+  EXPECT_EQ(cluster.process("n2").Reap(kTimeToExit), cluster::ExitStatus{});
 }
 
 // A client must know that its write did not happen, or it has to assume the worst.
@@ -148,7 +141,7 @@ TEST(ServeTest, ANodeWithoutALeaderThatIsToldToStopAnswersAllTheSame) {
   const std::string answer = client.Line().value_or("");
   EXPECT_THAT(answer, HasSubstr(R"("in_reply_to": 1)"));
   EXPECT_THAT(answer, HasSubstr(R"("code": 11)"));
-  EXPECT_EQ(cluster.process("n1").Reap(Duration::Millis(5'000)), cluster::ExitStatus{});
+  EXPECT_EQ(cluster.process("n1").Reap(kTimeToExit), cluster::ExitStatus{});
 }
 
 // The client is slow to read, and sends another request before it has noticed the end.

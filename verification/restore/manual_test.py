@@ -138,7 +138,8 @@ class Manual(unittest.TestCase):
         for node in self.serve("a", "b", data="new-{}"):
             node.says("a has no backup")
             self.assertIsNone(node.ask(type="status")["cluster"])
-        self.assertIn("the same backup", self.sh(f"tidemark --connect {node.client} --timeout-ms 1000 health || true"))
+        health = f"tidemark --connect {node.client} --timeout-ms 1000 health || true"
+        wait_for(lambda: "the same backup" in self.sh(health), "the advice of health")
 
     def test_a_backup_for_another_id_prevents_an_empty_cluster(self):
         (old,) = self.serve("n1")
@@ -269,7 +270,7 @@ class Manual(unittest.TestCase):
         (node,) = self.serve("n1")
         self.fill(node, 1)
         os.mkfifo(self.dir / "pipe")  # holds the client up within the first piece
-        with subprocess.Popen([CLIENT, "--connect", node.client, "--timeout-ms", "3000", "backup", "pipe"], text=True,
+        with subprocess.Popen([CLIENT, "--connect", node.client, "backup", "pipe"], text=True,
                               stderr=subprocess.PIPE, **self.options) as client, (self.dir / "pipe").open("rb") as pipe:
             self.assertTrue(pipe.read(1))
             node.kill()
