@@ -13,34 +13,31 @@ import subprocess
 import sys
 import tempfile
 
-# The header, the text that the new case is inserted into, and the name of the case.
+# The header, the declaration whose variant gets the new case, and the name of the case.
 ADDED = [
-    ("protocol/requests.h", "using RequestBody = std::variant<", "ProbeRequest"),
-    ("protocol/requests.h", "using ReplyBody = std::variant<", "ProbeReply"),
-    ("node/server/peer_messages.h", "  std::variant<ForwardWrite, ForwardRead,", "ProbeAsk"),
-    ("node/server/peer_messages.h", "  std::variant<protocol::ApplyResult, ReadServed,", "ProbeAnswer"),
-    ("node/raft/messages.h", "using Body =\n    std::variant<", "ProbeMessage"),
-    ("node/raft/types.h", "  std::variant<NoOp, SharedValue<ConfigurationEntry>,", "ProbeEntry"),
-    ("node/raft/events.h", "using Event =\n    std::variant<", "ProbeRaftEvent"),
-    ("node/server/events.h", "using Event =\n    std::variant<", "ProbeEvent"),
-    ("protocol/command.h", "using Operation = std::variant<", "ProbeOperation"),
-    ("protocol/command.h", "using Result =\n    std::variant<", "ProbeResult"),
-    ("protocol/query.h", "using Selection = std::variant<", "ProbeSelection"),
-    ("node/server/records.h", "using Record = std::variant<", "ProbeRecord"),
-    ("harness/transcript/script/script.h", "using Step = std::variant<", "ProbeStep"),
-    ("client/requests.h", "using ReadRequest = std::variant<", "ProbeCall"),
+    ("protocol/requests.h", "using RequestBody", "ProbeRequest"),
+    ("protocol/requests.h", "using ReplyBody", "ProbeReply"),
+    ("node/server/peer_messages.h", "struct Question", "ProbeAsk"),
+    ("node/server/peer_messages.h", "struct Answer", "ProbeAnswer"),
+    ("node/raft/messages.h", "using Body", "ProbeMessage"),
+    ("node/raft/types.h", "struct Entry", "ProbeEntry"),
+    ("node/raft/events.h", "using Event", "ProbeRaftEvent"),
+    ("node/server/events.h", "using Event", "ProbeEvent"),
+    ("protocol/command.h", "using Operation", "ProbeOperation"),
+    ("protocol/command.h", "using Result", "ProbeResult"),
+    ("protocol/query.h", "using Selection", "ProbeSelection"),
+    ("node/server/records.h", "using Record", "ProbeRecord"),
+    ("harness/transcript/script/script.h", "using Step", "ProbeStep"),
+    ("client/requests.h", "using ReadRequest", "ProbeCall"),
 ]
 
-# A new field of a message: the header, the text that it is inserted behind, a file that must not compile then.
-WIDENED = ("node/raft/messages.h", "struct CommitNotice {\n", "node/wire/peer/frame.cc")
+# A new field of a message: the header, its struct, a file that must not compile then.
+WIDENED = ("node/raft/messages.h", "CommitNotice", "node/wire/peer/frame.cc")
 
-# New optional fields of two requests: the file, a text in it, and what that becomes.
-ADD_FIELD = '\n  DescribeAdded(visit, "probe", probe, AsCount{});'
+# Requests that get a new optional field: the struct, its header, and the header of its description.
 OPTIONAL_FIELDS = [
-    ("protocol/requests.h", "  bool operator==(const ReadRequest&)", "  std::optional<uint64_t> probe;\n  bool operator==(const ReadRequest&)"),
-    ("protocol/request_fields.h", '[key, meta] = read;\n  visit.Value("key", key);', '[key, meta, probe] = read;\n  visit.Value("key", key);' + ADD_FIELD),
-    ("protocol/command.h", "  bool operator==(const Delete&)", "  std::optional<uint64_t> probe;\n  bool operator==(const Delete&)"),
-    ("protocol/command_fields.h", '[key, condition] = deletion;\n  visit.Value("key", key);', '[key, condition, probe] = deletion;\n  visit.Value("key", key);' + ADD_FIELD),
+    ("ReadRequest", "protocol/requests.h", "protocol/request_fields.h"),
+    ("Delete", "protocol/command.h", "protocol/command_fields.h"),
 ]
 # All that read or write those requests. They must still compile.
 FORMS = ["protocol/request_codec.cc", "node/recorder/codec.cc", "node/kv/commands/command_bytes.cc", "node/wire/peer/command_codec.cc"]
@@ -75,17 +72,50 @@ MUST_STOP = {
 }
 
 
-def add(tree, header, behind, name):
-    path = tree / header
-    text = path.read_text(encoding="utf-8")
-    if text.count(behind) != 1:
-        raise SystemExit(f"{header}: {behind!r} stands there {text.count(behind)} times, not once")
-    first = behind.index("std::variant<") + len("std::variant<")
-    text = text.replace(behind, behind[:first] + name + ", " + behind[first:])
-    # In the namespace of the variant, which need not be the first of the header.
-    opening = list(re.finditer(r"^namespace tidemark::\w+ {$", text[:text.index(name)], re.MULTILINE))[-1].end()
-    text = text[:opening] + f"\nstruct {name} {{\n  bool operator==(const {name}&) const = default;\n}};" + text[opening:]
-    path.write_text(text, encoding="utf-8")
+def code_of(path):
+    """Returns the file without its comments. The patterns below allow any white space, so the layout does not matter."""
+    return re.sub(r"""("(?:\\.|[^"\\\n])*"|'\\?.')|//[^\n]*|/\*.*?\*/""", lambda found: found[1] or " ", path.read_text(encoding="utf-8"), flags=re.DOTALL)
+
+
+def find(pattern, code):
+    found = list(re.finditer(pattern, code, re.DOTALL))
+    if len(found) != 1:
+        raise SystemExit(f"{pattern} matches {len(found)} declarations, not one")
+    return found[0]
+
+
+def end_of_block(code, inside):
+    """Returns the position of the brace that closes the block around the position `inside`."""
+    depth = 1
+    for brace in re.compile("[{}]").finditer(code, inside):
+        depth += 1 if brace[0] == "{" else -1
+        if depth == 0:
+            return brace.start()
+    raise SystemExit("a block has no end")
+
+
+def write(path, code, *insertions):
+    for position, text in sorted(insertions, reverse=True):
+        code = code[:position] + text + code[position:]
+    path.write_text(code, encoding="utf-8")
+
+
+def add_case(path, declaration, name):
+    code = code_of(path)
+    variant = find(r"\b" + declaration.replace(" ", r"\s+") + r"\s*[={].*?\bvariant\s*<", code)
+    write(path, code, (variant.start(), f"struct {name} {{ bool operator==(const {name}&) const = default; }};\n"), (variant.end(), name + ", "))
+
+
+def add_field(path, struct):
+    code = code_of(path)
+    write(path, code, (end_of_block(code, find(rf"\bstruct\s+{struct}\s*{{", code).end()), "std::optional<uint64_t> probe;\n"))
+
+
+def describe_field(path, struct):
+    code = code_of(path)
+    # Matches up to the last name of the function's structured binding.
+    names = find(rf"\bDescribe\s*\(\s*\w+\s*&\s*(\w+)\s*,[^()]*\b{struct}\s*>[^()]*\)\s*{{[^\]]*", code)
+    write(path, code, (names.end(), ", probe"), (end_of_block(code, names.end()), f'DescribeAdded({names[1]}, "probe", probe, AsCount{{}});\n'))
 
 
 def precompile(compiler, tree):
@@ -111,23 +141,21 @@ def main(compiler):
         if status != 0:
             raise SystemExit("as it is it does not compile:\n" + said)
         wrong = []
-        header, behind, source = WIDENED
+        header, struct, source = WIDENED
         text = (tree / header).read_text(encoding="utf-8")
-        (tree / header).write_text(text.replace(behind, behind + "  uint64_t probe_field = 0;\n"), encoding="utf-8")
-        if "decomposes into 4 elements" not in errors(compiler, tree, source)[1]:
-            wrong.append(f"{source} compiles though it does not know probe_field")
+        add_field(tree / header, struct)
+        if not re.search(rf"{struct}.* decomposes into", errors(compiler, tree, source)[1]):
+            wrong.append(f"{source} compiles though it does not know the new field of {struct}")
         (tree / header).write_text(text, encoding="utf-8")
-        for header, old, new in OPTIONAL_FIELDS:
-            text = (tree / header).read_text(encoding="utf-8")
-            if text.count(old) != 1:
-                raise SystemExit(f"{header}: {old!r} stands there {text.count(old)} times, not once")
-            (tree / header).write_text(text.replace(old, new), encoding="utf-8")
+        for struct, header, description in OPTIONAL_FIELDS:
+            add_field(tree / header, struct)
+            describe_field(tree / description, struct)
         for source in FORMS:
             status, said = errors(compiler, tree, source)
             if status != 0:
                 wrong.append(f"{source} needs a change for an optional field:\n{said}")
-        for added in ADDED:
-            add(tree, *added)
+        for header, declaration, name in ADDED:
+            add_case(tree / header, declaration, name)
         with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
             for source, (status, said) in zip(MUST_STOP, pool.map(lambda source: errors(compiler, tree, source), MUST_STOP)):
                 wrong += [f"{source} compiles though it does not know {name}" for name in MUST_STOP[source] if status == 0 or not re.search(name, said)]
