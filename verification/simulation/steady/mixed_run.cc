@@ -39,6 +39,15 @@ struct Served {
   int64_t forwarded = 0;
 };
 
+// The throttle cannot tell applications apart, so reads of one kind and of similar size compete.
+// Each of its size classes spans a factor of eight (see LinkShare).
+bool MayShareFlow(const Application& one, const Application& other) {
+  constexpr auto kScan = Application::Query::kScan;
+  return !other.forbids_upstream() && (one.query == kScan) == (other.query == kScan) &&
+         one.answer_bytes() <= 8 * other.answer_bytes() &&
+         other.answer_bytes() <= 8 * one.answer_bytes();
+}
+
 class MixedRunner {
  public:
   MixedRunner(const Scenario& scenario, uint64_t seed, bool logs)
@@ -208,20 +217,26 @@ class MixedRunner {
     if (one.answer_bytes() <= kSmallAnswerBytes && need <= part)
       return Expect(kCheck, number, backlog_, 95, within);
     if (Finding finding = ExpectReads(number, backlog_)) return finding;
-    // An answer that is too large for this part must still arrive, if only after the catch-up.
-    if (Count(number, backlog_, Duration{kTimeoutSeconds * kSecondUs}).in_time == 0)
-      return check::Violation{kCheck, Concat(Describe(one), ": no read was served")};
-    // Of the reads that fit into this part, half must be served. A read does not count if it could
-    // succeed just by waiting for the end of the catch-up.
+    // A late read does not count, because it could succeed just by waiting for the catch-up's end.
     const Span early{backlog_.from, backlog_.to - within};
-    const int64_t fit =
+    int64_t served_bytes = 0;
+    int64_t served_at_all = 0;
+    for (size_t other = 0; other < mix_.applications.size(); ++other) {
+      const Application& similar = mix_.applications[other];
+      if (!MayShareFlow(one, similar)) continue;
+      served_bytes += Count(other, early, within).in_time_or_forwarded * similar.answer_bytes();
+      served_at_all += Count(other, backlog_, Duration{kTimeoutSeconds * kSecondUs}).in_time;
+    }
+    // Even a class whose answers are too large for the application's part must get an answer.
+    if (served_at_all == 0)
+      return check::Violation{kCheck, Concat(Describe(one), ": no read of its class was served")};
+    const int64_t reads_that_fit =
         std::min(Count(number, early, within).begun,
                  part * (early.to - early.from).us / kSecondUs / one.answer_bytes());
-    const int64_t served = Count(number, early, within).in_time_or_forwarded;
-    if (served >= fit / 2) return std::nullopt;
-    return check::Violation{
-        kCheck, Concat(Describe(one), ": ", served, " reads were served during the catch-up, and ",
-                       fit, " fit into the application's part of the link")};
+    const int64_t owed_bytes = reads_that_fit / 2 * one.answer_bytes();
+    if (served_bytes >= owed_bytes) return std::nullopt;
+    return check::Violation{kCheck, Concat(Describe(one), ": its class got ", served_bytes,
+                                           " bytes during the catch-up, and is owed ", owed_bytes)};
   }
 
   Finding CheckNotForwarded(size_t number) const {
