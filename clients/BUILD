@@ -48,7 +48,6 @@ DATA = [
     "//:tools/token",
     "//cluster:loopback.py",
     "//docs:any-language.md",
-    "//docs:internals/clients.md",
     "//docs:python.md",
     "//docs:redis.md",
     "//examples/web:stack.py",
@@ -196,10 +195,7 @@ ONLY_WITH_BROWSER_SETUP = [
         ),
         (
             "install_test",
-            [
-                "pip",
-                "node",
-            ],
+            ["pip"],
             ["testing/install_test.py"],
         ),
         (
@@ -287,11 +283,10 @@ python_test(
         src = "testing/%s.py" % name,
         data = DATA + [
             "//client_cli:without_harness",
-            "//docs:locks.md",
             "//docs:operations.md",
         ],
-        needs = ["node"],
-        tags = tags,
+        needs = [],
+        tags = tags + ["external"],  # a part may have been skipped
     )
     for name, tags in [
         (
@@ -311,18 +306,23 @@ python_test(
     data = DATA + [
         "//client/testing:watch_user",
         "//client_cli:without_harness",
-        "//docs:watching.md",
     ],
-    needs = ["node"],
-    tags = ["slow"],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "slow",
+    ],
 )
 
 python_test(
     name = "routing_test",
     src = "testing/routing_test.py",
     data = DATA + ["//client_cli:without_harness"],
-    needs = ["node"],
-    tags = ["slow"],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "slow",
+    ],
 )
 
 # Tests the clients' routing and retry logic, which does no I/O, in Python, JavaScript and C++.
@@ -335,7 +335,8 @@ python_test(
             "//client/testing:" + program,
             "//node",
         ],
-        needs = ["node"],
+        needs = [],
+        tags = ["external"],  # a part may have been skipped
     )
     for name, program in [
         ("attempts_test", "router_user"),

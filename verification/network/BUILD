@@ -102,8 +102,11 @@ python_test(
         "//cluster:loopback.py",
         "//node",
     ],
-    needs = ["node"],
-    tags = ["slow"],
+    needs = [],
+    tags = [
+        "external",  # a part may have been skipped
+        "slow",
+    ],
 )
 
 python_test(
