@@ -5,13 +5,12 @@ import contextlib
 import http.client
 import itertools
 import socket
-import time
 import unittest
 import urllib.parse
 
 import nodes
 import tidemark
-from support import CUT, HOUR, STACK, Case, bare, fake_clock, problem, then
+from support import CUT, HOUR, STACK, Case, bare, problem, then, virtual_time
 
 DENIED = problem(401, 10, "access_denied")
 FORGOTTEN = problem(409, 13, "outcome_forgotten", "unknown")
@@ -99,37 +98,37 @@ class Faults(Case):
 
     def test_a_timeout_names_each_earlier_refusal_once(self):
         status, headers, body = problem(503, 11, "disk_full")
-        full, never, skipped = (status, headers, body.replace(b"made up", b"disk full")), self.gate(), []
+        full, never, hung = (status, headers, body.replace(b"made up", b"disk full")), self.gate(), []
         at = self.faults.endpoint
 
-        def run_out_of_time(_):
-            skipped.append(HOUR)
+        def hang(_):
+            hung.append(True)
             return never.wait() and CUT
 
-        self.enterContext(fake_clock(lambda: time.monotonic() + sum(skipped)))
+        self.enterContext(virtual_time(hangs=lambda _: hung))
         for method, expected, call in (("PUT", tidemark.MayHaveHappened, lambda db: db.put(self.key, 1)),
                                        ("GET", tidemark.Unavailable, lambda db: db.get(self.key))):
-            self.faults.script(method, full, full, problem(503, 11, "no_leader"), run_out_of_time)
+            hung.clear()
+            self.faults.script(method, full, full, problem(503, 11, "no_leader"), *[hang] * 10)
             with self.assertRaises(expected) as raised:
                 call(self.client(at, timeout=5))
             self.assertEqual(str(raised.exception).partition("; ")[2],
                              f"last, {at}: no answer in time; earlier, {at}: disk full; earlier, {at}: made up")
             self.assertIsNone(raised.exception.reason)
 
+    @virtual_time()
     def test_when_the_time_is_over(self):
         opened = 200, {}, b'{"client": 1, "key": "00"}'
         for expected, answer in (tidemark.MayHaveHappened, bare(504)), (tidemark.Unavailable, problem(503, 11)):
-            # The last try is cut short by the time-out if it is still under way, so the node asks for a long pause.
-            answer = (*answer[:2], answer[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))
             self.faults.meddle = lambda request, answer=answer: answer if request.command == "PUT" else opened
             self.assertRaises(expected, self.client(self.faults.endpoint, timeout=2).put, self.key, 1)
         self.assertRaises(tidemark.Unavailable, self.client(f"127.0.0.1:{STACK.port()}", timeout=0.1).put, self.key, 1)
 
     def test_no_try_follows_a_pause_that_lasts_until_the_time_is_over_though_timers_are_early(self):
-        opened, busy, now = (200, {}, b'{"client": 1, "key": "00"}'), problem(503, 11), time.monotonic
+        opened, busy = (200, {}, b'{"client": 1, "key": "00"}'), problem(503, 11)
         busy = (*busy[:2], busy[2].replace(b'"code"', b'"retry_after_ms": 9000, "code"'))
         self.faults.meddle = lambda request: busy if request.command == "PUT" else opened
-        with fake_clock(lambda: now() * 0.9):
+        with virtual_time(early=0.3):
             self.assertRaises(tidemark.Unavailable, self.client(self.faults.endpoint, timeout=3).put, self.key, 1)
         self.assertEqual(len(self.faults.headers("PUT", "Host")), 1)
 
