@@ -68,7 +68,7 @@ void Applications::EnsureReads(Time from, Time to) {
     for (const auto& [number, next] : next_read_at_) {
       if (next < to || to <= from) continue;
       agenda_.At(Time{random_.Between(from.us, to.us - 1)},
-                 [this, application = number] { Send(application); });
+                 [this, application = number] { Send(application, /*added=*/true); });
     }
   });
 }
@@ -76,15 +76,15 @@ void Applications::EnsureReads(Time from, Time to) {
 void Applications::ReadAfter(Duration span, size_t application) {
   next_read_at_[application] = agenda_.now() + span;
   agenda_.After(span, [this, application] {
-    Send(application);
+    Send(application, /*added=*/false);
     const int64_t mean_us = At(application).interval.us;
     ReadAfter(Duration{random_.Between(mean_us / 2, mean_us * 3 / 2)}, application);
   });
 }
 
-void Applications::Send(size_t application) {
+void Applications::Send(size_t application, bool added) {
   const Application& one = At(application);
-  Read read{.application = application, .at = agenda_.now()};
+  Read read{.application = application, .at = agenda_.now(), .added = added};
   do {
     read.process = static_cast<int>(random_.Between(0, std::ssize(scenario_.processes) - 1));
   } while (!scenario_.processes[static_cast<size_t>(read.process)].has_readers);

@@ -22,6 +22,7 @@ class Applications {
     protocol::LogIndex must_see = 0;
     std::optional<Duration> served_after;
     bool forwarded = false;
+    bool added = false;  // by EnsureReads, beyond the application's rate
   };
 
   // The arguments must outlive this object. The object does nothing unless the scenario has a Mix.
@@ -45,7 +46,7 @@ class Applications {
     return scenario_.mix->applications[application];
   }
   void ReadAfter(Duration span, size_t application);
-  void Send(size_t application);
+  void Send(size_t application, bool added);
 
   const Scenario& scenario_;
   Agenda& agenda_;

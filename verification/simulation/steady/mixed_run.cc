@@ -34,6 +34,7 @@ struct Span {
 
 struct Served {
   int64_t begun = 0;
+  int64_t added = 0;
   int64_t in_time = 0;
   int64_t in_time_or_forwarded = 0;
   int64_t forwarded = 0;
@@ -201,9 +202,24 @@ class MixedRunner {
     // the answers for bandwidth.
     const int64_t sidecars = std::ssize(scenario_.processes) - scenario_.first_far() - 1;
     const Duration within{kServedWithin.us + TimeFor(2 * large + sidecars * LargestAnswer()).us};
-    if (Overload() == nullptr && mix_.writes_percent <= 33)
+    if (Overload() == nullptr && mix_.writes_percent <= 33 && !AddedReadOverloads(one))
       return Expect("reads that fit are served", number, backlog_, 99, within);
     return CheckNotShutOut(number, within);
+  }
+
+  // An added read comes on top of the fifth of the link that the applications need. That matters if
+  // its answer is large, and has to take turns with another large answer.
+  bool AddedReadOverloads(const Application& one) const {
+    if (one.answer_bytes() <= kFrameBytes) return false;
+    Served large;
+    for (size_t other = 0; other < mix_.applications.size(); ++other) {
+      const Application& similar = mix_.applications[other];
+      if (similar.answer_bytes() <= kFrameBytes || similar.forbids_upstream()) continue;
+      const Served served = Count(other, backlog_, Duration());
+      large.begun += served.begun;
+      large.added += served.added;
+    }
+    return large.added > 0 && large.begun > 1;
   }
 
   Finding CheckNotShutOut(size_t number, Duration within) const {
@@ -269,6 +285,7 @@ class MixedRunner {
     for (const Applications::Read& read : world_.applications().reads()) {
       if (read.application != number || read.at < span.from || read.at >= span.to) continue;
       ++served.begun;
+      served.added += read.added ? 1 : 0;
       const bool in_time = read.served_after && *read.served_after <= within;
       served.in_time += in_time ? 1 : 0;
       served.in_time_or_forwarded += in_time || read.forwarded ? 1 : 0;
