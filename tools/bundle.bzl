@@ -27,7 +27,7 @@ _GROUPS = [
     ["//node/monitoring:monitoring", "//node/net/dev:dev"],
     ["//node/net:clients", "//node/net:mailbox", "//node/net:peers", "//node/net:security", "//node/net/http:connection"],
     ["//node/net:roles", "//node/net:access"],
-    ["//node/storage:storage", "//node/storage/snapshot:snapshot", "//node/storage/wal:wal"],
+    ["//node/storage:storage", "//node/storage/snapshot:snapshot"],
     ["//node/upgrade:upgrade", "//node/inspect:inspect"],
     ["//node/wire/peer:peer", "//node/wire/disk:disk", "//node/server:interface"],
     ["//protocol:codec", "//protocol:backup_pieces", "//protocol/replica_tree:replica_tree"],
@@ -58,8 +58,8 @@ def _full_label(label):
         return "//" + native.package_name() + label
     return label if ":" in label else "%s:%s" % (label, label.rpartition("/")[2])
 
-def _member_of_group(name, group, sources, private_headers, hdrs, deps, visibility = None):
-    """Offers a library's headers and sources to the first member of its group, which compiles them."""
+def _member_of_group(name, group, sources, private_headers, hdrs, deps, visibility = None, copts = []):
+    """Offers a library's headers and sources to the first member of its group, which compiles them with its own copts."""
     packages = depset([member.partition(":")[0] + ":__pkg__" for member in group]).to_list()
     native.filegroup(name = name + "_sources", srcs = sources, visibility = packages)
     cc_library(
@@ -79,6 +79,7 @@ def _member_of_group(name, group, sources, private_headers, hdrs, deps, visibili
         cc_library(
             name = name + "_group",
             srcs = [name + "_unit_1.cc"],
+            copts = copts,
             visibility = packages,
             deps = [member + "_headers" for member in group],
         )

@@ -62,6 +62,7 @@ bundled_library(
         "listener.h",
         "outgoing.h",
     ],
+    copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     deps = [
         ":address",
         ":clock",

@@ -35,6 +35,7 @@ bundled_library(
         "workspace_path.h",
     ],
     linkopts = ["-pthread"],
+    copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
     deps = [
         "//common/base",
         "//common/text",
