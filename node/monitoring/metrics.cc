@@ -216,6 +216,8 @@ void ExposeClients(const net::ClientPort& clients, Exposition* out) {
       .Add(counts.disconnected.load());
   // The live page does not show these, and a note between nodes must stay short.
   if (out->form() == Exposition::Form::kTerse) return;
+  out->Metric("tidemark_data_full_total", "Writes that were refused because of the data limit.")
+      .Add(clients.DataFullRefusals());
   ExposeRequestTimes(clients, out);
   ExposeTokenRequests(clients.tokens(), out);
 }

@@ -189,6 +189,18 @@ class Metrics(unittest.TestCase):
         self.assertGreater(metrics["longest_step_cpu_seconds"], 0)
         self.assertNotIn("secret", node.get("/metrics")[1])
 
+    def test_refusals_at_the_data_limit_are_counted_apart_from_other_conflicts(self):
+        (node,) = self.enterContext(Cluster(["n1"])).nodes
+        node.put("a", "12345678")
+        node.send({"type": "set_limit", "max_data_bytes": 1})
+        node.send({"type": "cas", "key": "a", "from": 1, "to": 2})
+        self.assertEqual(node.metrics()["data_full_total"], 0)
+        node.send({"type": "write", "key": "b", "value": 1})
+        node.send({"type": "txn", "txn": [["append", "c", 1]]})
+        metrics = node.metrics()
+        self.assertEqual(metrics["data_full_total"], 2)
+        self.assertEqual(metrics['requests_total{type="write",outcome="conflict"}'], 1)
+
     def test_a_read_that_waits_for_its_write_has_prevented_a_stale_one(self):
         leader, _, follower = self.enterContext(Cluster(one_voter=True, flags=["--bootstrap", "--request-timeout-ms=120000"])).nodes
         follower.relay.flows.clear()

@@ -128,6 +128,12 @@ uint64_t ClientPort::Answered(RequestType type, RequestOutcome outcome) const {
   return all;
 }
 
+uint64_t ClientPort::DataFullRefusals() const {
+  uint64_t all = 0;
+  for (const auto& of_thread : connections_) all += of_thread->answered().data_full();
+  return all;
+}
+
 RequestTimes::Histogram ClientPort::TimesOf(RequestType type) const {
   RequestTimes::Histogram all;
   for (const auto& of_thread : connections_) of_thread->times().MergeInto(type, &all);

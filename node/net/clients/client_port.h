@@ -59,6 +59,7 @@ class ClientPort {
   void Abandon();
   const ClientCounts& counts() const { return counts_; }
   uint64_t Answered(RequestType type, RequestOutcome outcome) const;
+  uint64_t DataFullRefusals() const;
   RequestTimes::Histogram TimesOf(RequestType type) const;
   const Tokens* tokens() const { return options_.tokens; }  // may be null
   size_t max_connections() const { return options_.max_connections; }

@@ -78,6 +78,8 @@ void RequestCounts::Add(RequestType type, const protocol::ReplyBody& reply) {
   std::atomic<uint64_t>& count =
       counts_[static_cast<size_t>(type)][static_cast<size_t>(CountedOutcomeOf(reply))];
   count.store(count.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+  const auto* const error = std::get_if<protocol::Error>(&reply);
+  if (error != nullptr && error->reason == protocol::Reason::kDataFull) ++data_full_;
 }
 
 }  // namespace tidemark::net

@@ -65,10 +65,12 @@ class RequestCounts {
     return counts_[static_cast<size_t>(type)][static_cast<size_t>(outcome)].load(
         std::memory_order_relaxed);
   }
+  uint64_t data_full() const { return data_full_.load(std::memory_order_relaxed); }
 
  private:
   using OfType = std::array<std::atomic<uint64_t>, kRequestOutcomeNames.size()>;
   std::array<OfType, kRequestTypeNames.size()> counts_ = {};
+  std::atomic<uint64_t> data_full_ = 0;
 };
 
 }  // namespace tidemark::net
