@@ -114,6 +114,11 @@ class WithoutACluster(unittest.TestCase):
         target = objects["HorizontalPodAutoscaler/tidemark-replicas"]["spec"]["scaleTargetRef"]
         self.assertNotIn("replicas", objects[f"{target['kind']}/{target['name']}"]["spec"])
 
+    def test_an_old_replica_stays_until_dns_caches_know_its_successor(self):
+        spec = render("")[REPLICAS]["spec"]
+        self.assertEqual(spec["strategy"]["rollingUpdate"]["maxUnavailable"], 0)
+        self.assertGreaterEqual(spec["minReadySeconds"], 30)
+
     def test_replicas_get_the_memory_of_the_voters_unless_they_have_their_own(self):
         for values, memory in ("voters.memory=3Gi", "3Gi"), ("voters.memory=3Gi,replicas.memory=2Gi", "2Gi"):
             [container] = render(values)[REPLICAS]["spec"]["template"]["spec"]["containers"]

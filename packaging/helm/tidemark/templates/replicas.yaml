@@ -23,7 +23,8 @@ spec:
   {{- end }}
   {{- end }}
   {{- end }}
-  minReadySeconds: 5
+  # Many clusters cache DNS answers for 30 s. A faster rollout could replace all addresses that a client knows.
+  minReadySeconds: 30
   strategy: {rollingUpdate: {maxUnavailable: 0}}
   selector: {matchLabels: {{ $labels }}}
   template:
