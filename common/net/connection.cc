@@ -119,7 +119,9 @@ void Connection::OnReadable() {
   if (!open()) return;
   if (!handshake_done_) return ContinueHandshake();
   if (!MayRead()) return;
-  const IoResult got = transport_->Read(io_.buffer);
+  const size_t max_bytes = BeginRead();
+  if (max_bytes == 0) return;
+  const IoResult got = transport_->Read(io_.buffer.subspan(0, max_bytes));
   switch (got.state) {
     case IoResult::State::kDone:
       has_read_ = true;

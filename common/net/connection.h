@@ -77,6 +77,9 @@ class Connection : public ReadyHandler, public std::enable_shared_from_this<Conn
   // Whether the connection may read more now. After it has returned false, the subclass must call
   // ResumeReading when that changes.
   virtual bool MayRead() const = 0;
+  // Called when there is something to read. Returns how many bytes may be read at once. If that is
+  // zero, MayRead must return false afterwards.
+  virtual size_t BeginRead() { return io_.buffer.size(); }
 
   // What is appended to this string is sent by the next Flush.
   std::string* out() { return out_.end(); }

@@ -50,6 +50,7 @@ class Keyspace {
   // no hash, so each node does it when it likes, and forks stay valid.
   void Defragment() { data_.Defragment(); }
   bool untidy() const { return data_.untidy(); }
+  void set_sizing(Sizing sizing) { data_.set_sizing(sizing); }
 
  protected:
   // A copy-on-write fork of `base`.

@@ -16,9 +16,10 @@
 namespace tidemark::monitoring {
 namespace {
 
+// A replica holds as much as a node with the same memory that loads in place.
 void ExposeCapacity(const replica::Copy& copy, uint64_t best, Exposition* out) {
   out->Metric("tidemark_data_capacity_bytes", "The data that this replica's memory safely holds.")
-      .Add(net::ActualCapacity(best, copy.data_bytes(), copy.data().memory()));
+      .Add(net::CapacityInPlace(best / 2, copy.data_bytes(), copy.data().memory()));
 }
 
 void ExposeReplica(const ReplicaParts& parts, Time now, Exposition* out) {

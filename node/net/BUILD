@@ -50,6 +50,7 @@ bundled_library(
         "clients/client_connections.cc",
         "clients/client_port.cc",
         "clients/compressed_reply.cc",
+        "clients/read_turns.cc",
         "clients/refusal.cc",
         "clients/request_counts.cc",
         "clients/served_connection.cc",
@@ -61,6 +62,7 @@ bundled_library(
         "clients/client_port.h",
         "clients/compressed_reply.h",
         "clients/own_ports.h",
+        "clients/read_turns.h",
         "clients/refusal.h",
         "clients/request_counts.h",
         "clients/request_queue.h",
@@ -173,6 +175,7 @@ bundled_library(
         "command/serve_flags.cc",
         "command/usage.cc",
         "driver.cc",
+        "guarded_server.cc",
         "network_driver.cc",
         "ports.cc",
         "replica/replica_command.cc",
@@ -193,6 +196,7 @@ bundled_library(
         "command/serve_flags.h",
         "command/usage.h",
         "driver.h",
+        "guarded_server.h",
         "longest_step.h",
         "network_driver.h",
         "ports.h",
@@ -247,10 +251,18 @@ bundled_library(
     ],
 )
 
-cc_library(
+bundled_library(
     name = "memory_guard",
-    srcs = ["memory_guard.cc"],
-    hdrs = ["memory_guard.h"],
+    srcs = [
+        "memory_guard.cc",
+        "memory_reserve.cc",
+        "page_purger.cc",
+    ],
+    hdrs = [
+        "memory_guard.h",
+        "memory_reserve.h",
+        "page_purger.h",
+    ],
     deps = [
         "//common/base",
         "//common/process",
@@ -300,6 +312,7 @@ bundled_tests(
         "//node/net/testing:peer_node",
         "//node/raft:types",
         "//node/server:interface",
+        "//node/server/testing:sessions",
         "//node/wire/peer",
         "//node/wire/testing:sealed_frame",
         "//third_party:absl",

@@ -14,6 +14,7 @@
 #include "node/monitoring/service_manager.h"
 #include "node/net/http/http_connection.h"
 #include "node/net/http/problem.h"
+#include "node/net/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {
@@ -83,10 +84,20 @@ absl::Status Driver::Start() {
   if (!security.ok()) return host::EndsWith(host::kExitUsage, security.status());
   security_ = *std::move(security);
   while (threads_.size() <= side_.io_threads) threads_.push_back(std::make_unique<IoThread>());
+  if (side_.memory) WatchMemory();
   absl::Status status = StartCore();
   if (!absl::IsCancelled(status)) return status;
   phase_ = Phase::kStopped;
   return absl::OkStatus();
+}
+
+void Driver::WatchMemory() {
+  purger_.emplace(side_.memory);
+  const uint64_t memory = side_.memory();
+  if (memory >= kLeastSafeMemory) return;
+  Log(logging::Level::kWarning,
+      Concat(side_.id, " has only ", memory >> 20, " MiB of memory (--memory-guard), and may run ",
+             "out of it under load. Give it at least ", kLeastSafeMemory >> 20, " MiB"));
 }
 
 std::function<void(std::string)> Driver::Warner() {

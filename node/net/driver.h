@@ -8,6 +8,7 @@
 #define TIDEMARK_NODE_NET_DRIVER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -26,6 +27,7 @@
 #include "node/net/http/routes.h"
 #include "node/net/longest_step.h"
 #include "node/net/mailbox.h"
+#include "node/net/page_purger.h"
 #include "node/net/ports.h"
 #include "node/net/security.h"
 #include "node/net/signals.h"
@@ -46,6 +48,8 @@ struct ClientSide {
   size_t io_threads = 1;
   // The core takes everything at once, so this limits the memory of what it has taken.
   size_t mailbox_bytes = size_t{32} << 20;
+  // Returns the memory that the process may use. Null with --memory-guard=off.
+  std::function<uint64_t()> memory;
   ClientOptions clients;
   SecurityOptions security;
 };
@@ -121,6 +125,7 @@ class Driver {
 
  private:
   absl::Status Start();
+  void WatchMemory();
   // Waits until there is something to do. Returns whether a signal may have come.
   bool Wait();
   bool HasWork() const;
@@ -140,6 +145,7 @@ class Driver {
   RequestQueue requests_;
   std::string needs_https_;  // the response to HTTP without TLS, if there is a certificate
   http::Site monitor_site_;
+  std::optional<PagePurger> purger_;
   StepTimes step_times_;
   Phase phase_ = Phase::kRunning;
   Time phase_deadline_ = Time::Never();

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "node/net/memory_reserve.h"
+
 namespace tidemark::net {
 namespace {
 
-// For the log, the history of changes, and requests under way.
-constexpr uint64_t kMemoryBesideData = uint64_t{160} << 20;
 constexpr uint64_t kLeastKeptReadBytes = uint64_t{4} << 20;
 // How far stored write outcomes may exceed the memory available to them, so that a full node drops
 // them in batches and not after each write.
@@ -20,9 +20,13 @@ constexpr uint64_t kMaxHistoryStepsDown = 2;
 // While a snapshot is being taken, overwritten values stay in memory. The memory reserved for them
 // is the size of the data divided by kBytesPerAside.
 constexpr uint64_t kBytesPerAside = 16;
+// A follower may store entries faster than it applies them. The reserve has room for this backlog.
+constexpr uint64_t kReservedBacklogBytes = uint64_t{8} << 20;
+// A short entry takes up to so many times its size in memory.
+constexpr uint64_t kMemoryPerLogByte = 4;
 constexpr Duration kCapacityInterval = Duration::Millis(10'000);
 
-uint64_t MemoryForData(uint64_t memory) { return memory - std::min(kMemoryBesideData, memory / 3); }
+uint64_t MemoryForData(uint64_t memory) { return memory - ReserveOf(memory); }
 
 // Returns the peak memory of a state whose items and indexes take `bytes`, including fragmentation
 // and the reserve for old values during a snapshot.
@@ -47,12 +51,12 @@ uint64_t DataCapacity(uint64_t memory, bool snapshots_in_memory) {
 
 uint64_t DataCapacityOfReplica(uint64_t memory) { return MemoryForData(memory); }
 
-// `best` assumes two states that take just what the data counts. But the first has spare room and
-// gaps too. Gaps count with their bound, because they can appear while the data does not grow.
+// `best` assumes two states that take just what the data counts. But the first has gaps too.
+// Gaps count with their bound, because they can appear while the data does not grow.
 uint64_t ActualCapacity(uint64_t best, uint64_t data_bytes, const kv::MemoryUse& memory) {
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t present = memory.present + assumed;
-  const uint64_t both = present + present / kv::kBytesPerGap + memory.when_loaded + assumed;
+  const uint64_t both = 2 * present + present / kv::kBytesPerGap;
   const uint64_t counted = 2 * (data_bytes + assumed);
   return both <= counted ? best : static_cast<uint64_t>(__uint128_t{best} * counted / both);
 }
@@ -64,7 +68,7 @@ uint64_t CapacityInPlace(uint64_t best, uint64_t data_bytes, const kv::MemoryUse
   const uint64_t assumed = AssumedBytes(best, data_bytes);
   const uint64_t counted = data_bytes + assumed;
   const uint64_t needed = std::max({WithGapsAndAside(std::max(memory.present + assumed, counted)),
-                                    memory.when_loaded + memory.sorting + assumed, uint64_t{1}});
+                                    memory.present + memory.sorting + assumed, uint64_t{1}});
   return static_cast<uint64_t>(__uint128_t{2} * best * counted / needed);
 }
 
@@ -133,7 +137,10 @@ uint64_t MemoryGuard::SpareMemory(const Usage& usage) const {
 // alone cannot while the data fits in memory, because each deletion then raises SpareMemory by at
 // least the size of the old value.
 bool MemoryGuard::NeedsBackpressure(const Usage& usage) const {
-  return usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
+  if (usage.backlog_bytes > kReservedBacklogBytes + SpareMemory(usage) / kMemoryPerLogByte)
+    return true;
+  return usage.takes_snapshot &&
+         usage.memory.aside > usage.memory.present / kBytesPerAside + SpareMemory(usage);
 }
 
 // Small values take up to twice the memory that is counted for them, so kept reads may fill only

@@ -51,6 +51,8 @@ class MemoryGuard {
     std::optional<bool> all_load_in_place = false;
     // How far the change history's size limit has grown beyond its configured value.
     uint64_t extra_history_bytes = 0;
+    bool takes_snapshot = false;
+    uint64_t backlog_bytes = 0;  // of the entries that are committed, and not applied yet
   };
 
   // `capacity` returns a DataCapacity. It is called again while the data grows, because a container
@@ -74,8 +76,8 @@ class MemoryGuard {
   // Returns the memory available for loading a received snapshot while the current state is still
   // in memory. Call NeedsLimit first.
   uint64_t SpareMemory(const Usage& usage) const;
-  // Whether writes must wait until the snapshot in progress is finished, because the old values
-  // kept for that snapshot have used up the memory. Call NeedsLimit first.
+  // Whether writes must wait, because the backlog or the old values that are kept for a snapshot
+  // have used up the memory. Both shrink without new entries. Call NeedsLimit first.
   bool NeedsBackpressure(const Usage& usage) const;
   // As of the last NeedsLimit.
   uint64_t capacity() const { return capacity_; }

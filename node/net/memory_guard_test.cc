@@ -10,7 +10,7 @@ class GuardedMemory : public ::testing::Test {
   bool NeedsLimit(uint64_t data, uint64_t limit = 0, bool is_current = true) {
     now_ = now_ + Duration::Millis(60'000);
     usage_ = {data,
-              {data * percent_held_ / 100, data * 9 / 10},
+              {data * percent_held_ / 100},
               limit,
               is_current,
               outcomes_ + surplus_ + reads_,
@@ -19,6 +19,7 @@ class GuardedMemory : public ::testing::Test {
               floor_,
               surplus_,
               all_load_in_place_};
+    usage_.takes_snapshot = true;
     return guard_.NeedsLimit(now_, usage_);
   }
 
@@ -219,7 +220,7 @@ TEST_F(GuardedMemory, CapacityRisesIfNoMemberNeedsASecondCopyToLoadSnapshots) {
   EXPECT_FALSE(NeedsLimit(0));
   EXPECT_FALSE(NeedsLimit(10'000));
   EXPECT_TRUE(NeedsLimit(10'500));
-  EXPECT_NEAR(guard_.capacity(), 12'800.0 * 16 / 19, 2) << "gaps and old values need the rest";
+  EXPECT_NEAR(guard_.capacity(), 12'800.0 * 48 / 59, 2) << "gaps and old values need the rest";
   all_load_in_place_ = false;
   NeedsLimit(10'500);
   EXPECT_EQ(guard_.capacity(), 6'400u);
@@ -233,25 +234,41 @@ TEST_F(GuardedMemory, AnUnconnectedMemberIsAssumedToNeedMemoryForTwoCopies) {
 }
 
 TEST_F(GuardedMemory, MemoryIsReservedForSortingManySmallKeys) {
-  EXPECT_EQ(CapacityInPlace(1'000, 1'000, {.present = 1'000, .when_loaded = 1'000, .sorting = 600}),
-            1'250u);
+  EXPECT_EQ(CapacityInPlace(1'000, 1'000, {.present = 1'000, .sorting = 600}), 1'250u);
 }
 
 TEST_F(GuardedMemory, WritesAreDelayedWhenASnapshotInProgressExhaustsSpareMemory) {
   all_load_in_place_ = true;
   percent_held_ = 100;
   NeedsLimit(6'400);
-  EXPECT_EQ(guard_.SpareMemory(usage_), 5'200u);
-  usage_.memory.aside = 5'600;
+  EXPECT_EQ(guard_.SpareMemory(usage_), 4'934u);
+  usage_.memory.aside = 5'334;
   EXPECT_FALSE(guard_.NeedsBackpressure(usage_));
   ++usage_.memory.aside;
   EXPECT_TRUE(guard_.NeedsBackpressure(usage_));
+  usage_.takes_snapshot = false;
+  EXPECT_FALSE(guard_.NeedsBackpressure(usage_));
+}
+
+TEST_F(ChangeHistoryMemory, ABacklogOfEntriesCausesBackpressureOnlyIfMemoryIsShort) {
+  const auto needs_backpressure = [&](uint64_t data_mib, uint64_t backlog_mib) {
+    NeedsLimit(data_mib * kMiB);
+    usage_.backlog_bytes = backlog_mib * kMiB;
+    return guard_.NeedsBackpressure(usage_);
+  };
+  EXPECT_FALSE(needs_backpressure(1'000, 100));
+  EXPECT_FALSE(needs_backpressure(6'000, 8));
+  EXPECT_TRUE(needs_backpressure(6'000, 9));
+}
+
+TEST_F(GuardedMemory, OutcomesAndAGrownHistoryAreNoSpareMemory) {
+  EXPECT_EQ(guard_.SpareMemory({.outcome_bytes = 100, .extra_history_bytes = 300}), 12'000u);
 }
 
 TEST_F(GuardedMemory, ExpiryDuringASnapshotCausesNoBackpressureOnAFullNode) {
   percent_held_ = 100;
   for (uint64_t expired = 0; expired <= 10'000; expired += 500) {
-    NeedsLimit(10'700 - expired);
+    NeedsLimit(10'400 - expired);
     usage_.memory.aside = expired;
     EXPECT_FALSE(guard_.NeedsBackpressure(usage_)) << expired;
   }

@@ -14,6 +14,7 @@
 #include "node/kv/commands/command_bytes.h"
 #include "node/kv/writers/surplus.h"
 #include "node/log_messages/server_notices.h"
+#include "node/net/guarded_server.h"
 #include "node/storage/files/file_system.h"
 #include "node/storage/wal/identity.h"
 #include "node/wire/peer/frame.h"
@@ -31,8 +32,6 @@ constexpr std::string_view kOutcomesClient = "old outcomes";
 // blocked for only a few milliseconds.
 constexpr uint64_t kOutcomesPerDrop = 16'384;
 constexpr Duration kMemoryWarningInterval = Duration::Millis(600'000);
-// What a remembered client takes beside its outcomes, with its node in a map.
-constexpr uint64_t kBytesOfClient = sizeof(kv::Writer) + 48;
 constexpr Duration kLimitRetryInterval = Duration::Millis(10);
 
 std::string BootstrapAdvice(const NetworkOptions& options) {
@@ -265,36 +264,17 @@ void NetworkDriver::GuardMemory(Time now, std::vector<server::Input>* inputs) {
     if (state.max_kept_read_bytes() != 0) ask(kKeptReadsClient, protocol::LimitKeptReads{0});
     return;
   }
-  if (!server.has_keys()) return;
-  const kv::WriterSet& clients = state.writers().clients();
-  MemoryGuard::Usage usage{
-      .data_bytes = state.data_bytes(),
-      .memory = state.data().memory(),
-      .max_data_bytes = state.max_data_bytes(),
-      .is_current = !raft.leader().empty() && server.applied() &&
-                    raft.log().TermAt(server.applied()) == raft.term(),
-      .outcome_bytes = clients.bytes() + clients.size() * kBytesOfClient,
-      .kept_read_bytes = clients.read_bytes(),
-      .max_kept_read_bytes = state.max_kept_read_bytes(),
-      .surplus_outcome_bytes = clients.surplus() * kv::kOutcomeBytes,
-      .all_load_in_place = peers_->links().AllLoadInPlace(),
-      .extra_history_bytes = server.max_history_bytes() - options_.server.change_history_bytes};
-  if (allows(protocol::LimitKeptReads{})) usage.kept_read_floor = KeptReadFloor(state.limits());
+  std::optional<MemoryGuard::Usage> known = UsageOf(server, options_.server.change_history_bytes);
+  if (!known) return;
+  MemoryGuard::Usage& usage = *known;
+  usage.all_load_in_place = peers_->links().AllLoadInPlace();
   const bool needs_limit = memory_guard_->NeedsLimit(now, usage);
   const uint64_t capacity = memory_guard_->capacity();
   observer_.set_data_capacity(capacity);
   if (LoadsInPlace(options_)) node_->set_spare_memory(memory_guard_->SpareMemory(usage));
-  const bool backpressure = state.copying() && memory_guard_->NeedsBackpressure(usage);
-  if (backpressure != raft.has_backpressure()) {
-    inputs->insert(inputs->begin(), server::Backpressure{backpressure});
-  }
+  AddGuardInputs(*memory_guard_, usage, server, options_.history_grows, inputs);
   if (const std::optional<uint64_t> bytes = memory_guard_->LimitForKeptReads(usage)) {
     ask(kKeptReadsClient, protocol::LimitKeptReads{*bytes});
-  }
-  if (const std::optional<uint64_t> bytes = memory_guard_->HistoryBytes(
-          usage, options_.server.change_history_bytes, server.max_history_bytes());
-      bytes && options_.history_grows) {
-    inputs->emplace_back(server::HistorySize{*bytes});
   }
   DropOutcomes(now, memory_guard_->OutcomeBytesToDrop(usage), inputs);
   if (!needs_limit) return;

@@ -35,7 +35,10 @@ enum class Behavior : uint8_t {
   // merely late. A leader keeps its log for a peer that is loading a snapshot. A leader detects a
   // lost piece of a snapshot from the answer to any probe message, not just the latest probe.
   kRelease08,
-  kNewest = kRelease08,
+  // With `serve`, the memory of a value depends only on its contents, so other appends copy their
+  // lists. A leader whose log is on disk keeps a bounded part of it in memory for an absent peer.
+  kRelease09,
+  kNewest = kRelease09,
 };
 
 }  // namespace tidemark::raft

@@ -69,6 +69,27 @@ class OpenRequests : public ::testing::Test {
   Cluster cluster_;
 };
 
+class OpenRequestsOfServe : public OpenRequests {
+ protected:
+  OpenRequestsOfServe()
+      : OpenRequests({.max_open_bytes = 10'000, .applied_bytes_per_step = 100'000}) {
+    cluster_.Heal();
+    cluster_.Write("n1", "x", std::string(6'000, '1'));
+    cluster_.Advance(200);
+    Isolate(&cluster_);
+  }
+
+  const WriteRequest reading_{protocol::Txn{{{protocol::TxnOp::Kind::kRead, "x", ""}}}};
+};
+
+TEST_F(OpenRequestsOfServe, IncludeWhatTransactionsWillRead) { EXPECT_EQ(Taken(reading_, 20), 2); }
+
+TEST_F(OpenRequestsOfServe, DoNotKeepTheMemoryGuardsLimitsOut) {
+  EXPECT_LT(Taken(reading_, 20), 20);
+  EXPECT_EQ(Taken(WriteRequest{protocol::SetLimit{1}}, 1), 1);
+  EXPECT_EQ(Taken(WriteRequest{protocol::LimitKeptReads{1}}, 1), 1);
+}
+
 TEST_F(OpenRequests, WritesAreBoundedInBytes) {
   const int taken = Taken(PutLong(), 20);
   EXPECT_GE(taken, 5);

@@ -127,7 +127,7 @@ struct HistorySize {
 };
 
 // While `on` is true, new commands wait. Backpressure is turned on when a snapshot in progress
-// keeps too many overwritten values in memory.
+// keeps too many overwritten values in memory, or when too many entries wait to be applied.
 struct Backpressure {
   bool on = false;
 };

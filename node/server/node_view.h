@@ -26,6 +26,12 @@ class NodeView : public StoreView {
 
   const Options& options() const { return *options_; }
   bool Follows(raft::Behavior release) const { return options_->raft.behavior >= release; }
+  // The sizing decides which appends count as work, which shows in recordings and in the timing of
+  // transcripts. Only `serve` has a memory guard, which needs the exact sizing.
+  kv::Sizing sizing() const {
+    const bool exact = Follows(raft::Behavior::kRelease09) && options_->applied_bytes_per_step > 0;
+    return exact ? kv::Sizing::kExact : kv::Sizing::kLoose;
+  }
   const raft::Raft& raft() const { return *raft_; }
   const raft::Log& log() const { return raft_->log(); }
   // The state after the entry at applied().

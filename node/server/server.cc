@@ -116,6 +116,7 @@ Server::Server(const Options& options, const StartParameters& start_parameters, 
       forwarded_(&node_, &others_, &log_, &read_index_, &freshness_, &history_, &budget_),
       snapshots_(&node_, &events_),
       state_check_(&node_, &others_, &storage_, &events_) {
+  state_->set_sizing(node_.sizing());
   marked_ = static_cast<bool>(recovered.removal.index);
   if (recovered.quarantine.index) {
     state_check_.Remember(recovered.quarantine);

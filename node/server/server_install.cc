@@ -52,6 +52,7 @@ void Server::ReplaceState(std::shared_ptr<kv::StateMachine> state, Index applied
   ryw_reads_.watchers().WakeAll();
   out_.replaced_state = history_.RetireWith(std::exchange(state_, std::move(state)));
   history_.BeginAfter(applied.value());
+  state_->set_sizing(node_.sizing());
   node_.set_state(state_.get());
   node_.set_applied(applied);
   node_.set_least_need(Index());

@@ -58,6 +58,15 @@ bool HasClientsId(const RequestBody& body) {
       body);
 }
 
+// The memory guard of `serve` needs these requests most when the node is overloaded.
+bool LimitsMemory(const NodeView& node, const protocol::ClientRequest& request) {
+  const auto* const write = std::get_if<protocol::WriteRequest>(&request.body);
+  return write != nullptr && node.Follows(raft::Behavior::kRelease09) &&
+         node.options().applied_bytes_per_step > 0 &&
+         (std::holds_alternative<protocol::SetLimit>(write->operation) ||
+          std::holds_alternative<protocol::LimitKeptReads>(write->operation));
+}
+
 }  // namespace
 
 void Server::Handle(ClientRequest& request) {
@@ -70,7 +79,7 @@ void Server::Take(ClientRequest& request) {
   if (NeedsTrust(request.body) && !sound()) {
     return clients_.Reply(std::move(request.from), OfThisTry(Untrusted(node_), has_clients_id));
   }
-  if (Overloads(request)) {
+  if (Overloads(request) && !LimitsMemory(node_, request)) {
     return clients_.Reply(std::move(request.from), OfThisTry(TooManyOpen(node_), has_clients_id));
   }
   if (!gate_.Admit(&request)) return;

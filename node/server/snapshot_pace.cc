@@ -10,6 +10,9 @@ namespace {
 constexpr uint64_t kBytesOfAKey = 32;
 // A peer that was away gets entries unless it has missed more than this part of the distance.
 constexpr uint64_t kPartsOfDistance = 16;
+// Short entries take several times their size in memory, so a full node has no room for more. The
+// disk still has all entries since the last snapshot.
+constexpr uint64_t kMaxAbsentBytes = uint64_t{32} << 20;
 // Deletions have ended if the state has not lost another 64th for this time.
 constexpr Duration kSettles = Duration::Millis(5'000);
 
@@ -76,9 +79,13 @@ uint64_t SnapshotPace::Distance(const NodeView& node) const {
 
 raft::Retention SnapshotPace::RetentionOf(const NodeView& node) const {
   const Options& options = node.options();
+  uint64_t absent_bytes = LogBytesFor(SizeOfState(node.state()), options) / kPartsOfDistance;
+  if (node.Follows(raft::Behavior::kRelease09) && options.raft.log_on_disk) {
+    absent_bytes = std::min(absent_bytes, kMaxAbsentBytes);
+  }
   return {.applied = node.applied(),
           .resident_bytes = options.snapshot_log_bytes,
-          .absent_bytes = LogBytesFor(SizeOfState(node.state()), options) / kPartsOfDistance,
+          .absent_bytes = absent_bytes,
           .outdated = std::max(outdated_, unaffordable_)};
 }
 

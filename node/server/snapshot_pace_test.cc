@@ -195,5 +195,24 @@ TEST_F(PacedSnapshots, ComeEarlyWhenTheDiskWasFull) {
   EXPECT_GT(SnapshotAt("n2"), regular);
 }
 
+// The copies count towards the next snapshot, so recordings and transcripts depend on them.
+TEST(AppendsToALongList, CopyItAsInRelease08ExceptInTodaysServe) {
+  const auto copies = [](raft::Behavior behavior, uint64_t applied_bytes_per_step) {
+    testing::Cluster cluster({.node_ids = {"n1"},
+                              .options = {.raft = {.behavior = behavior},
+                                          .applied_bytes_per_step = applied_bytes_per_step}});
+    const protocol::Txn append{{{protocol::TxnOp::Kind::kAppend, "1", std::string(1'100, '1')}}};
+    std::string copied;
+    for (int i = 0; i < 8; ++i) {
+      cluster.Ask("n1", WriteRequest{append});
+      copied += cluster.node("n1").machine().extra_work() > 0 ? 'c' : '-';
+    }
+    return copied;
+  };
+  EXPECT_EQ(copies(raft::Behavior::kRelease08, 100'000), "-cc-c--c");
+  EXPECT_EQ(copies(raft::Behavior::kNewest, 0), "-cc-c--c");
+  EXPECT_EQ(copies(raft::Behavior::kNewest, 100'000), "-ccccccc");
+}
+
 }  // namespace
 }  // namespace tidemark::server

@@ -115,38 +115,28 @@ python_test(
     tags = ["long"],
 )
 
-python_test(
-    name = "memory_test",
+[python_test(
+    name = name,
+    size = "large" if tag == "full" else "medium",
     timeout = "long",
-    args = [
-        "Memory.test_growing_values",
-        "Memory.test_megabyte_values",
-    ],
+    src = src,
+    args = args.split(" ") if args else [],
     data = [
+        "resident.py",
         "//client_cli",
         "//cluster:loopback.py",
         "//node",
     ],
     tags = [
-        "long",
         "no-sanitizers",
+        tag,
     ],
-)
-
-python_test(
-    name = "memory_full_test",
-    size = "large",
-    src = "memory_test.py",
-    data = [
-        "//client_cli",
-        "//cluster:loopback.py",
-        "//node",
-    ],
-    tags = [
-        "full",
-        "no-sanitizers",
-    ],
-)
+) for name, src, tag, args in [
+    ("memory_test", "memory_test.py", "long", "Memory.test_megabyte_values"),
+    ("memory_full_test", "memory_test.py", "full", ""),
+    ("full_nodes_test", "full_nodes_test.py", "long", "53"),
+    ("full_nodes_full_test", "full_nodes_test.py", "full", "--voters=3 --noise --phases=6 1 2 3"),
+]]
 
 python_test(
     name = "resilience_test",

@@ -2,24 +2,23 @@
 """Fills nodes that have 512 MiB each until they refuse more data. They must survive backups, catch-ups, overwrites
 during a snapshot, and a restart.
 
-The cap is RLIMIT_DATA, which needs no privileges. It also counts memory that is mapped and not in use.
+They are judged by their peaks of resident memory, as in a container.
 """
 import concurrent.futures
 import itertools
 import os
-import pathlib
-import re
 import signal
 import subprocess
 import sys
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, "cluster")
-from loopback import NODE, Node, Stack, members, wait_for
+sys.path[:0] = "cluster", "verification/network"
+from loopback import Node, Stack, members, wait_for
+from resident import peak_mib
 
 MIB = 1 << 20
-CAPPED = ["prlimit", f"--data={512 * MIB}"]
+MEMORY = 512 * MIB
 CLIENT = os.environ.get("CLIENT_PROGRAM", "client_cli/client_cli")
 
 
@@ -59,7 +58,7 @@ class Memory(unittest.TestCase):
 
     def start(self, node):
         node.start("--cluster", members(self.nodes), "--learners", "n2", "--bootstrap", "--io-threads", 2,
-                   "--data-dir", self.stack.dir, program=[*CAPPED, NODE])
+                   "--data-dir", self.stack.dir, "--memory-guard", MEMORY)
 
     def ask(self, node, **body):
         def decided():
@@ -92,8 +91,8 @@ class Memory(unittest.TestCase):
     def settle(self):
         for node in self.nodes:
             self.assertEqual(self.ask(node, type="read", key="missing")["code"], 20)
-            status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-            self.peak = max(self.peak, int(re.search(r"VmHWM:\s*(\d+)", status)[1]) >> 10)
+            self.peak = max(self.peak, peak_mib(node.process.pid))
+        self.assertLess(self.peak * MIB, MEMORY)
 
     def catch_up_by_snapshot(self, stop, resume):
         stop()
@@ -126,8 +125,8 @@ class Memory(unittest.TestCase):
     def survives(self, transactions, outcome_bytes=0, memory_per_byte=1.5):
         self.fill(transactions)
         data = self.ask(self.leader, type="status")["data_bytes"]
-        # The manual's rule for sizing. The stacks of eight threads count towards this cap too.
-        self.assertGreater(memory_per_byte * data + 3 * outcome_bytes + 160 * MIB, (512 - 64) * MIB)
+        # The manual's rule for sizing.
+        self.assertGreater(memory_per_byte * data + 3 * outcome_bytes + 160 * MIB, MEMORY)
         self.catch_up_by_snapshot(lambda: self.follower.process.send_signal(signal.SIGSTOP),
                                   lambda: self.follower.process.send_signal(signal.SIGCONT))
         self.catch_up_by_snapshot(self.follower.kill, lambda: self.start(self.follower))
@@ -155,7 +154,7 @@ class Memory(unittest.TestCase):
         self.survives(growing_values())
 
     def test_appends(self):
-        self.survives(appends(), memory_per_byte=2.5)
+        self.survives(appends(), memory_per_byte=2)
 
     def test_expiring_keys(self):
         self.survives(expiring_keys())
@@ -172,7 +171,7 @@ class Memory(unittest.TestCase):
         for transactions in writes(8), writes(1_000_000), expiring_keys(), writes(1_000), growing_values():
             self.fill(transactions)
             self.delete_keys()
-        self.survives(appends(), memory_per_byte=2.5)
+        self.survives(appends(), memory_per_byte=2)
 
 
 if __name__ == "__main__":

@@ -156,17 +156,37 @@ TEST_F(MovingItems, MemoryUseCountsOldValuesUntilTheyAreFreed) {
   EXPECT_EQ(data_.memory().aside, 0u);
 }
 
-TEST_F(MovingItems, MemoryUseCountsSpareRoomButNotWhatACopyRetains) {
+TEST_F(MovingItems, PresentMemoryLeavesOutWhatACopyRetains) {
   Put(1, 1'200);
   const MemoryUse small = data_.memory();
   EXPECT_GT(small.present, data_.bytes());
   data_.BeginCopy();
   Put(1, 2'000);
   Put(1, 1'200);
-  EXPECT_GT(data_.memory().present, 2'000u);
-  EXPECT_EQ(data_.memory().when_loaded, small.present);
+  EXPECT_EQ(data_.memory().present, small.present);
   Erase(1);
   EXPECT_EQ(data_.memory().present, 0u);
+}
+
+// Otherwise a restarted leader would admit more than its followers hold.
+TEST_F(MovingItems, EqualDataTakesEqualMemoryWhateverItsHistory) {
+  const std::string key = KeyAt(0);
+  data_.Put(key, "[]");
+  for (int i = 0; i < 20'000; ++i) {
+    const std::string digits(1 + random_.Next() % (size_t{2} << random_.Next() % 16), '1');
+    const uint64_t kind = random_.Next() % 4;
+    if (kind == 0) {
+      data_.Put(key, Concat("[", digits, "]"), {++index_, random_.Next() % 2, 0});
+    } else if (kind == 1) {
+      data_.SetExpiring(*data_.ItemOf(key), {++index_, 5, 0});
+    } else {
+      data_.Append(key, digits, ++index_);
+    }
+    Data loaded;
+    loaded.Put(key, data_.ItemOf(key)->text(), data_.ItemOf(key)->version());
+    ASSERT_EQ(data_.memory().present, loaded.memory().present) << i;
+    ASSERT_EQ(data_.hash(), loaded.hash()) << i;
+  }
 }
 
 TEST_F(MovingItems, ACopyKeepsTheFormerLifetimeOfAMovedItem) {

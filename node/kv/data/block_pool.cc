@@ -1,9 +1,11 @@
 #include "node/kv/data/block_pool.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <bit>
+#include <cstdint>
 #include <cstring>
 #include <new>
 #include <utility>
@@ -21,26 +23,35 @@ constexpr size_t kDoublings = 6;
 static_assert(kFirstChunk << kDoublings == kLargestChunk);
 
 // A large pool asks for huge pages. Otherwise nearly each look-up also misses the TLB, and a start
-// spends a quarter of its time on that and on page faults. Such a chunk costs the process a mapping
-// or two, so those of a very large pool have several huge pages.
-constexpr size_t kChunksBeforeHugePages = 32;
-constexpr size_t kChunksOfOneHugePage = 32;
+// spends a quarter of its time on that and on page faults. A small pool cannot afford the unused
+// part of a huge page, which is resident too. Such a chunk costs the process a mapping or two, so
+// those of a very large pool have several huge pages.
 constexpr size_t kHugePage = 2 << 20;
+constexpr size_t kHeldBeforeHugePages = 10 * kHugePage;
+constexpr size_t kHeldBeforeSeveralHugePages = 256 * kHugePage;
 
-size_t HugeChunkBytes(size_t number) {
-  return number < kChunksBeforeHugePages + kChunksOfOneHugePage ? kHugePage : 4 * kHugePage;
-}
-
-char* NewHugeChunk(size_t bytes) {
+char* NewChunk(size_t bytes) {
+  if (bytes < kHugePage) return static_cast<char*>(::operator new(bytes));
   void* const chunk = ::operator new (bytes, std::align_val_t{kHugePage});
   (void)madvise(chunk, bytes, MADV_HUGEPAGE);
   return static_cast<char*>(chunk);
 }
 
-// The allocator may use the range for a few small objects next.
-void DeleteHugeChunk(char* chunk, size_t bytes) {
-  (void)madvise(chunk, bytes, MADV_NOHUGEPAGE);
-  ::operator delete (chunk, std::align_val_t{kHugePage});
+// The allocator keeps freed pages for seconds, and often cannot use them for the next pool. The
+// range is rounded inwards, because the first and the last page may hold other objects.
+void ReturnPages(std::span<char> chunk) {
+  const auto page = static_cast<size_t>(getpagesize());
+  const size_t before = -reinterpret_cast<uintptr_t>(chunk.data()) % page;
+  if (chunk.size() < before + page) return;
+  (void)madvise(chunk.data() + before, (chunk.size() - before) / page * page, MADV_DONTNEED);
+}
+
+void DeleteChunk(std::span<char> chunk) {
+  if (chunk.size() >= kLargestChunk) ReturnPages(chunk);
+  if (chunk.size() < kHugePage) return ::operator delete(chunk.data());
+  // The allocator may use the range for a few small objects next.
+  (void)madvise(chunk.data(), chunk.size(), MADV_NOHUGEPAGE);
+  ::operator delete (chunk.data(), std::align_val_t{kHugePage});
 }
 
 // AddressSanitizer detects the use of a freed block only if the general allocator has freed it. So
@@ -54,10 +65,7 @@ constexpr bool kEachByItself = false;
 }  // namespace
 
 BlockPool::~BlockPool() {
-  for (size_t i = 0; i < chunks_.size(); ++i) {
-    i < kChunksBeforeHugePages ? ::operator delete(chunks_[i])
-                               : DeleteHugeChunk(chunks_[i], HugeChunkBytes(i));
-  }
+  for (const std::span<char> chunk : chunks_) DeleteChunk(chunk);
   while (large_ != nullptr) ::operator delete(std::exchange(large_, large_->next));
 }
 
@@ -66,18 +74,17 @@ size_t BlockPool::StepAt(size_t bytes) {
   return bytes <= kCoarse ? kCoarseStep : kWideStep;
 }
 
+// A large block fills a size class of jemalloc, which has four between two powers of two.
 size_t BlockPool::RoundUp(size_t bytes) {
-  if (bytes > kMaxPooled) return bytes;
-  const size_t step = StepAt(bytes);
-  return (bytes + step - 1) & ~(step - 1);
+  const size_t head = bytes > kMaxPooled ? sizeof(Large) : 0;
+  const size_t step = bytes > kMaxPooled ? std::bit_floor(head + bytes) / 4 : StepAt(bytes);
+  return ((head + bytes + step - 1) & ~(step - 1)) - head;
 }
 
-// jemalloc has four size classes between two powers of two, and adds a page to a large block.
+// jemalloc adds a page to a large block.
 size_t BlockPool::Footprint(size_t bytes) {
-  if (bytes <= kMaxPooled) return RoundUp(bytes);
   constexpr size_t kPage = 4 << 10;
-  const size_t step = std::bit_floor(bytes) / 4;
-  return ((sizeof(Large) + bytes + step - 1) & ~(step - 1)) + kPage;
+  return RoundUp(bytes) + (bytes > kMaxPooled ? sizeof(Large) + kPage : 0);
 }
 
 size_t BlockPool::SizeClass(size_t bytes) {
@@ -133,18 +140,19 @@ void* BlockPool::TakeFresh(size_t bytes) {
       }
       return block;
     }
-    if (chunks_.size() < kChunksBeforeHugePages) {
-      fresh_bytes_ = std::max(bytes, kFirstChunk << std::min(chunks_.size(), kDoublings));
-      fresh_ = static_cast<char*>(::operator new(fresh_bytes_));
-    } else {
-      fresh_bytes_ = HugeChunkBytes(chunks_.size());
-      fresh_ = NewHugeChunk(fresh_bytes_);
-    }
-    chunks_.push_back(fresh_);
+    fresh_bytes_ = std::max(bytes, NextChunkBytes());
+    fresh_ = NewChunk(fresh_bytes_);
+    chunks_.emplace_back(fresh_, fresh_bytes_);
     held_ += fresh_bytes_;
   }
   fresh_bytes_ -= bytes;
   return std::exchange(fresh_, fresh_ + bytes);
+}
+
+size_t BlockPool::NextChunkBytes() const {
+  if (held_ >= kHeldBeforeSeveralHugePages) return 4 * kHugePage;
+  if (held_ >= kHeldBeforeHugePages || held_ + kHugePage <= expected_bytes_) return kHugePage;
+  return kFirstChunk << std::min(chunks_.size(), kDoublings);
 }
 
 void* BlockPool::Link(Large* large) {

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstddef>
+#include <span>
 #include <vector>
 
 namespace tidemark::kv {
@@ -14,15 +15,16 @@ namespace tidemark::kv {
 class BlockPool {
  public:
   BlockPool() = default;
+  // For a pool that will soon hold about `expected_bytes`, and so can fill huge pages at once.
+  explicit BlockPool(size_t expected_bytes) : expected_bytes_(expected_bytes) {}
   BlockPool(const BlockPool&) = delete;
   BlockPool& operator=(const BlockPool&) = delete;
   // Frees all blocks, including those still in use.
   ~BlockPool();
 
-  // The size of the block that holds `bytes` bytes: at most 7 bytes or a quarter larger, and exact
-  // beyond kMaxPooled.
+  // The size of the block that holds `bytes` bytes: at most 7 bytes or a quarter larger.
   static size_t RoundUp(size_t bytes);
-  // The memory that such a block takes. The general allocator rounds up too.
+  // The memory that such a block takes.
   static size_t Footprint(size_t bytes);
   // Returns a block aligned to 8 bytes. `bytes` must be a result of RoundUp.
   void* Take(size_t bytes);
@@ -63,6 +65,7 @@ class BlockPool {
   void* PopFree(size_t bytes);
   void PushFree(void* block, size_t bytes);
   void* TakeFresh(size_t bytes);
+  size_t NextChunkBytes() const;
   void* Link(Large* large);
   Large* Unlink(void* block);
 
@@ -70,10 +73,11 @@ class BlockPool {
   // The part of the newest chunk that has not been divided into blocks yet.
   char* fresh_ = nullptr;
   size_t fresh_bytes_ = 0;
-  std::vector<char*> chunks_;
+  std::vector<std::span<char>> chunks_;
   Large* large_ = nullptr;
   size_t held_ = 0;
   size_t used_ = 0;
+  size_t expected_bytes_ = 0;
 };
 
 }  // namespace tidemark::kv

@@ -53,7 +53,15 @@ TEST_F(BlocksTest, LargePoolsGrowByHugePages) {
   for (int i = 0; i < 20; ++i) Fill(1024);
   const size_t chunks = blocks_.chunks();
   for (int i = 0; i < 4; ++i) Fill(1024);
-  EXPECT_LE(blocks_.chunks(), chunks + 2);
+  EXPECT_LE(blocks_.chunks(), chunks + 8);
+}
+
+TEST(ExpectingPool, LeavesNoHugePagePartlyUnused) {
+  constexpr size_t kExpected = size_t{5} << 20;
+  BlockPool blocks(kExpected);
+  while (blocks.used() < kExpected) blocks.Take(1024);
+  EXPECT_LE(blocks.chunks(), 10u);
+  EXPECT_LE(blocks.held(), kExpected + (256 << 10));
 }
 
 }  // namespace

@@ -103,6 +103,7 @@ struct Data::Share {
 Data::Data() : arena_(std::make_unique<Arena>(/*is_ordered=*/true)), tables_(1) {}
 Data::Data(const Data* base)
     : base_(base),
+      sizing_(base->sizing_),
       arena_(std::make_unique<Arena>(/*is_ordered=*/false)),
       tables_(1),
       expiring_(base->expiring_),
@@ -158,7 +159,7 @@ LogIndex Data::Put(std::string_view key, std::string_view text, const KeyVersion
   const Slot* slot = SlotOf(table, key);
   if (slot != nullptr) Detach(*slot->item);
   if (slot == nullptr || Frozen(table, *slot->item) ||
-      !slot->item->Fits(text.size(), version.expires())) {
+      !slot->item->Fits(text.size(), version.expires(), sizing_)) {
     return StoreAndDefragment(table, slot, Item::New(BlocksOf(key), key, text, epoch_, version));
   }
   const LogIndex before = slot->item->version().mod_index;
@@ -172,10 +173,10 @@ LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex m
   Sweep(kSweepPerChange);
   const size_t table = TableOf(key);
   const Slot* slot = SlotOf(table, key);
-  if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->FitsWith(element)) {
+  if (slot == nullptr || Frozen(table, *slot->item) || !slot->item->FitsWith(element, sizing_)) {
     const Item* list = slot == nullptr ? Below(key) : slot->item;
-    Item* item = list == nullptr ? Item::List(BlocksOf(key), key, element, epoch_)
-                                 : Item::Longer(BlocksOf(key), *list, element, epoch_);
+    Item* item = list == nullptr ? Item::List(BlocksOf(key), key, element, epoch_, sizing_)
+                                 : Item::Longer(BlocksOf(key), *list, element, epoch_, sizing_);
     item->SetVersion({.mod_index = mod_index});
     return StoreAndDefragment(table, slot, item);
   }
@@ -188,7 +189,8 @@ LogIndex Data::Append(std::string_view key, std::string_view element, LogIndex m
 }
 
 bool Data::AppendsInPlace(const Item& list, std::string_view element) const {
-  return list.FitsWith(element) && Find(list.key()) == &list && !Frozen(TableOf(list.key()), list);
+  return list.FitsWith(element, sizing_) && Find(list.key()) == &list &&
+         !Frozen(TableOf(list.key()), list);
 }
 
 bool Data::Erase(std::string_view key) {
@@ -238,7 +240,7 @@ size_t Data::SetExpiring(const Item& item, const KeyVersion& version) {
   if (slot != nullptr && bytes >= Item::kLongText) {
     if (Frozen(table, item)) copy_->versions.emplace(&item, item.version());
   } else if (slot == nullptr || Frozen(table, item) ||
-             !(item.expires() || item.Fits(bytes, true))) {
+             !(item.expires() || item.Fits(bytes, true, sizing_))) {
     Store(table, slot, Item::New(BlocksOf(item.key()), item.key(), item.text(), epoch_, version));
     return bytes;
   }
@@ -282,8 +284,7 @@ bool Data::Load(std::span<const KeyPart> keys, RunBoth run_both) {
     }
     size_ += share.keys.size();
     hash_ += share.hash;
-    items_.present += share.footprint;
-    items_.when_loaded += share.footprint;
+    footprint_ += share.footprint;
     for (const KeyPart& part : share.keys) expiring_ += part.version.expires() ? 1 : 0;
   }
   return true;
@@ -424,7 +425,7 @@ size_t Data::MoveTable(size_t table, BlockPool* to, BlockPool* from) {
 MemoryUse Data::memory() const {
   const uint64_t indexes = size_ * kIndexBytesPerKey + expiring_ * kQueueBytesPerKey;
   const uint64_t sorting = std::max(size_ * sizeof(SortKey), expiring_ * sizeof(Deadlines::Place));
-  return {items_.present + indexes, items_.when_loaded + indexes, sorting, aside_bytes_};
+  return {footprint_ + indexes, sorting, aside_bytes_};
 }
 
 size_t Data::pooled_bytes() const { return arena_->pools().held(); }
@@ -505,8 +506,7 @@ void Data::Detach(const Item& item) {
 
 void Data::Count(const Item& item) {
   hash_ += item.Hash();
-  items_.present += item.Footprint();
-  items_.when_loaded += item.MinFootprint();
+  footprint_ += item.Footprint();
   bytes_ += item.key().size() + item.text().size();
   if (!item.expires()) return;
   ++expiring_;
@@ -515,8 +515,7 @@ void Data::Count(const Item& item) {
 
 void Data::Uncount(const Item& item, bool own) {
   hash_ -= item.Hash();
-  items_.present -= item.Footprint();
-  items_.when_loaded -= item.MinFootprint();
+  footprint_ -= item.Footprint();
   bytes_ -= item.key().size() + item.text().size();
   if (!item.expires()) return;
   --expiring_;

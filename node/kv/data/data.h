@@ -26,14 +26,13 @@ namespace tidemark::kv {
 class Slice;
 class Arena;
 
-// Defragmentation leaves at most one byte of gaps for so many bytes of items.
-inline constexpr size_t kBytesPerGap = 8;
+// Gaps and the second copy of a moving pool take at most one byte for so many bytes of items.
+inline constexpr size_t kBytesPerGap = 6;
 
 // The memory of the keys with their values and indexes, without gaps.
 struct MemoryUse {
   uint64_t present = 0;
-  uint64_t when_loaded = 0;  // from a snapshot, which gives no value spare room
-  // The temporary memory for sorting the keys during a snapshot load, on top of `when_loaded`.
+  // The temporary memory for sorting the keys during a snapshot load, on top of `present`.
   uint64_t sorting = 0;
   // The memory of replaced and deleted items that were kept for a snapshot and are not freed yet.
   uint64_t aside = 0;
@@ -48,6 +47,9 @@ class Data {
   Data(Data&&) noexcept;
   Data& operator=(Data&&) noexcept;
   ~Data();
+
+  // Applies to later changes, and to later forks. Loaded items are the same with each sizing.
+  void set_sizing(Sizing sizing) { sizing_ = sizing; }
 
   // The value of `key`, or nullopt if the key is missing. Valid until the next change.
   std::optional<std::string_view> Get(std::string_view key) const;
@@ -183,6 +185,7 @@ class Data {
   void Sweep(size_t max);
 
   const Data* base_ = nullptr;
+  Sizing sizing_ = Sizing::kExact;
   std::unique_ptr<Arena> arena_;  // of the items in tables_, aside and in garbage_
   std::vector<Table> tables_;     // by the first bits of the keys' hashes; one table or kTables
   // Keys of base that have been deleted here. They may have been written again: then they are in
@@ -194,8 +197,8 @@ class Data {
   size_t expiring_ = 0;
   size_t size_ = 0;
   uint64_t bytes_ = 0;
-  MemoryUse items_;    // without the indexes
-  uint64_t hash_ = 0;  // the sum of the items' hashes, so their order does not matter
+  uint64_t footprint_ = 0;  // of the items, without the indexes
+  uint64_t hash_ = 0;       // the sum of the items' hashes, so their order does not matter
 
   // The number of copies begun so far. Each item stores the number that was current when it was
   // created: an item with a lower number existed when the latest copy began.

@@ -161,7 +161,7 @@ TEST(DataTest, TheMemoryOfFormerValuesIsUsedAgain) {
       if (copies) data.EndCopy();
       if (round == 10) held = data.pooled_bytes();
     }
-    EXPECT_LE(data.pooled_bytes(), held + (256 << 10));
+    EXPECT_LE(data.pooled_bytes(), held + 16 * (32 << 10)) << "32 KiB for each pool";
   }
 }
 

@@ -13,10 +13,10 @@
 namespace tidemark::kv {
 namespace {
 
-// Bytes that may always be wasted, even in a small item.
+// Bytes that Sizing::kLoose may always waste, even in a small item.
 constexpr size_t kSpare = 16;
 
-// The rest of a larger block is no room of its item. It may be long, and Fits would call it waste.
+// The rest of a larger block is no room of its item yet. Sizing::kLoose would call it waste.
 constexpr size_t kMaxFilled = 1024;
 
 // No text gets close to this: the cluster's limits are far lower.
@@ -61,17 +61,19 @@ Item* Item::NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t 
   return item;
 }
 
-Item* Item::List(BlockPool* blocks, std::string_view key, std::string_view element,
-                 uint32_t epoch) {
+Item* Item::List(BlockPool* blocks, std::string_view key, std::string_view element, uint32_t epoch,
+                 Sizing sizing) {
   Item* empty = New(blocks, key, "[]", epoch);
-  Item* list = Longer(blocks, *empty, element, epoch);
+  Item* list = Longer(blocks, *empty, element, epoch, sizing);
   empty->Delete(blocks);
   return list;
 }
 
-Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch) {
+Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch,
+                   Sizing sizing) {
   const size_t bytes = list.BytesWith(element);
-  const size_t room = bytes + bytes / 2;
+  const size_t room =
+      sizing == Sizing::kExact ? RoomFor(bytes, /*expires=*/false) : bytes + bytes / 2;
   Item* item = Place(Take(blocks, list.key(), room), list.key(), room, epoch);
   std::memcpy(item->text_begin(), list.text().data(), list.text().size());
   item->text_bytes_ = list.text_bytes_;
@@ -81,15 +83,14 @@ Item* Item::Longer(BlockPool* blocks, const Item& list, std::string_view element
 }
 
 void Item::Delete(BlockPool* blocks) {
-  const size_t block = BlockPool::RoundUp(kHeadBytes + key_bytes_ + arena_);
+  const size_t block = BlockBytesFor(arena_);
   this->~Item();
   blocks->Give(this, block);
 }
 
 Item* Item::MoveTo(BlockPool* to, BlockPool* from) {
   static_assert(std::is_trivially_copyable_v<Item>);
-  return static_cast<Item*>(
-      to->TakeOver(from, this, BlockPool::RoundUp(kHeadBytes + key_bytes_ + arena_)));
+  return static_cast<Item*>(to->TakeOver(from, this, BlockBytesFor(arena_)));
 }
 
 void* Item::Take(BlockPool* blocks, std::string_view key, size_t room) {
@@ -115,7 +116,7 @@ void Item::SetVersion(const KeyVersion& version) {
   mod_index_ = version.mod_index;
   expires_ = version.expires() ? 1 : 0;
   if (!expires_) return;
-  TM_ASSERT(RoomFor(text_bytes_, true) <= arena_);
+  Reserve(RoomFor(text_bytes_, /*expires=*/true));
   const uint64_t expiry = version.ttl_ms != 0 ? version.ttl_ms | kNotFixed : version.deadline_ms;
   std::memcpy(text_begin() + arena_ - sizeof expiry, &expiry, sizeof expiry);
 }
@@ -126,17 +127,24 @@ uint64_t Item::Hash() const {
 
 size_t Item::Footprint() const { return BlockPool::Footprint(kHeadBytes + key_bytes_ + arena_); }
 
-size_t Item::MinFootprint() const {
-  return BlockPool::Footprint(kHeadBytes + key_bytes_ + RoomFor(text_bytes_, expires_));
+size_t Item::BlockBytesFor(size_t room) const {
+  return BlockPool::RoundUp(kHeadBytes + key_bytes_ + room);
 }
 
-bool Item::Fits(size_t text_bytes, bool expires) const {
+void Item::Reserve(size_t room) {
+  if (room <= arena_) return;
+  TM_ASSERT(BlockBytesFor(room) == BlockBytesFor(arena_));
+  arena_ = static_cast<uint32_t>(room);
+}
+
+bool Item::Fits(size_t text_bytes, bool expires, Sizing sizing) const {
   const size_t needed = RoomFor(text_bytes, expires);
+  if (sizing == Sizing::kExact) return BlockBytesFor(needed) == BlockBytesFor(arena_);
   return needed <= arena_ && arena_ - needed <= arena_ / 2 + kSpare;
 }
 
 void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version) {
-  TM_ASSERT(text.size() <= arena_);
+  Reserve(text.size());
   std::memcpy(text_begin(), text.data(), text.size());
   text_bytes_ = static_cast<uint32_t>(text.size());
   GrowingTextHash hash(key_hash);
@@ -145,14 +153,16 @@ void Item::Assign(uint64_t key_hash, std::string_view text, const KeyVersion& ve
   SetVersion(version);
 }
 
-bool Item::FitsWith(std::string_view element) const {
+bool Item::FitsWith(std::string_view element, Sizing sizing) const {
+  if (sizing == Sizing::kExact) return Fits(BytesWith(element), /*expires=*/false, sizing);
   return RoomFor(BytesWith(element), /*expires=*/false) <= arena_;
 }
 
 void Item::Append(std::string_view element) {
   TM_ASSERT(IsList(text()));
-  TM_ASSERT(FitsWith(element) && !expires());
+  TM_ASSERT(!expires());
   const size_t bytes_after = BytesWith(element);
+  Reserve(bytes_after);
   GrowingTextHash hash(hash_state_, text_bytes_);
   char* end = text_begin() + text_bytes_ - 1;  // overwrite the closing bracket
   if (text_bytes_ > 2) *end++ = ',';

@@ -27,6 +27,14 @@ enum class ExpiryQueue {
   kFixed,  // to be deleted; by deadline and key
 };
 
+// How the block of an item is chosen when its value changes.
+enum class Sizing : uint8_t {
+  // By the item's contents alone, so that equal data takes equal memory at all nodes.
+  kExact,
+  // A list gets room to grow by half, and a value keeps its block until it has shrunk by half.
+  kLoose,
+};
+
 class BlockPool;
 class Item;
 
@@ -49,12 +57,11 @@ class Item {
   // The same in two steps, of which only the first needs the pool. `key_hash` is HashText(0, key).
   static void* Allocate(BlockPool* blocks, const KeyPart& part);
   static Item* NewAt(void* block, const KeyPart& part, uint64_t key_hash, uint32_t epoch);
-  // List creates a list with one element; Longer creates a copy of `list` with one more. Both leave
-  // room for further elements.
+  // List creates a list with one element; Longer creates a copy of `list` with one more.
   static Item* List(BlockPool* blocks, std::string_view key, std::string_view element,
-                    uint32_t epoch);
-  static Item* Longer(BlockPool* blocks, const Item& list, std::string_view element,
-                      uint32_t epoch);
+                    uint32_t epoch, Sizing sizing);
+  static Item* Longer(BlockPool* blocks, const Item& list, std::string_view element, uint32_t epoch,
+                      Sizing sizing);
   // Returns the item's memory to `blocks`.
   void Delete(BlockPool* blocks);
   // Moves the item into the memory of another pool, and returns it there.
@@ -73,16 +80,15 @@ class Item {
   void set_handle(uint32_t handle) { handle_ = handle & kMaxHandle; }
   // The hash of key, text and version.
   uint64_t Hash() const;
-  // The memory that it takes, and that it would take without spare room.
+  // The memory that it takes.
   size_t Footprint() const;
-  size_t MinFootprint() const;
 
-  // Whether a text of `text_bytes` bytes fits without wasting much room.
-  bool Fits(size_t text_bytes, bool expires = false) const;
+  // Whether a text of `text_bytes` bytes belongs into this block.
+  bool Fits(size_t text_bytes, bool expires, Sizing sizing) const;
   // `key_hash` is HashText(0, key()). REQUIRES: Fits(text.size(), version.expires()).
   void Assign(uint64_t key_hash, std::string_view text, const KeyVersion& version = {});
 
-  bool FitsWith(std::string_view element) const;
+  bool FitsWith(std::string_view element, Sizing sizing) const;
   // Appends in place, so building a list of n elements costs O(n). REQUIRES: the text is a list,
   // FitsWith(element), and !expires().
   void Append(std::string_view element);
@@ -93,6 +99,9 @@ class Item {
   Item(std::string_view key, size_t room, uint32_t epoch);
   static void* Take(BlockPool* blocks, std::string_view key, size_t room);
   static Item* Place(void* block, std::string_view key, size_t room, uint32_t epoch);
+  size_t BlockBytesFor(size_t room) const;
+  // Extends the room into the rest of the block, if necessary. REQUIRES: the block is large enough.
+  void Reserve(size_t room);
   // The size of the list with `element` appended.
   size_t BytesWith(std::string_view element) const;
 

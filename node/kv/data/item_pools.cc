@@ -12,9 +12,11 @@ constexpr size_t kMinGapsOfPool = size_t{256} << 10;
 // A slice of a move takes about as long as copying so many bytes, and an item as so many more.
 constexpr size_t kBytesPerMove = size_t{1} << 20;
 constexpr size_t kWorkOfItem = 1'024;
+// A pool moves when it has fewer used bytes than this for each byte of gaps.
+constexpr size_t kTidyBytesPerGap = 12;
 // Writes help when there are fewer used bytes than this for each byte of gaps. They then close
 // gaps twice as fast as they can make them.
-constexpr size_t kUrgentBytesPerGap = kBytesPerGap * 3 / 4;
+constexpr size_t kUrgentBytesPerGap = 10;
 constexpr size_t kMovedPerWritten = 2 * kUrgentBytesPerGap;
 
 }  // namespace
@@ -24,16 +26,21 @@ BlockPool* ItemPools::Of(size_t part) {
   if (next_ != nullptr && pool == next_part_ / kPartsPerPool && part < next_part_) {
     return next_.get();
   }
-  if (pools_[pool] == nullptr) pools_[pool] = std::make_unique<BlockPool>();
+  if (pools_[pool] == nullptr) {
+    // A snapshot fills one pool after the other, and each gets about as much as the last.
+    const BlockPool* const last = pool > 0 ? pools_[pool - 1].get() : nullptr;
+    pools_[pool] = std::make_unique<BlockPool>(last != nullptr ? last->used() : 0);
+  }
   return pools_[pool].get();
 }
 
 size_t ItemPools::MostFragmented() const {
+  static_assert(1.0 / kUrgentBytesPerGap + 1.0 / kPools <= 1.0 / kBytesPerGap);
   size_t found = kPools;
   size_t most = kMinGapsOfPool;
   for (size_t i = 0; i < kPools; ++i) {
     const size_t gaps = pools_[i] == nullptr ? 0 : pools_[i]->gaps();
-    if (gaps <= most || gaps <= pools_[i]->used() / kBytesPerGap) continue;
+    if (gaps <= most || gaps <= pools_[i]->used() / kTidyBytesPerGap) continue;
     found = i;
     most = gaps;
   }
@@ -44,7 +51,7 @@ void ItemPools::MoveSome(absl::FunctionRef<size_t(size_t, BlockPool*, BlockPool*
   if (next_ == nullptr) {
     next_part_ = MostFragmented() * kPartsPerPool;
     parts_at_once_ = 1;
-    next_ = std::make_unique<BlockPool>();
+    next_ = std::make_unique<BlockPool>(pools_.at(next_part_ / kPartsPerPool)->used());
   }
   std::unique_ptr<BlockPool>& pool = pools_.at(next_part_ / kPartsPerPool);
   for (last_work_ = 0; last_work_ < kBytesPerMove;) {

@@ -44,7 +44,7 @@ class ItemPools {
   size_t held() const { return Sum(&BlockPool::held); }
 
  private:
-  static constexpr size_t kPools = 8;
+  static constexpr size_t kPools = 16;
   static constexpr size_t kPartsPerPool = kTables * kPartsPerTable / kPools;
 
   // Returns kPools if no pool is worth a move.

@@ -22,20 +22,21 @@ class ItemTest : public testing::Test {
   }
   // Appends in place if `element` fits, otherwise in a new item. Returns whether it was in place.
   bool Append(std::string_view element, Item** list) {
-    if ((*list)->FitsWith(element)) {
+    if ((*list)->FitsWith(element, sizing_)) {
       (*list)->Append(element);
       return true;
     }
-    Item* former = std::exchange(*list, Item::Longer(&blocks_, **list, element, 7));
+    Item* former = std::exchange(*list, Item::Longer(&blocks_, **list, element, 7, sizing_));
     former->Delete(&blocks_);
     return false;
   }
 
   BlockPool blocks_;
+  Sizing sizing_ = Sizing::kExact;
 };
 
 TEST_F(ItemTest, AppendingGivesTheTextAndTheHashOfWritingItWhole) {
-  Item* grown = Item::List(&blocks_, "\"k\"", "0", 7);
+  Item* grown = Item::List(&blocks_, "\"k\"", "0", 7, sizing_);
   std::string whole = "[0";
   for (int i = 0; i < 300; ++i) {
     const std::string element = std::string(static_cast<size_t>(i % 11), '9') + "1";
@@ -47,7 +48,15 @@ TEST_F(ItemTest, AppendingGivesTheTextAndTheHashOfWritingItWhole) {
 }
 
 TEST_F(ItemTest, ListGrowthIsAmortized) {
-  Item* list = Item::List(&blocks_, "1", "1", 7);
+  Item* list = Item::List(&blocks_, "1", "1", 7, sizing_);
+  size_t copied = 0;
+  for (int i = 0; i < 500'000; ++i) copied += Append("1", &list) ? 0 : list->text().size();
+  EXPECT_LT(copied, 8 * list->text().size());
+}
+
+TEST_F(ItemTest, ALooseListGrowsByHalf) {
+  sizing_ = Sizing::kLoose;
+  Item* list = Item::List(&blocks_, "1", "1", 7, sizing_);
   size_t moves = 0;
   for (int i = 0; i < 100'000; ++i) moves += Append("1", &list) ? 0 : 1;
   EXPECT_LT(moves, 30u);
@@ -55,7 +64,7 @@ TEST_F(ItemTest, ListGrowthIsAmortized) {
 
 TEST_F(ItemTest, AssignReplacesTextAndHash) {
   Item* item = New("1", "[1,2,3,4,5,6,7,8,9]");
-  ASSERT_TRUE(item->Fits(3));
+  ASSERT_TRUE(item->Fits(3, false, Sizing::kLoose));
   item->Assign(HashText(0, "1"), "[7]");
   item->Append("8");
   EXPECT_EQ(item->key(), "1");
@@ -64,12 +73,12 @@ TEST_F(ItemTest, AssignReplacesTextAndHash) {
   EXPECT_EQ(item->Hash(), New("1", "[7,8]")->Hash());
 }
 
-TEST_F(ItemTest, IsReusedOnlyForAValueOfSimilarSize) {
+TEST_F(ItemTest, ALooseBlockIsReusedOnlyForAValueOfSimilarSize) {
   const Item* item = New("1", std::string(1000, '1'));
-  EXPECT_TRUE(item->Fits(1000));
-  EXPECT_TRUE(item->Fits(500));
-  EXPECT_FALSE(item->Fits(100));
-  EXPECT_FALSE(item->Fits(1200));
+  EXPECT_TRUE(item->Fits(1000, false, Sizing::kLoose));
+  EXPECT_TRUE(item->Fits(500, false, Sizing::kLoose));
+  EXPECT_FALSE(item->Fits(100, false, Sizing::kLoose));
+  EXPECT_FALSE(item->Fits(1200, false, Sizing::kLoose));
 }
 
 TEST_F(ItemTest, TheHashTellsKeysAndTextsApart) {

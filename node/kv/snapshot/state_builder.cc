@@ -95,7 +95,7 @@ absl::StatusOr<std::shared_ptr<StateMachine>> StateBuilder::FinishUnsorted(RunBo
 
 uint64_t StateBuilder::PeakMemory() const {
   const MemoryUse keys = machine_->data_.memory();
-  return keys.when_loaded + keys.sorting + machine_->writers_.clients().bytes();
+  return keys.present + keys.sorting + machine_->writers_.clients().bytes();
 }
 
 absl::Status StateBuilder::Take(const StateHead& head) {

@@ -58,7 +58,7 @@ void ClientConnection::OnOpen() { rights_ = Rights(AccessWithoutToken()); }
 bool ClientConnection::MustWait() const {
   return waits_after_failure_ || requests_.count() - requests_.waiting() >= MaxRequests() ||
          requests_.bytes() >= owner()->options().max_request_bytes ||
-         unsent_bytes() >= kMaxUnsentToRead;
+         unsent_bytes() >= kMaxUnsentToRead || owner()->core_is_busy();
 }
 
 size_t ClientConnection::MaxRequests() const {
@@ -68,7 +68,7 @@ size_t ClientConnection::MaxRequests() const {
 }
 
 bool ClientConnection::MayRead() const {
-  return disconnects() || (!MustWait() && waiting_lines_.empty() && !owner()->core_is_busy());
+  return !awaits_turn() && (disconnects() || (!MustWait() && waiting_lines_.empty()));
 }
 
 void ClientConnection::OnBytes(std::string_view bytes) {
@@ -99,6 +99,9 @@ void ClientConnection::HandleLines(std::string_view bytes) {
     --left;
   }
   if (!disconnects()) waiting_lines_.assign(bytes);
+  // Frees the last line, which an idle connection would keep otherwise.
+  std::string_view nothing;
+  lines_.Next(&nothing);
   owner()->SubmitRequests();
   if (!lines_.within_line()) {
     line_begun_at_ = Time::Never();
@@ -148,7 +151,7 @@ void ClientConnection::HandleRequest(std::string_view line, const std::string& d
   const size_t place =
       requests_.Add({std::move(request->from.client), request->from.request, line.size(), bare_,
                      waits, CountedTypeOf(request->body), permission.hides_value, lines_read_at_});
-  owner()->AddRequest(number(), place, line.size(), std::move(*request));
+  owner()->AddRequest(this, place, line.size(), std::move(*request));
 }
 
 void ClientConnection::Authenticate(const protocol::AuthRequest& auth) {

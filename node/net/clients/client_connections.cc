@@ -3,14 +3,20 @@
 #include <algorithm>
 #include <cstring>
 #include <utility>
+#include <variant>
 
 #include "common/base/assert.h"
 #include "common/base/concat.h"
 #include "common/net/clock.h"
 #include "common/net/lingering_socket.h"
+#include "node/server/sizes.h"
 
 namespace tidemark::net {
 namespace {
+
+// Requests and answers of this size pass however full the buffers are, so that probes work.
+constexpr size_t kShortBytes = 1'024;
+constexpr int kMaxSecondsOfRefusals = 5;
 
 // The node knows a client by the number of its connection.
 protocol::ClientRef RefOf(uint64_t connection, size_t request, bool in_session) {
@@ -84,12 +90,32 @@ void ClientConnections::SendReplies(std::vector<protocol::Reply> replies) {
   for (protocol::Reply& reply : replies) {
     const auto found = connections_.find(ConnectionOf(reply.to));
     if (found == connections_.end()) continue;
+    if (BuffersExceed(options_.buffered_bytes_for_refusals)) RefuseIfLongRead(&reply);
     found->second->AddReply(std::move(reply));
     if (answered.empty() || answered.back() != found->second) answered.push_back(found->second);
   }
   std::sort(answered.begin(), answered.end());
   answered.erase(std::unique(answered.begin(), answered.end()), answered.end());
   for (const auto& connection : answered) connection->Continue();
+}
+
+// A read has changed nothing, so an error may still take the place of its answer.
+void ClientConnections::RefuseIfLongRead(protocol::Reply* reply) {
+  const protocol::ReplyBody& body = reply->body;
+  const bool is_read = std::holds_alternative<protocol::ReadOk>(body) ||
+                       std::holds_alternative<protocol::RywReadOk>(body) ||
+                       std::holds_alternative<protocol::ScanOk>(body) ||
+                       std::holds_alternative<protocol::ChangesOk>(body);
+  if (!is_read || server::AnswerBytes(body) <= kShortBytes) return;
+  seconds_of_refusals_ = std::max(seconds_of_refusals_, 1);
+  reply->body = protocol::Error{
+      .code = protocol::ErrorCode::kUnavailable,
+      .text = Concat(options_.node, " has no room for this answer until its clients have read ",
+                     "theirs: ask another node, or try later"),
+      .reason = protocol::Reason::kOverloaded,
+      .retry_after_ms = 100};
+  reply->session.reset();
+  reply->explanation.reset();
 }
 
 std::vector<std::shared_ptr<ServedConnection>> ClientConnections::AllConnections() const {
@@ -99,13 +125,26 @@ std::vector<std::shared_ptr<ServedConnection>> ClientConnections::AllConnections
   return all;
 }
 
+// The first few connections may fill the mailbox again, so they must not always be the same.
 void ClientConnections::ResumeReading() {
-  for (const auto& connection : AllConnections()) connection->ResumeReading();
+  const std::vector<std::shared_ptr<ServedConnection>> all = AllConnections();
+  const size_t first = random_.Next() / 2;
+  for (size_t i = 0; i < all.size(); ++i) {
+    ServedConnection& connection = *all[(first + i) % all.size()];
+    *connection.counted_bytes() > 0 ? connection.Continue() : connection.ResumeReading();
+  }
 }
 
 void ClientConnections::CheckTimeouts() {
   const Time now = Now();
   for (const auto& connection : AllConnections()) connection->CheckTimeouts(now);
+  // Otherwise clients that have stopped reading would block the long reads of all others for good.
+  if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
+  if (seconds_of_refusals_ > 0 && ++seconds_of_refusals_ > kMaxSecondsOfRefusals) {
+    while (BuffersExceed(options_.buffered_bytes_for_refusals)) DisconnectTheLargest();
+  }
+  if (!BuffersExceed(options_.buffered_bytes_for_turns)) turns_.ResumeAll();
+  turns_.EndOldTurns();
 }
 
 void ClientConnections::RecheckAccess() {
@@ -127,14 +166,28 @@ const wire::GatewayOptions& ClientConnections::gateway_options() {
   return gateway_options_;
 }
 
-void ClientConnections::AddRequest(uint64_t connection, size_t number, size_t bytes,
+// Beyond the limit, half as much again is divided among all connections, and another half among
+// those that have a turn. These read in small pieces too, so that they stop soon after a request.
+size_t ClientConnections::BytesToRead(ServedConnection* connection) {
+  if (!BuffersExceed(options_.buffered_bytes_for_turns)) return io_.buffer.size();
+  const size_t half = options_.buffered_bytes_for_turns / thread_.count / 2;
+  const size_t share = std::max(half / connections_.size(), kShortBytes);
+  const size_t input = connection->buffered_bytes() - connection->unsent_bytes();
+  if (input < share) return share - input;
+  const size_t max_turns = std::max<size_t>(half / limits_->max_line_bytes(), 1);
+  return turns_.Take(connection, max_turns) ? share : 0;
+}
+
+void ClientConnections::AddRequest(ServedConnection* connection, size_t number, size_t bytes,
                                    protocol::ClientRequest&& request) {
-  request.from = RefOf(connection, number, request.from.in_session);
+  turns_.End(connection);
+  request.from = RefOf(connection->number(), number, request.from.in_session);
   const auto* const changes = std::get_if<protocol::ChangesRequest>(&request.body);
-  if (changes != nullptr && changes->max_wait > Duration() && connections_.contains(connection))
-    watching_.insert(connection);
+  if (changes != nullptr && changes->max_wait > Duration() && connection->open())
+    watching_.insert(connection->number());
+  // A short request takes several times the memory of its line.
+  request_bytes_ += std::max(bytes, sizeof(server::Input) + server::HeldBytes(request));
   requests_.emplace_back(std::move(request));
-  request_bytes_ += bytes;
 }
 
 void ClientConnections::SubmitRequests() {
@@ -159,12 +212,16 @@ void ClientConnections::Log(logging::Level level, std::string text, std::string 
 void ClientConnections::UpdateBufferedBytes(ServedConnection* connection) {
   if (!connection->open()) return;
   CountBufferedBytes(connection, connection->buffered_bytes());
-  // Some thread has more than its share then. If it is another one, that thread sees it within a
-  // second.
-  const bool too_much = counts_->buffered_bytes > options_.max_buffered_bytes;
-  if (too_much && buffered_bytes_ > options_.max_buffered_bytes / thread_.count) {
-    DisconnectTheLargest();
-  }
+  // The request may have ended with a refusal.
+  if (*connection->counted_bytes() == connection->unsent_bytes()) turns_.End(connection);
+  // If another thread has more than its share, that thread sees it within a second.
+  if (BuffersExceed(options_.max_buffered_bytes)) DisconnectTheLargest();
+}
+
+// Each limit leaves room for the longest request and answer that the cluster allows.
+bool ClientConnections::BuffersExceed(size_t bytes) const {
+  return buffered_bytes_ > bytes / thread_.count &&
+         counts_->buffered_bytes > bytes + 2 * limits_->extra_bytes();
 }
 
 void ClientConnections::CountBufferedBytes(ServedConnection* connection, size_t now) {
@@ -172,6 +229,7 @@ void ClientConnections::CountBufferedBytes(ServedConnection* connection, size_t 
   if (now == before) return;
   buffered_bytes_ = buffered_bytes_ - before + now;
   counts_->buffered_bytes += now - before;  // which may wrap around
+  if (!BuffersExceed(options_.buffered_bytes_for_refusals)) seconds_of_refusals_ = 0;
 }
 
 void ClientConnections::DisconnectTheLargest() {
@@ -199,6 +257,7 @@ void ClientConnections::Linger(int fd, bool still_writes) {
 
 void ClientConnections::Remove(ServedConnection* connection) {
   CountBufferedBytes(connection, 0);
+  turns_.Remove(connection);
   ClientLeft(connection->number(), /*may_read=*/false);
   if (connection->is_spare()) {
     std::erase_if(spare_, [connection](const auto& one) { return one.get() == connection; });

@@ -11,9 +11,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "common/base/random.h"
 #include "common/net/connection.h"
 #include "node/net/clients/client_connection.h"
 #include "node/net/clients/client_options.h"
+#include "node/net/clients/read_turns.h"
 #include "node/net/clients/request_counts.h"
 #include "node/net/clients/request_times.h"
 #include "node/net/mailbox.h"
@@ -80,9 +82,11 @@ class ClientConnections {
   protocol::Error TooManyConnections() const;
   bool core_is_busy() const { return core_->full(); }
   bool finishing() const { return finishing_; }
+  // How much `connection` may read at once. Zero means that it now waits for its turn.
+  size_t BytesToRead(ServedConnection* connection);
   // AddRequest collects requests, and SubmitRequests gives them to the core. `number` is the
   // request's in the connection's RequestTable, and `bytes` the length of its line.
-  void AddRequest(uint64_t connection, size_t number, size_t bytes,
+  void AddRequest(ServedConnection* connection, size_t number, size_t bytes,
                   protocol::ClientRequest&& request);
   void SubmitRequests();
   // Tells the core, if the connection has ever waited for changes. See server::ClientLeft.
@@ -111,6 +115,10 @@ class ClientConnections {
   // Returns a copy, because a call to a connection may remove it.
   std::vector<std::shared_ptr<ServedConnection>> AllConnections() const;
   void CountBufferedBytes(ServedConnection* connection, size_t now);
+  // Whether the connections of all threads buffer more than `bytes`, and those of this thread more
+  // than its share.
+  bool BuffersExceed(size_t bytes) const;
+  void RefuseIfLongRead(protocol::Reply* reply);
   void DisconnectTheLargest();
 
   const IoContext io_;
@@ -125,6 +133,10 @@ class ClientConnections {
   absl::flat_hash_set<uint64_t> watching_;                // those that have waited for changes
   uint64_t next_number_;
   size_t buffered_bytes_ = 0;  // of this thread's connections
+  ReadTurns turns_;
+  // For how many seconds long reads have been refused without a break. Zero if they are served.
+  int seconds_of_refusals_ = 0;
+  Random random_{1};
   bool finishing_ = false;
   std::vector<server::Input> requests_;  // not submitted yet
   size_t request_bytes_ = 0;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -62,14 +63,15 @@ class TimeoutTest : public ::testing::Test {
   void CheckTimeouts() {
     Run([this] { connections_->CheckTimeouts(); });
   }
-  void AnswerWith(const std::string& text) {
+  void AnswerWith(const std::string& text) { Answer(protocol::EchoOk{Concat("\"", text, "\"")}); }
+  void Answer(const protocol::ReplyBody& body) {
     std::vector<server::Input> asked;
     TM_ASSERT(Await([&] {
       asked = core_.TakeAll().inputs;
       return !asked.empty();
     }));
     const protocol::ClientRef from = std::get<protocol::ClientRequest>(asked.at(0)).from;
-    Run([&] { connections_->SendReplies({{from, protocol::EchoOk{Concat("\"", text, "\"")}}}); });
+    Run([&] { connections_->SendReplies({{from, body}}); });
   }
 
   ClientOptions options_;
@@ -118,6 +120,81 @@ TEST_F(TimeoutTest, ANodeThatStopsDoesNotWaitForAClientThatWasJustAccepted) {
   Run([this] { connections_->Finish(); });
   Connect();
   EXPECT_EQ(counts_.connections, 0u);
+}
+
+class FullBuffers : public TimeoutTest {
+ protected:
+  // Returns a client that has the only turn, and does not finish its line.
+  std::unique_ptr<Client> HangWithTheTurn() {
+    options_.buffered_bytes_for_turns = 1'000;
+    Connect();
+    for (const size_t bytes : {5'000, 10'000}) {
+      client_->Send(std::string(5'000, ' '));
+      TM_ASSERT(Await([&] { return counts_.buffered_bytes == bytes; }));
+    }
+    return std::move(client_);
+  }
+  void SendLongRequestThatWaits() {
+    Connect();
+    client_->Send(Concat(kBegin, std::string(5'000, 'x'), kEnd));
+    ASSERT_TRUE(Await([&] { return counts_.buffered_bytes > 10'000; }));
+    for (int round = 0; round < 20; ++round) Run([] {});
+    EXPECT_EQ(counts_.buffered_bytes, 11'024u);
+  }
+  std::optional<std::string> LineFor(const protocol::ReplyBody& answer) {
+    client_->Send(Concat(kBegin, kEnd));
+    Answer(answer);
+    return client_->Line();
+  }
+  static protocol::ReadOk ValueOfSize(size_t bytes) { return {.value = std::string(bytes, '1')}; }
+};
+
+TEST_F(FullBuffers, AShortRequestNeedsNoTurn) {
+  const auto hanging = HangWithTheTurn();
+  Connect();
+  EXPECT_THAT(LineFor(ValueOfSize(1)), Optional(HasSubstr("read_ok")));
+}
+
+TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatHangs) {
+  const auto hanging = HangWithTheTurn();
+  SendLongRequestThatWaits();
+  CheckTimeouts();
+  CheckTimeouts();
+  AnswerWith("read");
+  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+  EXPECT_EQ(counts_.disconnected, 0u);
+}
+
+TEST_F(FullBuffers, ALongRequestGetsTheTurnOfAClientThatLeaves) {
+  auto hanging = HangWithTheTurn();
+  SendLongRequestThatWaits();
+  hanging.reset();
+  AnswerWith("read");
+  EXPECT_THAT(client_->Line(), Optional(HasSubstr("read")));
+}
+
+TEST_F(FullBuffers, LongReadsAreRefusedUntilTheClientThatHangsIsDisconnected) {
+  options_.buffered_bytes_for_refusals = 9'000;
+  const auto hanging = HangWithTheTurn();
+  Connect();
+  EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("overloaded")));
+  EXPECT_THAT(LineFor(ValueOfSize(500)), Optional(HasSubstr("read_ok")));
+  const protocol::TxnOk executed{.ops = {{.key = "1", .value = std::string(2'000, '1')}}};
+  EXPECT_THAT(LineFor(executed), Optional(HasSubstr("txn_ok")));
+  for (int second = 0; second < 5; ++second) {
+    EXPECT_EQ(counts_.disconnected, 0u);
+    CheckTimeouts();
+  }
+  EXPECT_THAT(LineFor(ValueOfSize(2'000)), Optional(HasSubstr("read_ok")));
+}
+
+TEST_F(FullBuffers, TheLongestRequestAndAnswerOfTheClusterPass) {
+  options_.LimitBuffers(size_t{4} << 20);
+  limits_.Set({.line = 8 << 20, .answer = 16 << 20});
+  Connect();
+  client_->Send(Concat(kBegin, std::string(8'000'000, 'x'), kEnd));
+  Answer(ValueOfSize(16'000'000));
+  EXPECT_GT(client_->Line().value_or("").size(), 16'000'000u);
 }
 
 }  // namespace

@@ -35,9 +35,17 @@ struct ClientOptions {
   // How many of its lines are handled before the thread serves others. The connections between
   // nodes have the same threads.
   size_t max_lines_per_turn = 1'024;
-  // Limit for all connections together: unfinished lines, and answers that the clients have not
-  // read. Beyond it, the client that holds the most is disconnected.
+  // Limits for all connections together: unfinished lines, and answers that the clients have not
+  // read. Beyond the first, long requests are read in turns. Beyond the second, reads with long
+  // answers are refused. Beyond the last, the client that holds the most is disconnected.
+  size_t buffered_bytes_for_turns = size_t{64} << 20;
+  size_t buffered_bytes_for_refusals = size_t{160} << 20;
   size_t max_buffered_bytes = size_t{256} << 20;
+  void LimitBuffers(size_t bytes) {
+    max_buffered_bytes = std::min(max_buffered_bytes, bytes);
+    buffered_bytes_for_turns = max_buffered_bytes / 4;
+    buffered_bytes_for_refusals = max_buffered_bytes / 8 * 5;
+  }
   Duration handshake_timeout = Duration::Millis(10'000);
   // How long a line may take from its first byte to its newline. Long lines get one second more per
   // 64 KiB.
@@ -61,6 +69,12 @@ class SharedLimits {
   // least 8 MiB.
   uint64_t max_unread_bytes() const {
     return std::max(2 * max_answer_bytes_.load(std::memory_order_relaxed), uint64_t{8} << 20);
+  }
+  // How much longer than by default a line and an answer may be together.
+  uint64_t extra_bytes() const {
+    constexpr uint64_t kUsual = Limits().line + Limits().answer;
+    return std::max(max_line_bytes() + max_answer_bytes_.load(std::memory_order_relaxed), kUsual) -
+           kUsual;
   }
 
  private:

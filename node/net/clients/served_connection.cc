@@ -63,6 +63,13 @@ bool ServedConnection::CloseIfItStaysSlow() {
   return true;
 }
 
+size_t ServedConnection::BeginRead() { return owner_->BytesToRead(this); }
+
+void ServedConnection::StopAwaitingTurn() {
+  awaits_turn_ = false;
+  ResumeReading();
+}
+
 void ServedConnection::PostContinue() {
   if (std::exchange(continues_later_, true)) return;
   io().loop->Post([self = shared_from_this(), this] {

@@ -51,6 +51,10 @@ class ServedConnection : public Connection {
   virtual size_t buffered_bytes() const = 0;
   // Where the owner keeps how much of buffered_bytes() it has counted.
   size_t* counted_bytes() { return &counted_bytes_; }
+  // For ReadTurns. Nothing is read between these calls.
+  void AwaitTurn() { awaits_turn_ = true; }
+  void StopAwaitingTurn();
+  bool awaits_turn() const { return awaits_turn_; }
 
  protected:
   // No further request is handled for a client that has so many bytes to read.
@@ -81,6 +85,7 @@ class ServedConnection : public Connection {
   virtual bool StillWrites() const { return false; }
 
  private:
+  size_t BeginRead() final;
   void CloseSocket(int fd) final;
   void OnClosed(const std::string& reason) final;
   void LogDisconnected(const std::string& reason);
@@ -91,6 +96,7 @@ class ServedConnection : public Connection {
   const bool is_spare_;
   bool continues_later_ = false;
   bool disconnects_ = false;
+  bool awaits_turn_ = false;
   // What the client had to read at the last CloseIfItStaysSlow; zero if that was not too much.
   size_t too_much_unread_ = 0;
   size_t counted_bytes_ = 0;

@@ -6,9 +6,11 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/net/endpoint.h"
+#include "common/process/memory.h"
 #include "common/process/units.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
+#include "node/net/memory_reserve.h"
 
 namespace tidemark::net {
 namespace {
@@ -207,13 +209,23 @@ Problem CheckSecurity(const ClientSide& side, const Address* peer_listen) {
   return problem;
 }
 
-Problem ParseMemoryGuard(const std::string& text, uint64_t* bytes) {
+Problem SetMemory(const std::string& text, uint64_t threads_beside_io, size_t processes,
+                  ClientSide* side) {
   constexpr uint64_t kLeastGuardedMemory = uint64_t{16} << 20;
-  *bytes = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
-  if (text == "auto" || *bytes >= kLeastGuardedMemory) return "";
-  return Concat("--memory-guard is \"", OneLine(text, 100),
-                "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
-                kLeastGuardedMemory >> 20, "MiB");
+  if (text == "off") return "";
+  const uint64_t named = ParseQuantity(text, BaseUnit::kBytes).value_or(0);
+  if (text != "auto" && named < kLeastGuardedMemory) {
+    return Concat("--memory-guard is \"", OneLine(text, 100),
+                  "\": give auto, off, or this node's memory, such as 2GiB, and at least ",
+                  kLeastGuardedMemory >> 20, "MiB");
+  }
+  side->memory = [named, threads = side->io_threads + threads_beside_io, processes] {
+    return named != 0 ? named : UsableMemory(threads) / processes;
+  };
+  const ReserveBounds bounds = ReserveBoundsOf(side->memory());
+  side->mailbox_bytes = std::min(side->mailbox_bytes, bounds.mailbox_bytes);
+  side->clients.LimitBuffers(bounds.client_buffer_bytes);
+  return "";
 }
 
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address) {

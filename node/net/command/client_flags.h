@@ -50,8 +50,10 @@ Problem ToClientSide(const ClientFlags& flags, const NodeId& name,
 // opening a port. `peer_listen` is null for a read replica.
 Problem CheckSecurity(const ClientSide& side, const Address* peer_listen);
 
-// Parses a value of --memory-guard other than "off". Sets `*bytes` to zero for "auto".
-Problem ParseMemoryGuard(const std::string& text, uint64_t* bytes);
+// Parses the value of --memory-guard. Unless that is "off", sets `side->memory`, and fits the
+// clients' buffers to the memory. For "auto", so many `processes` share the machine.
+Problem SetMemory(const std::string& text, uint64_t threads_beside_io, size_t processes,
+                  ClientSide* side);
 
 // Parses the value of `flag`, in which `port` is the default.
 Problem ParseListen(const char* flag, const std::string& text, uint16_t port, Address* address);

@@ -9,7 +9,6 @@
 #include "CLI/CLI.hpp"
 #include "common/base/concat.h"
 #include "common/net/address.h"
-#include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -17,6 +16,7 @@
 #include "node/flags/timestamp.h"
 #include "node/host/node_start.h"
 #include "node/net/dev/dev_directory.h"
+#include "node/net/memory_reserve.h"
 #include "node/net/peers/hello.h"
 #include "protocol/membership.h"
 
@@ -215,16 +215,30 @@ Problem SetClientSide(const ServeFlags& flags, NetworkOptions* options) {
 }
 
 Problem SetMemoryGuard(const ServeFlags& flags, NetworkOptions* options) {
-  if (flags.memory_guard == "off") return "";
-  uint64_t named = 0;
-  if (Problem problem = ParseMemoryGuard(flags.memory_guard, &named); !problem.empty())
-    return problem;
   // The nodes of --dev share one machine.
-  options->data_capacity = [named, threads = options->io_threads + kThreadsBesideIo,
-                            nodes = std::max<size_t>(flags.nodes, 1), in_memory = flags.in_memory] {
-    return DataCapacity(named != 0 ? named : UsableMemory(threads) / nodes, in_memory);
+  Problem problem =
+      SetMemory(flags.memory_guard, kThreadsBesideIo, std::max<size_t>(flags.nodes, 1), options);
+  if (!options->memory) return problem;
+  options->data_capacity = [memory = options->memory, in_memory = flags.in_memory] {
+    return DataCapacity(memory(), in_memory);
   };
   return "";
+}
+
+// Sets the options of the core and of its storage, with defaults that the node's memory affords.
+void SetCore(const ServeFlags& flags, NetworkOptions* options) {
+  const ReserveBounds bounds = ReserveBoundsOf(options->memory ? options->memory() : UINT64_MAX);
+  flags::NodeFlags node = flags.node;
+  node.min_snapshot_log_bytes = std::min(node.min_snapshot_log_bytes, bounds.log_bytes);
+  server::Options& server = options->server =
+      flags::ServeOptionsOf(node, options->http.max_staleness);
+  if (flags.max_open_bytes->count() == 0) {
+    server.max_open_bytes = std::min(server.max_open_bytes, bounds.open_bytes);
+    server.max_open_requests = std::min(server.max_open_requests, bounds.open_requests);
+  }
+  options->peers.max_unsent_bytes =
+      std::min(options->peers.max_unsent_bytes, bounds.peer_buffer_bytes);
+  options->start = flags::StartOptionsOf(node);
 }
 
 }  // namespace
@@ -257,6 +271,7 @@ void DescribeServe(CLI::App* app, ServeFlags* flags) {
   flags::DescribeTimes(app, &flags->node);
   group("Limits");
   flags::DescribeLimits(app, &flags->node);
+  flags->max_open_bytes = app->get_option("--max-open-bytes");
   app->add_option("--memory-guard", flags->memory_guard,
                   "the leader sets a data limit before its memory runs out. "
                   "auto takes the memory from the cgroup, the rlimits and the RAM; BYTES names it")
@@ -285,14 +300,13 @@ Problem ToOptions(const ServeFlags& flags, NetworkOptions* options) {
   options->clients.ports.peers = options->peer_listen.port;
   options->peers.ports = options->clients.ports;
   options->peers.snapshot_bytes_per_s = flags.snapshot_send_bytes_per_s;
-  options->server = flags::ServeOptionsOf(flags.node, options->http.max_staleness);
+  SetCore(flags, options);
   options->history_grows = flags.node.change_history->count() == 0;
   options->bootstrap_until = flags::ParseTimestamp(flags.bootstrap_until);
   // A new cluster would have another id than the one that the node is to join.
   options->server.raft.may_bootstrap =
       (flags.bootstrap || options->bootstrap_until) && flags.node.join.empty();
   if (options->server.raft.may_bootstrap) options->server.bootstrap_after = Duration();
-  options->start = flags::StartOptionsOf(flags.node);
   options->start.compares_backups = true;
   return ProblemWithLearners(*options);
 }

@@ -32,6 +32,7 @@ struct ServeFlags {
   bool bootstrap = false;
   std::string bootstrap_until;
   std::string memory_guard = "auto";
+  const CLI::Option* max_open_bytes = nullptr;  // whether it was given; set by DescribeServe
   uint64_t snapshot_send_bytes_per_s = PeerOptions().snapshot_bytes_per_s;
 };
 

@@ -27,7 +27,8 @@ NetworkOptions OptionsOfServe(const std::string& more,
 
 // The simulators use DefaultServeOptions(), so it must agree with the defaults of `serve`.
 TEST(ServeFlags, DefaultsMatchTheOptionsUsedInSimulations) {
-  for (const server::Options& options : {OptionsOfServe("").server, flags::DefaultServeOptions()}) {
+  for (const server::Options& options :
+       {OptionsOfServe("--memory-guard 16GiB").server, flags::DefaultServeOptions()}) {
     EXPECT_EQ(options.raft.heartbeat, Duration::Millis(30));
     EXPECT_EQ(options.raft.election_timeout_min, Duration::Millis(150));
     EXPECT_EQ(options.raft.election_timeout_max, Duration::Millis(300));
@@ -125,6 +126,27 @@ TEST(ServeFlags, StorageFlagsSetTheServerAndStartupOptions) {
   EXPECT_TRUE(options.start.compares_backups);
   EXPECT_EQ(options.peers.snapshot_bytes_per_s, 200'000u);
   EXPECT_FALSE(OptionsOfServe("", "--in-memory").server.raft.log_on_disk);
+}
+
+TEST(ServeFlags, TheHistoryGrowsUnlessItsSizeIsGiven) {
+  EXPECT_TRUE(OptionsOfServe("").history_grows);
+  EXPECT_FALSE(OptionsOfServe("--change-history-bytes 16777216").history_grows);
+}
+
+TEST(ServeFlags, LittleMemoryLowersTheDefaultBoundsButNoGivenOne) {
+  const NetworkOptions small = OptionsOfServe("--memory-guard 256MiB");
+  EXPECT_LT(3 * small.mailbox_bytes + small.server.max_open_bytes +
+                small.server.raft.max_log_bytes + small.clients.max_buffered_bytes +
+                small.peers.max_unsent_bytes,
+            70u << 20);
+  EXPECT_EQ(small.start.storage.resident_log_bytes, small.server.snapshot_log_bytes);
+  for (const char* flags :
+       {"--memory-guard 256MiB --max-open-bytes 67108864 --snapshot-log-bytes 16777216",
+        "--memory-guard off"}) {
+    const server::Options options = OptionsOfServe(flags).server;
+    EXPECT_EQ(options.max_open_bytes, 64u << 20) << flags;
+    EXPECT_EQ(options.snapshot_log_bytes, 16u << 20) << flags;
+  }
 }
 
 TEST(ServeFlags, DataCapacityIsLowerInMemoryOnlyModeOrOnASharedMachine) {

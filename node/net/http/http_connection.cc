@@ -167,7 +167,9 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     Continue();
   }
   // It reads during a request too, to see that the client goes away.
-  bool MayRead() const override { return conversation_.wants_input() && !owner()->core_is_busy(); }
+  bool MayRead() const override {
+    return conversation_.wants_input() && !awaits_turn() && !owner()->core_is_busy();
+  }
 
   bool StillWrites() const override { return conversation_.ended_within_request(); }
 
@@ -202,7 +204,7 @@ class HttpConnection final : public net::ServedConnection, private Channel {
     const bool continues_stream =
         !std::exchange(is_counted_, false) && asked_type_ == net::RequestType::kChanges;
     if (continues_stream && holder_) holder_->CountRequest();
-    owner()->AddRequest(number(), /*number=*/0, bytes, std::move(request));
+    owner()->AddRequest(this, /*number=*/0, bytes, std::move(request));
     has_asked_ = true;
   }
 

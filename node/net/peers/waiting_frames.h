@@ -55,7 +55,8 @@ inline std::optional<ExchangeId> ExchangeOf(const server::PeerBody& body) {
 template <typename Frame>
 class WaitingFrames {
  public:
-  // The Raft queue may hold about `max_bytes`, and each other queue half as much.
+  // The Raft queue may hold about `max_bytes`, and each other queue half as much. An empty queue
+  // takes a frame of any size.
   explicit WaitingFrames(size_t max_bytes) : max_bytes_(max_bytes) {}
 
   bool empty() const { return count_ == 0; }
@@ -70,7 +71,8 @@ class WaitingFrames {
   [[nodiscard]] bool Add(const std::optional<ExchangeId>& id, size_t bytes, Frame frame) {
     const auto size_class = std::ranges::lower_bound(kSizeClasses, bytes) - kSizeClasses.begin();
     Queue& queue = id ? queues_[1 + static_cast<size_t>(size_class)] : queues_.front();
-    if (id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_) return false;
+    const bool is_full = id ? queue.bytes + bytes > max_bytes_ / 2 : queue.bytes > max_bytes_;
+    if (is_full && !queue.frames.empty()) return false;
     const bool is_new = !id || ids_.insert(*id).second;
     TM_ASSERT(is_new);
     // The queue with the lowest `turn` sends next. Raise `turn` to `now_`, so that a queue cannot

@@ -71,6 +71,11 @@ TEST_F(WaitingFramesTest, AFullQueueOfLongFramesDoesNotBlockOtherTraffic) {
   EXPECT_FALSE(AddEntries(6, 100));
 }
 
+TEST_F(WaitingFramesTest, AnEmptyQueueTakesAFrameOfAnySize) {
+  EXPECT_TRUE(Add(1, 100 * kLongFrame));
+  EXPECT_FALSE(Add(2, kLongFrame));
+}
+
 TEST_F(WaitingFramesTest, ContainsReportsWhetherARequestOrReplyIsStillQueued) {
   const ExchangeId answer{true, 1, 2};
   EXPECT_TRUE(Add(2, 100));

@@ -13,7 +13,6 @@
 #include "common/base/status_text.h"
 #include "common/json/json.h"
 #include "common/net/clock.h"
-#include "common/process/memory.h"
 #include "common/process/names.h"
 #include "common/text/one_line.h"
 #include "common/text/trimmed.h"
@@ -24,6 +23,7 @@
 #include "node/net/command/open_files.h"
 #include "node/net/command/usage.h"
 #include "node/net/dev/dev_ports.h"
+#include "node/net/memory_reserve.h"
 #include "node/net/replica/replica_driver.h"
 #include "node/net/serve_command.h"
 
@@ -45,6 +45,7 @@ struct ReplicaFlags {
   int64_t request_timeout_ms = replica::Options().request_timeout.ToMillis();
   replica::Options limits;
   const CLI::Option* change_history = nullptr;  // to check whether the flag was given
+  const CLI::Option* max_open_bytes = nullptr;  // likewise
   std::string memory_guard = "auto";
   logging::Options log;
 };
@@ -78,8 +79,10 @@ void DescribeReplicaLimits(CLI::App* app, ReplicaFlags* flags) {
              "the longest time that a read waits for the copy before it is forwarded");
   number("--request-timeout-ms", &flags->request_timeout_ms, int64_t{1}, flags::kDayMs,
          "after this time, a request that no upstream has answered gets an error");
-  number("--max-open-bytes", &flags->limits.max_open_bytes, size_t{1}, kHuge,
-         "the memory for requests that wait for their answer");
+  flags->max_open_bytes =
+      number("--max-open-bytes", &flags->limits.max_open_bytes, size_t{1}, kHuge,
+             "the memory for requests that wait for their answer. Without this flag, a replica "
+             "with little memory takes less");
   number("--max-waiting-changes", &flags->limits.max_waiting_changes, size_t{1}, kHuge,
          "how many requests for changes may wait");
   flags->change_history =
@@ -191,13 +194,16 @@ std::string DefaultReplicaName(const ClientFlags& flags) {
 }
 
 Problem SetReplicaMemory(const ReplicaFlags& flags, ReplicaOptions* options) {
-  if (flags.memory_guard == "off") return "";
-  uint64_t named = 0;
-  Problem problem = ParseMemoryGuard(flags.memory_guard, &named);
-  options->data_capacity = [named, threads = options->io_threads + kReplicaThreadsBesideIo] {
-    return DataCapacityOfReplica(named != 0 ? named : UsableMemory(threads));
-  };
-  return problem;
+  Problem problem =
+      SetMemory(flags.memory_guard, kReplicaThreadsBesideIo, /*processes=*/1, options);
+  if (!options->memory) return problem;
+  options->data_capacity = [memory = options->memory] { return DataCapacityOfReplica(memory()); };
+  if (flags.max_open_bytes->count() > 0) return "";
+  const ReserveBounds bounds = ReserveBoundsOf(options->memory());
+  replica::Options& replica = options->replica;
+  replica.max_open_bytes = std::min(replica.max_open_bytes, bounds.open_bytes);
+  replica.max_open_requests = std::min(replica.max_open_requests, bounds.open_requests);
+  return "";
 }
 
 Problem ToOptions(const ReplicaFlags& flags, ReplicaOptions* options) {

@@ -123,10 +123,8 @@ void ReplicaDriver::ResizeHistory(Time now) {
   MemoryGuard::Usage usage{.is_current = true, .all_load_in_place = true};
   for (const replica::Copy* const copy : {replica_.copy(), replica_.loading()}) {
     if (copy == nullptr) continue;
-    const kv::MemoryUse memory = copy->data().memory();
     usage.data_bytes += copy->data_bytes();
-    usage.memory.present += memory.present;
-    usage.memory.when_loaded += memory.when_loaded;
+    usage.memory.present += copy->data().memory().present;
   }
   memory_guard_->NeedsLimit(now, usage);
   if (const std::optional<uint64_t> bytes =

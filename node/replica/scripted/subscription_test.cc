@@ -255,7 +255,7 @@ TEST_F(Subscribing, GivesBackTheMemoryOfDeletedKeys) {
   Start();
   protocol::FeedOk writes{10, At(11)}, deletes{11, At(12)};
   for (int i = 0; i < 20'000; ++i) {
-    writes.changes.push_back({.index = 11, .key = Concat(i), .value = std::string(200, '1')});
+    writes.changes.push_back({.index = 11, .key = Concat(i), .value = std::string(400, '1')});
     if (i % 4 != 0) deletes.changes.push_back({12, protocol::Change::Kind::kDelete, Concat(i)});
   }
   Feed(std::move(writes));

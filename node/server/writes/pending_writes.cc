@@ -86,6 +86,27 @@ std::vector<NodeId> AwaitedBy(const WriteRequest& request) {
   return {change->node, change->by};
 }
 
+// Every node keeps what a transaction has read until that is answered, up to the 128 MiB of
+// kv::WriterLimits. So where `serve` has less memory for requests than usual, long results count
+// in advance, by the present size of their values.
+size_t ExpectedResultBytes(const NodeView& node, const protocol::Operation& operation) {
+  constexpr size_t kShortResult = 1'024;
+  const auto* const txn = std::get_if<protocol::Txn>(&operation);
+  const Options& options = node.options();
+  if (txn == nullptr || !node.Follows(raft::Behavior::kRelease09) ||
+      options.applied_bytes_per_step == 0 || options.max_open_bytes >= Options().max_open_bytes) {
+    return 0;
+  }
+  uint64_t bytes = 0;
+  for (const protocol::TxnOp& op : txn->ops) {
+    using Kind = protocol::TxnOp::Kind;
+    if (op.kind == Kind::kRead || op.kind == Kind::kDelete) {
+      bytes += node.state().Get(op.key).value_or("").size();
+    }
+  }
+  return bytes > kShortResult ? std::min(bytes, node.state().limits().answer) : 0;
+}
+
 }  // namespace
 
 PendingWrites::PendingWrites(const NodeView* node, ReplyPort* clients, PeerPort* peers,
@@ -139,6 +160,7 @@ void PendingWrites::Enter(ClientRef&& from, protocol::Command&& draft, std::vect
   pending_.ExpireBy(write, latest);
   later_writes_.Arrived(write->number);
   write->bytes = sizeof(Pending) + kFixed + from.client.size() + HeldBytes(draft.operation);
+  write->bytes += ExpectedResultBytes(node_, draft.operation);
   write->from = std::move(from);
   write->awaited = std::move(awaited);
   bytes_ += write->bytes;

@@ -48,7 +48,7 @@ voters:
   storageClass: ""
   antiAffinity: required  # "preferred" lets voters share a machine, which suits only a trial
   cpu: 500m  # the CPU request
-  memory: 1Gi  # both request and limit; allow 1.5 times the data, plus 160 MiB (docs/limits.md)
+  memory: 1Gi  # request and limit, at least 256Mi; allow 1.5 times the data, plus 160 MiB (docs/limits.md)
   resources: {}  # overrides cpu and memory, or adds to them, as in {limits: {cpu: 2}}
   extraArgs: []  # for `tidemark-node serve`, such as ["--log-format=json", "--prefer-leader=tidemark-0,tidemark-1"]
   podLabels: {}

@@ -1,0 +1,25 @@
+#include "node/net/memory_reserve.h"
+
+#include <algorithm>
+
+namespace tidemark::net {
+
+// The reserve grows ever more slowly: it is 112 of 256 MiB, 176 of 512, and 272 of 2,048.
+uint64_t ReserveOf(uint64_t memory) {
+  constexpr uint64_t kMiB = uint64_t{1} << 20;
+  return std::min({memory / 16 * 7, 48 * kMiB + memory / 4, 144 * kMiB + memory / 16, 1024 * kMiB});
+}
+
+// The shares add up to well below the reserve. Requests and entries take more memory than is
+// counted for them, and the history of changes and the disk's buffers need room too.
+ReserveBounds ReserveBoundsOf(uint64_t memory) {
+  const uint64_t reserve = ReserveOf(std::max(memory, kLeastSafeMemory));
+  return {.mailbox_bytes = reserve / 64,
+          .open_bytes = reserve / 12,
+          .open_requests = reserve / (8 << 10),
+          .client_buffer_bytes = reserve / 4,
+          .peer_buffer_bytes = reserve / 8,
+          .log_bytes = reserve / 24};
+}
+
+}  // namespace tidemark::net

@@ -1,0 +1,30 @@
+// The memory that a node or a read replica sets aside for everything but its data, and how that
+// reserve is divided.
+#ifndef TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
+#define TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
+
+#include <cstddef>
+#include <cstdint>
+
+namespace tidemark::net {
+
+// With less memory, the reserve is too small for a busy process.
+inline constexpr uint64_t kLeastSafeMemory = uint64_t{256} << 20;
+
+uint64_t ReserveOf(uint64_t memory);
+
+// What the reserve affords. Each bound lowers a default, and none raises one.
+struct ReserveBounds {
+  size_t mailbox_bytes;
+  size_t open_bytes;
+  size_t open_requests;
+  size_t client_buffer_bytes;
+  size_t peer_buffer_bytes;
+  uint64_t log_bytes;
+};
+
+ReserveBounds ReserveBoundsOf(uint64_t memory);
+
+}  // namespace tidemark::net
+
+#endif  // TIDEMARK_NODE_NET_MEMORY_RESERVE_H_
