@@ -48,6 +48,37 @@ TEST(SessionText, ComesBackAsItWasWritten) {
   }
 }
 
+TEST(SessionText, HasASecondIndexOnlyAboveTheFirstAndComesBackWithIt) {
+  Random random(2);
+  const auto of_any_length = [&] {
+    return static_cast<uint64_t>(random.Between(1, (kMaxSafeInteger - 1) >> random.Between(0, 52)));
+  };
+  for (int i = 0; i < 1000; ++i) {
+    Session session = SomeSession(&random);
+    const uint64_t index = session.index = of_any_length();
+    session.cluster = (session.cluster >> random.Between(0, 31)) | 1;
+    session.stamp >>= random.Between(0, 31);
+    for (const uint64_t up_to :
+         {index - 1, index, index + 1, of_any_length(), uint64_t{kMaxSafeInteger}}) {
+      std::string text = "+";
+      AppendSessionText(session, &text, up_to);
+      uint64_t parsed_up_to = 0;
+      const absl::StatusOr<Session> parsed = ParseSessionText(text.substr(1), &parsed_up_to);
+      ASSERT_TRUE(parsed.ok()) << text;
+      ASSERT_EQ(*parsed, session) << text;
+      ASSERT_EQ(parsed_up_to, up_to > index ? up_to : 0) << text;
+    }
+  }
+}
+
+TEST(SessionText, WithAWrongSecondIndexIsRefused) {
+  for (const char* second : {"", "11", "12", "013", "13x", "13-14", "9007199254740992"}) {
+    uint64_t up_to = 0;
+    EXPECT_FALSE(ParseSessionText(Concat("9f3a1c20:12-", second, ":2:5be1c09a"), &up_to).ok())
+        << second;
+  }
+}
+
 std::string SessionErrorOf(std::string_view text) {
   absl::StatusOr<Session> parsed = ParseSessionText(text);
   if (parsed.ok()) return "taken";

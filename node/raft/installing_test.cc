@@ -255,6 +255,57 @@ TEST_F(SnapshotFollower, SkipsTheInstallIfItCaughtUpMeanwhile) {
   EXPECT_EQ(n1_.raft().snapshot(), kSnapshot);
 }
 
+class FollowerShortOfMemory : public SnapshotFollower {
+ protected:
+  void ReceiveAll() {
+    Send(0, 100);
+    Written(100);
+    n1_.Persist();
+  }
+  bool BeginsLoad(const Snapshot& snapshot) {
+    bool begins = false;
+    n1_.Do([&](Raft* raft, Time now) { begins = raft->BeginLoad(now, snapshot); });
+    return begins;
+  }
+};
+
+TEST_F(FollowerShortOfMemory, LoadsOnlyTheSnapshotThatItReceivedLast) {
+  ReceiveAll();
+  EXPECT_FALSE(BeginsLoad(Taken(2, 8)));
+  EXPECT_TRUE(BeginsLoad(kSnapshot));
+}
+
+TEST_F(FollowerShortOfMemory, ReceivesAPartialSnapshotAnewInsteadOfLoadingIt) {
+  Send(0);
+  Written(10);
+  EXPECT_FALSE(BeginsLoad(kSnapshot));
+  Send(0);
+  EXPECT_EQ(pieces(), 1u);
+}
+
+TEST_F(FollowerShortOfMemory, KeepsItsKeysIfItHasCaughtUpMeanwhile) {
+  ReceiveAll();
+  std::vector<EntryRef> entries;
+  for (uint64_t i = 3; i <= 9; ++i) entries.push_back(Noop(2, i));
+  n1_.Hear(kN2, Append(3, At(1, 2), entries, 9));
+  EXPECT_FALSE(BeginsLoad(kSnapshot));
+}
+
+TEST_F(FollowerShortOfMemory, KeepsItsKeysIfItWasElectedMeanwhile) {
+  ReceiveAll();
+  n1_.Elect();
+  ASSERT_TRUE(n1_.raft().leads());
+  EXPECT_FALSE(BeginsLoad(kSnapshot));
+}
+
+TEST_F(FollowerShortOfMemory, GivesUpItsCandidacyToLoad) {
+  ReceiveAll();
+  n1_.Campaign();
+  ASSERT_EQ(n1_.raft().role(), Raft::Role::kCandidate);
+  EXPECT_TRUE(BeginsLoad(kSnapshot));
+  EXPECT_EQ(n1_.raft().role(), Raft::Role::kFollower);
+}
+
 TEST_F(SnapshotFollower, RefusesALeaderOfAnOlderTerm) {
   Send(0, 10, kN2, 1);
   EXPECT_EQ(pieces(), 0u);

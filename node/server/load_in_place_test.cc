@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "common/base/concat.h"
 #include "gtest/gtest.h"
@@ -47,6 +48,27 @@ class LoadInPlace : public Queries {
   void BeginLoad() {
     cluster_.Heal();
     ASSERT_TRUE(cluster_.AdvanceUntil([&] { return !Loader().has_keys(); }));
+  }
+  // The inputs by which a leader of the next term, n2, makes `node` drop its keys within one step.
+  std::vector<Input> SuddenSnapshotFor(const NodeId& node, raft::LogPosition last = {}) {
+    cluster_.disk(node).two_states_fit = false;
+    cluster_.disk(node).loads_hang = true;
+    const raft::Raft& sender = cluster_.node("n2").raft();
+    raft::Snapshot snapshot = *sender.snapshot();
+    snapshot.last_included = {sender.term().Next(), sender.commit_index().Plus(100)};
+    if (last.index) snapshot.last_included = last;
+    snapshot.bytes = 1;
+    const raft::InstallSnapshot install{sender.term().Next(), 1, {snapshot, 0, "x"}};
+    return {PeerMessage{sender.HeaderFor(node), raft::Body(install)}, SnapshotStored{snapshot}};
+  }
+  std::vector<LoadDecision> DecisionsFor(const std::vector<Input>& inputs) {
+    std::vector<LoadDecision> decisions;
+    cluster_.on_output = [&](const Output& out) {
+      for (const LoadDecision& decision : out.load_decisions) decisions.push_back(decision);
+    };
+    cluster_.DeliverTogether("n3", inputs);
+    cluster_.on_output = nullptr;
+    return decisions;
   }
   void EndLoad() { cluster_.DeliverTogether("n3", cluster_.disk("n3").Load()); }
   bool CatchesUp() {
@@ -197,6 +219,122 @@ TEST_F(LoadInPlace, TheNodeKeepsItsDataIfAnUnexpectedSnapshotIsStored) {
   cluster_.DeliverTogether("n3", {SnapshotStored{*cluster_.node("n1").raft().snapshot()}});
   EXPECT_FALSE(load);
   EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "0");
+}
+
+TEST_F(LoadInPlace, ASnapshotThatIsStoredTwiceGetsOneDecision) {
+  const std::vector<LoadDecision> decisions = DecisionsFor(SuddenSnapshotFor("n3"));
+  ASSERT_EQ(decisions.size(), 1u);
+  EXPECT_TRUE(DecisionsFor({SnapshotStored{decisions[0].snapshot}}).empty());
+}
+
+TEST_F(LoadInPlace, ASecondLoadDoesNotBeginDuringTheFirst) {
+  BeginLoad();
+  EXPECT_FALSE(DecisionsFor(SuddenSnapshotFor("n3")).at(0).load);
+}
+
+TEST_F(LoadInPlace, TheFailureOfAnotherSnapshotDoesNotEndTheLoad) {
+  BeginLoad();
+  cluster_.DeliverTogether("n3", {SnapshotReceived{raft::Snapshot(), nullptr, "damaged"}});
+  EXPECT_FALSE(Loader().must_restart());
+}
+
+TEST_F(LoadInPlace, TheNodeAbandonsItsOwnSnapshotAndBeginsNoneWithoutKeys) {
+  cluster_.disk("n1").slow = true;
+  Set("large", Text(std::string(100'000, 'v')));
+  const Server& node = cluster_.node("n1");
+  ASSERT_TRUE(node.machine().copying());
+  const raft::Snapshot old = *node.raft().snapshot();
+  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
+  ASSERT_FALSE(node.has_keys());
+  // This makes a new snapshot due.
+  cluster_.DeliverTogether("n1", {SnapshotBytes{{old, 0, ""}, true}});
+  cluster_.Advance(100);
+  EXPECT_EQ(node.raft().snapshot(), old);
+}
+
+TEST_F(LoadInPlace, FeedsEndAndNoneBeginsDuringTheLoad) {
+  const protocol::FeedRequest request{.since = Position()};
+  const int64_t feed = cluster_.Send("n3", request);
+  cluster_.DeliverTogether("n3", SuddenSnapshotFor("n3"));
+  ExpectUnavailable(Await(feed, 0), protocol::Reason::kCancelled);
+  ExpectUnavailable(cluster_.Ask("n3", protocol::FeedRequest()), protocol::Reason::kBehind);
+}
+
+TEST_F(LoadInPlace, AWaitingWatcherDoesNotSleepThroughTheLoad) {
+  const protocol::ReadBounds bounds = Within(60'000, protocol::IfBehind::kFail);
+  const int64_t watch = cluster_.Send("n1", ChangesOf("", Position(), 60'000, bounds));
+  cluster_.Advance(100);
+  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
+  ExpectUnavailable(Await(watch, 0), protocol::Reason::kBehind);
+}
+
+TEST_F(LoadInPlace, AReadThatAlreadyWaitsNeedsTheSnapshotToo) {
+  protocol::RywReadRequest read = GetWith(Within(1'000, protocol::IfBehind::kWait));
+  read.max_wait = Duration::Millis(100);
+  const int64_t asked = cluster_.Send("n3", read);
+  cluster_.DeliverTogether("n3", SuddenSnapshotFor("n3"));
+  ExpectUnavailable(Await(asked), protocol::Reason::kBehind);
+}
+
+TEST_F(LoadInPlace, ASessionProvesNoReadWithoutKeys) {
+  protocol::Session token = Position();
+  CutOffLeader();
+  cluster_.Send("n1", protocol::WriteRequest{protocol::Write{"y", "1"}});
+  token.index = Log("n1").last_index().value();
+  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1", Log("n1").last()));
+  const protocol::RywReadRequest read = GetWith({.if_behind = protocol::IfBehind::kFail});
+  ExpectUnavailable(cluster_.AskInSession("n1", read, token).body, protocol::Reason::kBehind);
+}
+
+TEST_F(LoadInPlace, TheHistoryIsEmptyDuringTheLoad) {
+  BeginLoad();
+  cluster_.DeliverTogether("n3", {HistorySize{1}});
+  EndLoad();
+  EXPECT_TRUE(CatchesUp());
+}
+
+TEST_F(LoadInPlace, ReadsAreNotComparedWithTheDroppedKeys) {
+  BeginLoad();
+  EXPECT_EQ(ValueOf(cluster_.Ask("n3", GetOwn())), "1");
+  const int64_t waiting = cluster_.Send("n3", GetWith({.if_behind = protocol::IfBehind::kWait}));
+  EndLoad();
+  EXPECT_EQ(ValueOf(Await(waiting)), "1");
+  EXPECT_EQ(Loader().read_counters().stale_reads_prevented, 0u);
+}
+
+TEST_F(LoadInPlace, EntriesThatAreCommittedDuringTheLoadAreNotApplied) {
+  CutOffLeader();
+  cluster_.Send("n1", Put("2"));
+  cluster_.DeliverTogether("n1", SuddenSnapshotFor("n1"));
+  const Server& node = cluster_.node("n1");
+  const raft::LogPosition last = Log("n1").last();
+  const raft::AppendEntries commit{node.raft().term(), last, {}, last.index};
+  cluster_.Deliver("n1", {cluster_.node("n2").raft().HeaderFor("n1"), raft::Body(commit)});
+  ASSERT_EQ(node.raft().commit_index(), last.index);
+  EXPECT_LT(node.applied(), last.index);
+}
+
+TEST_F(LoadInPlace, AFormerLeaderDoesNotServePostponedReadsWithoutKeys) {
+  cluster_.Write("n1", "x", std::string(900'000, '1'));
+  std::vector<Input> inputs = SuddenSnapshotFor("n1");
+  for (uint64_t number = 1; number <= 5; ++number) {
+    inputs.insert(inputs.begin(), PeerMessage{cluster_.node("n2").raft().HeaderFor("n1"),
+                                              Question{1, number, ForwardRead{"x"}}});
+  }
+  int served = 0;
+  cluster_.on_send = [&](const PeerMessage& message) { served += Tells<ReadServed>(message); };
+  cluster_.DeliverTogether("n1", inputs);
+  cluster_.Advance(10);
+  EXPECT_EQ(served, 2) << "as many as one step answers";
+}
+
+TEST_F(LoadInPlace, TheLeaderDoesNotRetainItsLogForALoadingNodeThatIsSilent) {
+  BeginLoad();
+  WriteUntilSnapshot();
+  cluster_.Kill("n3");
+  cluster_.Advance(60'000);
+  const raft::Raft& leader = cluster_.node("n1").raft();
+  EXPECT_EQ(leader.disk_base(), std::min(leader.snapshot_index(), leader.log().base().index));
 }
 
 using WithBackpressure = Queries;

@@ -290,6 +290,32 @@ TEST_F(SnapshotFiles, ThePiecesOfAnotherOneDropTheFirst) {
   EXPECT_EQ(FoundIn(&files_), FoundOf(SampleUpTo(20)));
 }
 
+TEST_F(SnapshotFiles, ADamagedOneIsRefusedBeforeTheNodeDropsItsKeys) {
+  raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  file.bytes[file.bytes.size() / 2] ^= 1;
+  store()->SetSpareMemory(0);
+  ASSERT_TRUE(store()->Receive(file).ok());
+  EXPECT_TRUE(absl::IsDataLoss(store()->Fits(file.snapshot).status()));
+}
+
+TEST_F(SnapshotFiles, OneIsSyncedBeforeTheNodeDropsItsKeys) {
+  const raft::SnapshotPiece file = FileOf(SampleUpTo(40));
+  store()->SetSpareMemory(0);
+  ASSERT_TRUE(store()->Receive(file).ok());
+  files_.FailNext();
+  EXPECT_FALSE(store()->Fits(file.snapshot).ok());
+}
+
+// A loader that had begun would have ended at the damage, and so would fit.
+TEST_F(SnapshotFiles, NothingIsLoadedFromArrivingPiecesWithoutSpareMemory) {
+  const raft::SnapshotPiece file = FileOf(SampleUpTo(20, 100'000));
+  store()->SetSpareMemory(0);
+  ASSERT_TRUE(store()->Receive({file.snapshot, 0, file.bytes.substr(0, 100)}).ok());
+  files_.SetContents(kReceiving, std::string(100, 'x'));
+  ASSERT_TRUE(Receive(store(), file, 100'000, 100).ok());
+  EXPECT_FALSE(store()->Fits(file.snapshot).value_or(true));
+}
+
 TEST(SnapshotFilesOfTheSystem, AreTakenReadAndFoundAgain) {
   const std::string directory = std::string(testing::TempDir()) + "/snapshots";
   std::filesystem::remove_all(directory);

@@ -141,6 +141,12 @@ TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadOnAFullDisk) {
   EXPECT_FALSE(Loads());
 }
 
+TEST_F(SnapshotThatDoesNotFitInMemory, FailsToLoadAfterItsTransferWasAbandoned) {
+  std::vector<server::Input> news;
+  ASSERT_TRUE(work_.Do(AbandonedTransfer{}, &news).ok());
+  EXPECT_FALSE(Loads());
+}
+
 TEST_F(SnapshotThatDoesNotFitInMemory, IsNotConfusedWithTheNextTransfer) {
   Receive(0);
   Decide(false);

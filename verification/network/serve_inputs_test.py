@@ -5,8 +5,11 @@ These inputs are the flags, the peers' hello messages, and the memory guard's li
 """
 import concurrent.futures
 import os
+import re
+import signal
 import sys
 import unittest
+import urllib.request
 
 sys.dont_write_bytecode = True
 sys.path[:0] = "cluster", "testdata/released"
@@ -25,6 +28,11 @@ def decided(node, **body):
 
 def leads(node):
     return node.ask(type="status")["role"] == "leader"
+
+
+def capacity(node):
+    with urllib.request.urlopen(f"http://{node.http}/metrics") as metrics:
+        return float(re.search(rb"\ntidemark_data_capacity_bytes (\S+)", metrics.read())[1])
 
 
 class Case(unittest.TestCase):
@@ -128,6 +136,63 @@ class MemoryGuard(Case):
         self.start(self.nodes, "--memory-guard", "off")
         oldest, *_ = self.read_in_transactions(node, 40)
         self.assertEqual(node.ask(**oldest)["type"], "txn_ok")
+
+    def test_one_limit_is_appended_and_covers_the_writes_that_are_already_in_the_log(self):
+        self.nodes = self.nodes[:2]
+        self.start(self.nodes, "--memory-guard", "16MiB", "--request-timeout-ms", "1h",
+                   "--election-timeout-ms", "30s", "40s")
+        follower, leader = sorted(self.nodes, key=leads)
+        for key in range(8):
+            decided(follower, type="write", key=key, value=VALUE)
+        last = decided(leader, type="write", key=8, value=VALUE)["commit_index"] + 10
+        follower.process.send_signal(signal.SIGSTOP)
+        with concurrent.futures.ThreadPoolExecutor(10) as pool:
+            for key in range(10, 20):
+                pool.submit(leader.ask, type="write", key=key, value=VALUE)
+            try:
+                wait_for(lambda: leader.ask(type="status")["last_index"] == last, "the writes' entries")
+            finally:
+                follower.process.send_signal(signal.SIGCONT)
+        limit = wait_for(lambda: leader.ask(type="status", meta=True).get("max_data_bytes"), "the limit")
+        self.assertGreater(limit, 20 * len(VALUE))
+        self.assertEqual(leader.ask(type="status")["last_index"], last + 1)
+
+    def start_with_learner(self, *flags):
+        """Starts n1 with 256 MiB, and the learner n2 with these flags."""
+        self.nodes = self.nodes[:2]
+        self.nodes[1].start("--cluster", members(self.nodes), "--bootstrap", "--learners", "n2", *flags)
+        self.start(self.nodes[:1], "--learners", "n2", "--memory-guard", "256MiB")
+        decided(self.nodes[1], type="read", key="large")
+        return self.nodes
+
+    def test_one_copy_may_fill_the_memory_if_all_members_load_in_place(self):
+        leader, _ = self.start_with_learner("--data-dir", self.stack.dir)
+        self.assertGreater(capacity(leader), 108 << 20)
+
+    def test_a_member_without_a_guard_needs_room_for_two_copies(self):
+        leader, _ = self.start_with_learner("--data-dir", self.stack.dir, "--memory-guard", "off")
+        self.assertLess(capacity(leader), 72 << 20)
+
+    def test_a_member_without_a_disk_needs_room_for_two_copies_and_never_drops_its_keys(self):
+        flags = "--in-memory", "--memory-guard", "16MiB"
+        leader, learner = self.start_with_learner(*flags)
+        self.assertLess(capacity(leader), 72 << 20)
+        learner.kill()
+        for key in range(40):
+            decided(leader, type="write", key=key, value=VALUE)
+        decided(leader, type="backup")
+        learner.start("--cluster", members(self.nodes), *flags)
+        wait_for(lambda: learner.ask(type="status").get("snapshot_index"), "the snapshot")
+        self.assertNotIn("in place. It is not ready", learner.log())
+
+    def test_a_node_with_too_little_memory_warns_at_its_start_and_when_the_data_outgrows_it(self):
+        leader, learner = self.start_with_learner("--data-dir", self.stack.dir, "--memory-guard", "16MiB")
+        wait_for(lambda: "n2 has only 16 MiB" in learner.log(), "the warning at the start")
+        for key in range(20):
+            self.assertEqual(decided(learner, type="write", key=key, value=VALUE)["type"], "write_ok")
+        wait_for(lambda: "the memory of n2 safely holds" in learner.log(), "the warning about the data")
+        self.assertEqual(learner.log().count("safely holds"), 1)
+        self.assertNotIn("has only", leader.log())
 
 
 if __name__ == "__main__":
