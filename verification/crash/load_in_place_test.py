@@ -39,8 +39,12 @@ class LoadInPlace(unittest.TestCase):
         self.leader, self.other, self.loader = sorted(self.nodes, key=lambda node: node.name != leader)
         self.ask(self.loader, type="read", key=0)
         self.loader.kill()
-        segment = max(self.stack.dir.glob(f"{leader}/log-*"))
+        segment = max(self.stack.dir.glob(f"{self.other.name}/log-*"))
         self.overwrite(1)
+        # A leader that has begun to read its log for the follower keeps that log for 20 election timeouts.
+        transfer = self.ask(self.leader, type="transfer_leader", to=self.other.name)
+        self.assertEqual(transfer["type"], "transfer_leader_ok")
+        self.leader, self.other = self.other, self.leader
         self.backup(self.leader)
         wait_for(lambda: not segment.exists(), "the leader to drop the log that the follower needs")
         fcntl.flock(self.lock, fcntl.LOCK_EX)
