@@ -229,7 +229,7 @@ ONLY_WITH_BROWSER_SETUP = [
             framework.lower(),
             "redis",
         ],
-        tags = ["long"],
+        tags = ["slow"],
     )
     for framework in [
         "Django",
@@ -254,7 +254,7 @@ python_test(
         "fastify",
         "redis",
     ],
-    tags = ["long"],
+    tags = ["slow"],
 )
 
 python_test(

@@ -34,8 +34,8 @@ bundled_library(
         "units.h",
         "workspace_path.h",
     ],
-    linkopts = ["-pthread"],
     copts = ["-Wno-subobject-linkage"],  # g++ takes the sources of a unit for headers
+    linkopts = ["-pthread"],
     deps = [
         "//common/base",
         "//common/text",
