@@ -46,6 +46,9 @@ bool Calls::Work() {
     if (const auto* const made = std::get_if<client::Connected>(&event)) {
       connected_at_[made->endpoint] = Now();
     }
+    if (const auto* const ended = std::get_if<client::Disconnected>(&event)) {
+      connected_at_.erase(ended->endpoint);
+    }
     if (const auto* const received = std::get_if<client::LineReceived>(&event)) {
       Trace(received->endpoint, /*is_request=*/false, received->line);
     }

@@ -404,7 +404,7 @@ line 1 'line 1: the time in ms is missing; usage: lag NODE MS'
 line 2 'line 2: a lag in ms must be a whole number from 0 to 5000, not 5001; .*'
 line 3 'line 3: there is no node n9; .*'
 line 4 'line 4: the node is missing; usage: hold NODE \[--until-read\]'
-line 5 'line 5: unknown option --until .*'
+line 5 'line 5: unknown option --until; .*'
 line 6 'line 6: there is no node n9; .*'
 
 # --- A recorded session replays exactly, with its faults and the node that joined ---

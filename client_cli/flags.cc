@@ -333,7 +333,15 @@ void Finish(const CLI::App& app, Flags* flags) {
     Refuse(
         "--replayable does not go with --data-dir, because a transcript begins with empty nodes");
   }
-  if (!flags->connect.empty()) return CheckCertificate(*flags);
+  if (!flags->connect.empty()) {
+    for (const char* flag : {"--nodes", "--delay-ms", "--log", "--replayable"}) {
+      if (app.count(flag) == 0) continue;
+      WarnOnStderr(Concat(flag,
+                          " has no effect with --connect or TIDEMARK_CONNECT: it is for a cluster "
+                          "that the client starts"));
+    }
+    return CheckCertificate(*flags);
+  }
   if (!first.empty() && !keeps) return ConnectByDefault(app, flags);
   if (IsLock(flags->command)) {
     Refuse("lock does not go with --data-dir, because no other client can reach that cluster");

@@ -47,8 +47,16 @@ class Local(unittest.TestCase):
         self.assertIn("no leader was found; n1 is not running", self.script("kill n1; use leader", "--nodes=1", status=1))
 
     def test_a_hold_says_if_it_does_nothing_or_stops_all_writes(self):
-        self.script("write x 1; use n3; read x; hold leader; hold n2; hold n3")
-        self.assertEqual(re.findall(r"line (\d): note: (\w+ \w+)", self.errors), [("4", "n1 leads"), ("6", "no majority")])
+        shown = self.script("write x 1; use n3; read x; hold leader; hold n2; hold n3")
+        self.assertEqual(re.findall(r"line (\d): note: (\w+ \w+)", self.errors), [("6", "no majority")])
+        self.assertIn("n1 leads, so the hold has no effect", shown)
+        self.assertNotIn("n1 gets no entries", shown)
+
+    def test_a_refused_command_gets_advice_that_fits_the_command(self):
+        for command, advice in [("get x 5", "--last-write-index N"), ("delete a b", "a key with blanks"),
+                                ("keys a b", "a prefix with blanks"), ("cas x a b c", "a value with blanks"),
+                                ("hold n2 --until_read", "--until_read; usage"), ("lock a", "only as a single command")]:
+            self.assertIn(advice, self.script(command, status=1))
 
     def test_a_trace_has_the_request_and_the_reply_of_its_command_alone(self):
         shown = self.script("write x 1; get a; get a; get x --last-write-index 2 --trace; get b", "--json")
@@ -82,7 +90,19 @@ class Connected(Served):
     def test_a_member_exists_although_it_is_no_endpoint_or_is_down(self):
         self.assertIn("the nodes are n1, n2, n3\n", self.client("-c", "use n9", status=1))
         self.nodes[2].kill()
-        self.assertRegex(self.client("-c", "use n2; ping; use n3; ping", status=3), r"PONG \(n2.*\nusing n3\n.*n3 cannot be reached")
+        self.assertRegex(self.client("-c", "use n2; ping; use n3; ping", status=3),
+                         r"using n2\nPONG \(n2.*\nusing n3, which cannot be reached now\n.*n3 cannot be reached")
+
+    def test_use_notices_a_node_that_died_during_the_session(self):
+        client = self.spawn(stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        print("use n3", file=client.stdin, flush=True)
+        self.assertEqual(client.stdout.readline(), "using n3\n")
+        self.nodes[2].kill()
+        self.assertIn("using n3, which cannot", client.communicate("use n1\nping\nuse n3\n", TIMEOUT)[0])
+
+    def test_a_flag_for_a_local_cluster_gets_a_warning(self):
+        self.client("--replayable", "--nodes=5", "ping")
+        self.assertEqual(re.findall(r"(\S+) has no effect with --connect", self.errors), ["--nodes", "--replayable"])
 
 
 if __name__ == "__main__":

@@ -4,10 +4,12 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
+#include "client_cli/terminal/completion.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/process/names.h"
 #include "common/process/typed_values.h"
+#include "common/text/spelling.h"
 
 namespace tidemark::cli {
 namespace {
@@ -27,6 +29,20 @@ bool LooksRemote(std::string_view path) {
   if (colon == std::string_view::npos) return path.starts_with("\\\\");
   const size_t after = first.find(':') + 1;
   return colon + 1 == first.size() || first.find_first_of("0123456789", after) != after;
+}
+
+// Guesses what the user meant by a word after the command's last argument.
+std::string_view HintAtExtraWord(const CommandHelp& help, const std::string& word) {
+  const auto takes = [&help](std::string_view what) {
+    return help.usage.find(what) != std::string_view::npos;
+  };
+  if (word.starts_with("--")) return "";
+  if (uint64_t index = 0;
+      (help.name == "get" || help.name == "read") && absl::SimpleAtoi(word, &index))
+    return " (to give an index, write get KEY --last-write-index N)";
+  if (takes("VALUE") || takes("FROM TO")) return " (a value with blanks needs quotes)";
+  if (takes("KEY")) return " (a key with blanks needs quotes)";
+  return takes("PREFIX") ? " (a prefix with blanks needs quotes)" : "";
 }
 
 }  // namespace
@@ -107,8 +123,11 @@ std::optional<std::string> Arguments::TakeTextOption(std::string_view name, std:
 void Arguments::RefuseOtherOptions() {
   for (const Word& word : words_) {
     if (!word.single && word.text.substr(0, 2) == "--") {
-      ReportError(Concat("unknown option ", word.text, " (flags of ", NameOf(Program::kClient),
-                         " come before the command)"));
+      const bool is_mistyped =
+          !Nearest(word.text, Completions(Concat(help_.name, " --"), {})).empty();
+      const std::string hint =
+          Concat(" (flags of ", NameOf(Program::kClient), " come before the command)");
+      ReportError(Concat("unknown option ", word.text, is_mistyped ? "" : hint));
     }
   }
 }
@@ -177,11 +196,7 @@ void Arguments::ReportError(std::string what) {
 absl::StatusOr<Command> Arguments::Finish(Command command) {
   if (!words_.empty()) {
     const std::string& word = words_.front().text;
-    const bool takes_values = help_.usage.find("KEY") != std::string_view::npos ||
-                              help_.usage.find("PREFIX") != std::string_view::npos;
-    const bool quotes_may_help = takes_values && !word.starts_with("--");
-    ReportError(Concat("unexpected argument ", word,
-                       quotes_may_help ? " (a value with blanks needs quotes)" : ""));
+    ReportError(Concat("unexpected argument ", word, HintAtExtraWord(help_, word)));
   }
   if (wrong_.empty()) return command;
   return absl::InvalidArgumentError(Concat(wrong_, "; usage: ", help_.usage));

@@ -229,8 +229,7 @@ TEST(Commands, RefusalsSayWhatIsWrongAndHowItIsWritten) {
   EXPECT_EQ(Refused("write x a b"),
             "unexpected argument b (a value with blanks needs quotes); usage: write KEY VALUE");
   EXPECT_EQ(Refused("get x --laeder"),
-            "unknown option --laeder (flags of client_cli come before the command); usage: get KEY "
-            "[--leader] [--explain] …");
+            "unknown option --laeder; usage: get KEY [--leader] [--explain] …");
   EXPECT_EQ(Refused("get x --index"),
             "there must be a number after --index; usage: get KEY [--leader] [--explain] …");
   EXPECT_EQ(Refused("get x --max-wait 86400001").substr(0, 67),

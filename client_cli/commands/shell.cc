@@ -148,6 +148,8 @@ void Shell::SetTracing(bool traces) {
 }
 
 void Shell::Refuse(const Line& line) {
+  // Correct arguments would not help here.
+  if (line.name == "lock" && !options_.one_command) return Do(LockAndRun{});
   std::string text = MessageOf(line.command.status());
   // A guess is for people, and no part of what a program reads.
   const bool is_read_by_user = options_.terminal || out_.format() == OutputFormat::kBare;

@@ -72,12 +72,15 @@ void Shell::Do(const Hold& hold) {
   const std::string node = nodes()[*endpoint];
   const absl::Status done = cluster_->Hold(node, hold.until_read);
   if (!done.ok()) return out_.Fail("not_possible", done);
-  out_.Print(Concat(node, " gets no entries until ",
-                    hold.until_read ? "shortly after it is asked for a read" : "`heal`"),
+  const std::string remark = RemarkOnHold(*endpoint);
+  const bool leads = remark.starts_with(node + " leads");
+  out_.Print(leads ? remark
+                   : Concat(node, " gets no entries until ",
+                            hold.until_read ? "shortly after it is asked for a read" : "`heal`"),
              {TypeMember("hold_ok"),
               TextMember("node", node),
               {"until_read", Json::Bool(hold.until_read)}});
-  if (const std::string remark = RemarkOnHold(*endpoint); !remark.empty()) {
+  if (!leads && !remark.empty()) {
     out_.Hint(Concat(out_.Where(), "note: ", remark));
   }
 }

@@ -65,7 +65,15 @@ void Shell::Do(const Use& use) {
   }
   in_use_ = *endpoint;
   chosen_ = true;
-  out_.Print(Concat("using ", in_use()), {TypeMember("use_ok"), TextMember("node", in_use())});
+  // Lets the caller notice connections that have ended since the last command.
+  if (caller_->is_remote()) caller_->PauseUntil(caller_->Now() + Duration::Millis(1));
+  const auto is_unconnected = [&] {
+    return caller_->is_remote() && caller_->ConnectedAt(*endpoint) == Time::Never();
+  };
+  // The client connects only when it has a request. The node may come back, so `use` succeeds.
+  const bool is_unreachable = is_unconnected() && AskForViews({*endpoint}) && is_unconnected();
+  out_.Print(Concat("using ", in_use(), is_unreachable ? ", which cannot be reached now" : ""),
+             {TypeMember("use_ok"), TextMember("node", in_use())});
 }
 
 std::optional<size_t> Shell::Find(const std::string& node) {
@@ -175,7 +183,8 @@ std::string Shell::RemarkOnHold(size_t endpoint) {
   if (!views || views->empty()) return "";
   const protocol::MembersOk& view = views->at(endpoint);
   if (view.leader == nodes()[endpoint]) {
-    return Concat(view.leader, " leads, and a hold has no effect on a leader: try `hold follower`");
+    return Concat(view.leader,
+                  " leads, so the hold has no effect unless it steps down: try `hold follower`");
   }
   size_t voters = 0;
   size_t storing = 0;
