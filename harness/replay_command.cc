@@ -1,5 +1,6 @@
 #include "harness/replay_command.h"
 
+#include <cstdio>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -101,6 +102,10 @@ int Replay(const ReplayArguments& arguments) {
   const absl::StatusOr<transcript::ReplayOptions> options = ToReplay(arguments);
   if (!options.ok()) return FailReplay(arguments, Verdict::kCannotRun, MessageOf(options.status()));
 
+  if (files->empty()) {
+    std::printf("shard %s is empty, because there are fewer transcripts than shards\n",
+                arguments.shard.c_str());
+  }
   const int repeat = arguments.update ? 1 : arguments.repeat;  // an update repeats its runs itself
   std::vector<std::string> runs;
   for (const std::string& file : *files) {

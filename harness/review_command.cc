@@ -29,8 +29,7 @@ enum ReviewExit : int { kDone = 0, kNotDone = 1, kWrongUse = 2 };
 
 struct ReviewArguments {
   std::string name;
-  std::string accept;
-  std::string refuse;
+  std::string decided;  // the name after --accept or --refuse
 };
 
 void Print(const std::string& text) { std::fputs(text.c_str(), stdout); }
@@ -91,11 +90,12 @@ int Diff(const ReviewArguments& arguments) {
   return kDone;
 }
 
-int Review(const ReviewArguments& arguments) {
-  const bool accepts = !arguments.accept.empty(), refuses = !arguments.refuse.empty();
-  const std::string& name = accepts   ? arguments.accept
-                            : refuses ? arguments.refuse
-                                      : arguments.name;
+int Review(const ReviewArguments& arguments, bool accepts, bool refuses) {
+  const std::string& name = arguments.decided.empty() ? arguments.name : arguments.decided;
+  if ((accepts || refuses) && name.empty()) {
+    return FailReview(Concat(accepts ? "--accept" : "--refuse",
+                             " needs the name of a transcript, or a part of its path"));
+  }
   const std::vector<Pending> all = AllPending();
   const std::vector<Pending> named = ChangesOf(all, name);
   if (named.empty()) return NothingNamed(all, name);
@@ -130,13 +130,19 @@ void AddReviewCommands(CLI::App* app, int* exit_status) {
       "review", "Accept or refuse, one by one, the changes that replays have left");
   review->add_option("name", arguments->name, "Part of the transcript's path [all transcripts]");
   CLI::Option* accept =
-      review->add_option("--accept", arguments->accept,
-                         "Accept all changes of the transcripts with this in their path");
-  review
-      ->add_option("--refuse", arguments->refuse,
-                   "Refuse all changes of the transcripts with this in their path")
-      ->excludes(accept);
-  review->callback([arguments, exit_status] { *exit_status = Review(*arguments); });
+      review
+          ->add_option("--accept", arguments->decided,
+                       "Accept all changes of the transcripts with this in their path")
+          ->expected(0, 1);
+  CLI::Option* refuse =
+      review
+          ->add_option("--refuse", arguments->decided,
+                       "Refuse all changes of the transcripts with this in their path")
+          ->expected(0, 1)
+          ->excludes(accept);
+  review->callback([arguments, exit_status, accept, refuse] {
+    *exit_status = Review(*arguments, accept->count() > 0, refuse->count() > 0);
+  });
 }
 
 }  // namespace tidemark

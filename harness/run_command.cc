@@ -169,7 +169,8 @@ void AddRunCommand(CLI::App* app, int* exit_status) {
   command->add_flag("--keep-going", options.keep_going,
                     "Play all scenarios and workloads, even after a failure");
   command->add_flag("--strict", options.strict,
-                    "Do not pass if a scenario cannot be carried out, as without elections");
+                    "Do not pass if a scenario is played but cannot be carried out, as without "
+                    "elections. Scenarios that need more nodes or other options are still skipped");
   command->add_option("--junit", options.junit, "Also write the results to this file, as JUnit XML")
       ->type_name("FILE");
   command

@@ -314,12 +314,12 @@ class Runner {
   Status Report(const WorkloadRun& test, Reached reached, bool serves) {
     const Verdict verdict = VerdictOn(test.outcomes, options_);
     const Scoreboard board(test.scenarios, test.outcomes, options_.strict);
-    ConcatTo(&headlines_[verdict.status], " ", NameOf(test.workload), ": ", verdict.headline);
     // If the first requests have failed already, the count would read like the verdict's reason.
     const bool counts_first = serves && (test.outcomes.size() > 1 || !test.Failed());
-    std::string text =
-        Concat(LabelOf(verdict.status), "  ", NameOf(test.workload), ": ",
-               counts_first ? board.Counts() + " " : "", verdict.headline, "\n", verdict.details);
+    const std::string headline = Concat(NameOf(test.workload), ": ",
+                                        counts_first ? board.Counts() + " " : "", verdict.headline);
+    ConcatTo(&headlines_[verdict.status], " ", headline);
+    std::string text = Concat(LabelOf(verdict.status), "  ", headline, "\n", verdict.details);
     const bool not_understood = reached == Reached::kNoWrite || reached == Reached::kNotOffered;
     if (not_understood && verdict.status == Status::kNoVerdict && options_.workloads.empty() &&
         CaughtSignal() == 0) {

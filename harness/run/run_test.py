@@ -121,6 +121,11 @@ class Run(Case):
         said = self.verdict(0, NODE, *BRIEF, "--durable", "--workload=ryw", "--", "--maelstrom")
         self.assertRegex(said, "Faults: .*restarts")
 
+    def test_both_verdict_lines_say_that_a_single_node_has_no_follower(self) -> None:
+        lines = self.verdict(0, example("ignores_index.py"), *BRIEF, "--nodes=1", "--workload=ryw", "--strict").splitlines()
+        self.assertRegex(lines[0], r"\d+ scenarios skipped.*no follower was tested")
+        self.assertEqual(lines[-1], lines[0])
+
     def test_the_right_node_passes_and_need_not_keep_anything(self) -> None:
         said = self.verdict(0, example("right.py"), *BRIEF)
         self.assertRegex(said, "(?s)PASSED  ryw.*--durable.*no session tokens.*SKIPPED  lin-kv")

@@ -220,7 +220,9 @@ Verdict VerdictOn(const std::vector<Outcome>& outcomes, const Options& options) 
   }
   const bool ryw = last.workload == Workload::kRyw;
   return {
-      {.headline = ryw ? "Every client read its own writes." : "All answers were linearizable.",
+      {.headline = Concat(
+           ryw ? "Every client read its own writes" : "All answers were linearizable",
+           options.nodes == 1 ? ", but no follower was tested: there was only one node." : "."),
        .details = Indented(Concat(served, ryw && options.nodes > 1 ? FollowerReads(outcomes) : "",
                                   FaultsText(outcomes, options), Remarks(outcomes, options)))},
       Status::kKept};

@@ -126,6 +126,47 @@ class Workflow(unittest.TestCase):
         self.harness(0, "new", "t/inner")
         self.assertIn("t/inner.jsonl", self.harness(0, "replay", "t"))
 
+    def test_a_mistyped_capture_passes_with_a_warning(self):
+        for template in "one-node", "partition", "peers", "checked", "ryw":
+            self.assertNotIn("warning", self.replay(0, self.new(template)))
+        lines = self.lines()
+        lines[-1]["body"]["follower_applied_index"] = "$idx"
+        self.assertRegex(self.replay(0, lines), rf't.jsonl:{len(lines)}: warning: "\$idx".*mean "\$index".*"<any>"')
+
+    def test_a_shrunk_transcript_has_no_unused_capture(self):
+        self.replay(1, [START, ask("write", 1, key="x", value=1), reply(in_reply_to=1, commit_index="$i", **OPEN),
+                        ask("echo", 2, echo="$i"), reply(in_reply_to=2, **OPEN),
+                        ask("read", 3, key="x"), reply(in_reply_to=3, value=2, **OPEN)])
+        self.assertIn('"commit_index": "<any>"', self.harness(0, "shrink", "t"))
+
+    def test_an_update_is_not_advised_for_a_request_that_crashes_the_node(self):
+        node = self.file.with_name("crashes.sh")
+        init_ok = json.dumps({**reply(type="init_ok", in_reply_to=1), "dest": "c0"})
+        node.write_text(f"#!/bin/sh\nread -r line; echo '{init_ok}'; read -r line; exit 1\n")
+        node.chmod(0o755)
+        flags = "--clock=real", f"--node={node}"
+        said = self.replay(1, self.new("peers"), *flags)
+        self.assertIn("n1 exited with status 1. Fix the node", said)
+        self.assertNotIn("--update", said)
+        self.replay(1, self.lines(), "--update", *flags)
+        said = self.replay(1, self.lines(), *flags)
+        self.assertIn("Before it answered, n1 ended", said)
+        self.assertNotIn("--update", said)
+
+    def test_an_update_is_advised_if_time_brings_the_answer(self):
+        lines = [{"start": ["n1", "n2", "n3"]}, ask("write", 1, key="x", value=1)]
+        self.assertIn("To let time pass", self.replay(1, lines))
+        self.replay(0, lines, "--update")
+
+    def test_a_decision_may_follow_the_name_but_needs_one(self):
+        for flag, result in ("--accept", "1 accepted"), ("--refuse", "1 refused"):
+            self.replay(1, [START, ask("echo", 1, echo=1), reply(in_reply_to=1, echo=2, **OPEN)])
+            self.harness(2, "review", flag)
+            self.assertIn(result, self.harness(0, "review", "t", flag))
+
+    def test_an_empty_shard_is_reported(self):
+        self.assertIn("shard 2/5 is empty", self.replay(0, [START], "--shard=2/5"))
+
     def test_a_line_that_is_neither_message_nor_directive_gets_advice(self):
         self.assertIn("did you mean hold_entries?", self.replay(2, [START, {"hold-entries": "n1"}]))
         self.assertIn("needs an envelope", self.replay(2, [START, ask("echo", 1)["body"]]))

@@ -11,6 +11,7 @@
 #include "cluster/fault.h"
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
+#include "common/json/json.h"
 #include "common/text/one_line.h"
 #include "common/text/shell_word.h"
 #include "common/text/whole_file.h"
@@ -56,7 +57,13 @@ class Replay {
     if (!played.run.ok() || only_checked || (played.mismatch && !CanGoOn(*played.mismatch))) {
       replayed.text += NotCompared(*script, played.stopped_at);
     } else if (played.mismatch) {
-      replayed.text += Rest(text, *played.mismatch);
+      // This report must be made first, because Settle overwrites the nodes' stderr.
+      Replayed with_advice = Judge(*script, played, /*advises_update=*/true);
+      absl::StatusOr<Settled> settled =
+          Settle(text, options_.play, options_.play.real_clock ? 0 : 1);
+      if (settled.ok() && AnswersMore(*settled, *played.mismatch))
+        replayed = std::move(with_advice);
+      replayed.text += Rest(text, *played.mismatch, std::move(settled));
     }
     if (played.mismatch) replayed.text += HoldHint(*script, played);
     replayed.text.insert(0, TraceText(played.trace));
@@ -74,9 +81,27 @@ class Replay {
     return played.mismatch && played.mismatch->kind == Mismatch::Kind::kViolation;
   }
 
-  // Finds and reports all mismatches but the first, and keeps the changes that would resolve them.
-  std::string Rest(const std::string& text, const Mismatch& first) const {
-    absl::StatusOr<Settled> settled = Settle(text, options_.play, options_.play.real_clock ? 0 : 1);
+  static bool AnswersMore(const Settled& settled, const Mismatch& first) {
+    const std::optional<Mismatch>& left = settled.played.mismatch;
+    return settled.finished && (!left || left->unanswered.size() < first.unanswered.size());
+  }
+
+  // Returns how a node has ended where the transcript expects no exit, or an empty text.
+  static std::string UnexpectedExit(const std::vector<Change>& changes) {
+    const auto exit_in = [](const std::optional<std::string>& line) {
+      const absl::StatusOr<json::Json> json = json::ParseJson(line.value_or(""));
+      return json.ok() ? HowItEnded(*json) : "";
+    };
+    for (const Change& change : changes) {
+      std::string exit = exit_in(change.after);
+      if (!exit.empty() && exit_in(change.before).empty()) return exit;
+    }
+    return "";
+  }
+
+  // Reports all mismatches but the first, and keeps the changes that would resolve them.
+  std::string Rest(const std::string& text, const Mismatch& first,
+                   absl::StatusOr<Settled> settled) const {
     if (!settled.ok()) return Concat("\n", OneLine(MessageOf(settled.status())), "\n");
     const std::vector<Change> changes = FindChanges(text, settled->text);
     std::string rest;
@@ -84,9 +109,14 @@ class Replay {
     const bool all_shown = first.kind == Mismatch::Kind::kUnanswered;
     if (!all_shown) rest += Described(OtherThan(first, changes));
     if (!settled->finished) rest += WhereItEnded(text, first, &*settled);
-    if (!changes.empty() && !Violates(settled->played))
-      rest += HowToAccept(text, settled->text, GroupChanges(changes).size());
-    return rest;
+    if (changes.empty() || Violates(settled->played)) return rest;
+    if (const std::string exit = UnexpectedExit(changes);
+        !exit.empty() && settled->played.mismatch) {
+      if (options_.keep_pending) ForgetPending(path_);
+      return Concat(rest, "\n", OneLine(exit),
+                    ". Fix the node, or change what the transcript sends to it.\n");
+    }
+    return rest + HowToAccept(text, *settled, GroupChanges(changes).size());
   }
 
   // A node that floods its clients could fill every log.
@@ -116,11 +146,14 @@ class Replay {
     return end.empty() ? "" : Concat("\n", end);
   }
 
-  std::string HowToAccept(const std::string& before, const std::string& after, size_t count) const {
-    std::string text =
-        Concat("\nIf what came is right, accept it with: ", options_.update_command(path_), "\n");
+  std::string HowToAccept(const std::string& before, const Settled& settled, size_t count) const {
+    std::string text = "\n";
+    // An update writes nothing unless it reaches the end of the transcript.
+    if (settled.finished)
+      ConcatTo(&text, "If what came is right, accept it with: ", options_.update_command(path_),
+               "\n");
     if (!options_.keep_pending) return text;
-    const absl::StatusOr<std::string> file = KeepPending(path_, before, after);
+    const absl::StatusOr<std::string> file = KeepPending(path_, before, settled.text);
     if (!file.ok()) return Concat(text, OneLine(MessageOf(file.status())), "\n");
     return Concat(text, "To accept or refuse ", count == 1 ? "it" : "each of them", ": ",
                   options_.review_command, " ", ShellPath(path_), "\nThe changes are kept in ",
@@ -200,14 +233,14 @@ class Replay {
                   R"(To make it wait, write {"in_turn": true} above it.)", "\n");
   }
 
-  Replayed Judge(const Script& script, const Played& played) const {
-    Replayed replayed = VerdictOn(script, played);
+  Replayed Judge(const Script& script, const Played& played, bool advises_update = false) const {
+    Replayed replayed = VerdictOn(script, played, advises_update);
     for (const std::string& warning : script.warnings)
       ConcatTo(&replayed.text, OneLine(Concat(path_, ":", warning)), "\n");
     return replayed;
   }
 
-  Replayed VerdictOn(const Script& script, const Played& played) const {
+  Replayed VerdictOn(const Script& script, const Played& played, bool advises_update) const {
     if (!played.run.ok()) {
       return {Verdict::kCannotRun,
               Concat(About(":", played.run), Stderrs(script), OtherClock(played))};
@@ -218,7 +251,7 @@ class Replay {
     return {
         Verdict::kMismatch,
         Concat(Report(script, mismatch, tail,
-                      {path_, options_.update_command(path_), options_.colour, options_.update}),
+                      {path_, options_.update_command(path_), options_.colour, !advises_update}),
                Explained(played), OtherClock(played))};
   }
 

@@ -116,8 +116,12 @@ class Reporter {
         return;
       case Mismatch::Kind::kUnanswered:
         Line("");
-        PlayedPeers();
-        AskedService();
+        if (const std::string exit = ExpectedExit(); !exit.empty()) {
+          Line(OneLine(Concat("Before it answered, ", exit, ".")));
+        } else {
+          PlayedPeers();
+          AskedService();
+        }
         if (!options_.updated) {
           Line(Concat("To let time pass and add the answers: ", options_.update_command));
         }
@@ -126,6 +130,18 @@ class Reporter {
           Line("  " + OneLineOfJson(line));
         return;
     }
+  }
+
+  // Returns how the node has ended after the unanswered request, or an empty text.
+  std::string ExpectedExit() const {
+    for (size_t i = mismatch_.line; i < script_.lines.size(); ++i) {
+      const auto* const expected = std::get_if<Expected>(&script_.lines[i].step);
+      const Json* const exit = expected == nullptr ? nullptr : expected->json.Find("exit");
+      const Json* const node = exit == nullptr ? nullptr : exit->Find("node");
+      if (node != nullptr && *node == Json::String(mismatch_.node))
+        return Concat(mismatch_.node, " ended, as line ", script_.lines[i].number, " expects");
+    }
+    return "";
   }
 
   // An update cannot know what a peer says that the transcript plays.

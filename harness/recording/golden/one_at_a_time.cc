@@ -188,6 +188,16 @@ class Serializer {
     }
   }
 
+  // A later run may have left out the request that used the capture, or given it another source.
+  bool IsUsed(const std::string& capture) const {
+    for (const Learned& request : learned_) {
+      for (const auto& [field, name] : request.brings) {
+        if (!request.left_out && name == capture) return true;
+      }
+    }
+    return false;
+  }
+
   Json Expected(size_t index) const {
     Json message = *learned_[index].answer;
     Json body = *message.Find("body");
@@ -198,7 +208,7 @@ class Serializer {
     // It may count gossip, or requests that were repeated.
     Replace(&body, "msg_id", Json::String("<any>"));
     for (const auto& [name, capture] : learned_[index].gives) {
-      Replace(&body, name, Json::String(capture));
+      Replace(&body, name, Json::String(IsUsed(capture) ? capture : "<any>"));
     }
     Replace(&message, "body", std::move(body));
     if (passes_on_) Replace(&message, "src", Json::String("<any>"));

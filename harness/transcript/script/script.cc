@@ -1,5 +1,6 @@
 #include "harness/transcript/script/script.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <span>
@@ -8,6 +9,7 @@
 #include "common/base/concat.h"
 #include "common/base/status_text.h"
 #include "common/json/nested_limits.h"
+#include "common/text/spelling.h"
 #include "common/text/text_file.h"
 #include "common/text/trimmed.h"
 #include "harness/transcript/lines.h"
@@ -389,6 +391,53 @@ absl::Status CheckRetries(const std::vector<ScriptLine>& lines) {
   return absl::OkStatus();
 }
 
+// For each capture's name, the line of each of its occurrences.
+using Occurrences = std::map<std::string, std::vector<const ScriptLine*>>;
+
+void FindCaptures(const Json& value, const ScriptLine& line, Occurrences* found) {
+  if (value.is_string()) {
+    const std::string name(CaptureName(value.string_value()));
+    if (!name.empty()) (*found)[name].push_back(&line);
+  } else if (value.is_array()) {
+    for (const Json& item : value.items()) FindCaptures(item, line, found);
+  } else if (value.is_object()) {
+    for (const auto& [key, member] : value.members()) FindCaptures(member, line, found);
+  }
+}
+
+// Allows more errors than DidYouMean, because names get abbreviated, such as $index to $idx.
+std::string SuggestCapture(const std::string& name, const Occurrences& captures) {
+  constexpr size_t kMaxName = 32;
+  if (name.size() > kMaxName) return "";
+  std::string suggestion;
+  size_t fewest = kMaxName;
+  for (const auto& [other, lines] : captures) {
+    const size_t errors = TypingErrors(name, other);
+    if (errors == 0 || errors >= fewest || 2 * errors > std::max(name.size(), other.size()))
+      continue;
+    fewest = errors;
+    suggestion = Concat(" (did you mean \"$", other, "\"?)");
+  }
+  return suggestion;
+}
+
+// A mistyped capture is a new capture, which matches any value.
+void WarnOfUnusedCaptures(Script* script) {
+  Occurrences captures;
+  for (const ScriptLine& line : script->lines) {
+    if (std::holds_alternative<Silent>(line.step) || !MayHaveCaptures(line.text)) continue;
+    if (const absl::StatusOr<Json> json = ParseObject(line.text); json.ok())
+      FindCaptures(*json, line, &captures);
+  }
+  for (const auto& [name, lines] : captures) {
+    if (lines.size() > 1 || !std::holds_alternative<Expected>(lines[0]->step)) continue;
+    script->warnings.push_back(Concat(lines[0]->number, ": warning: \"$", name,
+                                      "\" is used nowhere else, so it matches any value",
+                                      SuggestCapture(name, captures),
+                                      R"(. If you mean any value, write "<any>")"));
+  }
+}
+
 void ApplyRedactions(Script* script) {
   if (script->redactions.empty()) return;
   for (ScriptLine& line : script->lines) {
@@ -445,6 +494,7 @@ absl::StatusOr<Script> ParseScript(std::string_view text) {
   if (absl::Status status = FindGroups(&script.lines); !status.ok()) return status;
   if (absl::Status status = CheckRetries(script.lines); !status.ok()) return status;
   if (script.check) FindExpectedLines(&script.lines);
+  WarnOfUnusedCaptures(&script);
   ApplyRedactions(&script);
   return script;
 }

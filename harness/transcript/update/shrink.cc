@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "common/base/concat.h"
 #include "common/json/json.h"
 #include "common/json/nested_limits.h"
@@ -112,6 +113,7 @@ class Shrinker {
     Weaken(units, played);
     RemoveUnits(&units);
     if (!script_.check) RemoveNodes(units);
+    ReplaceUnusedCaptures(units);
     return Shrunk{TextOf(units), script_.lines.size(), CountLines(units), replays_};
   }
 
@@ -171,6 +173,21 @@ class Shrinker {
         }
       }
       if (!removed || size > 1) size /= 2;
+    }
+  }
+
+  // The lines that used a capture may be gone, and a replay would warn of that capture.
+  void ReplaceUnusedCaptures(const std::vector<Unit>& units) {
+    const std::string all = TextOf(units);
+    for (size_t at = all.find("\"$"); at != std::string::npos; at = all.find("\"$", at + 1)) {
+      const std::string quoted = all.substr(at, all.find('"', at + 1) + 1 - at);
+      if (all.find(quoted) != all.rfind(quoted)) continue;
+      const std::vector<std::string> before = texts_;
+      for (size_t i = 0; i < texts_.size(); ++i) {
+        if (std::holds_alternative<Expected>(script_.lines[i].step))
+          absl::StrReplaceAll({{quoted, R"("<any>")"}}, &texts_[i]);
+      }
+      if (texts_ != before && !FailsAlike(units)) texts_ = before;
     }
   }
 
