@@ -41,7 +41,12 @@ function isPlain(value, depth) {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value !== "object" || value === null) return typeof value !== "bigint" && typeof value !== "function";
   if (!depth || value.toJSON || value instanceof Map || value instanceof Set) return false;
-  return (Array.isArray(value) ? value : Object.values(value)).every((one) => isPlain(one, depth - 1));
+  if (Array.isArray(value)) return Array.prototype.every.call(value, (one) => isPlain(one, depth - 1));
+  // A getter may return another value each time, so only JSON.stringify calls it.
+  return Object.keys(value).every((name) => {
+    const property = Object.getOwnPropertyDescriptor(value, name);
+    return !property?.get && isPlain(value[name], depth - 1);
+  });
 }
 
 /** Returns nothing if the value needs a replacer. @param {unknown} whole @param {boolean} isLenient */

@@ -30,6 +30,15 @@ test("keys and values come back as they are", async (t) => {
   assert.deepEqual([await db.get("b"), await db.read("b"), await db.delete("b")], [undefined, undefined, false]);
 });
 
+test("a put calls each getter once, and no method of an array", async (t) => {
+  const { db, key } = await fixture(t);
+  let calls = 0;
+  await db.put(key, [{ get serial() { return ++calls; } }]);
+  assert.deepEqual(await db.get(key), [{ serial: 1 }]);
+  await db.put(key, Object.setPrototypeOf([1], null));
+  assert.deepEqual(await db.get(key), [1]);
+});
+
 test("bad input is refused, and nothing is written", async (t) => {
   const { db, key } = await fixture(t);
   for (const given of [
