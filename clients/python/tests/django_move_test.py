@@ -10,6 +10,7 @@ import unittest
 from unittest import mock
 
 import django
+import redis
 from django.conf import settings
 from django.contrib.sessions.backends import cache, file
 from django.core.cache import caches
@@ -213,6 +214,18 @@ class Move(Case):
             for user, url in (ada, "/me"), (bob, "/logout"):
                 self.assertRaisesRegex(Exception, "refused", user.visit, 2, url)
         self.assertEqual((ada.visit(2, "/me"), bob.seen_at(2)), ({"user": "ada"}, {}))
+
+    def test_failed_reads_log_nobody_out_although_redis_answers_other_commands(self):
+        for step, error in (1, redis.ConnectionError), (2, redis.TimeoutError):
+            ada = User(0)
+            with mock.patch.object(redis.Redis, "get", side_effect=error):
+                self.assertRaises(error, ada.visit, step, "/me")
+            self.assertEqual(ada.visit(step, "/me"), {"user": "ada"})
+
+    def test_a_session_that_cannot_be_unpickled_counts_as_missing(self):
+        ada = User(0)
+        with mock.patch.object(redis.Redis, "get", return_value=b"no pickle"):
+            self.assertEqual(ada.visit(2, "/me"), {})
 
     def test_the_start_refuses_engines_that_cannot_move_and_warns_of_what_is_lost(self):
         def start(engine, **more):

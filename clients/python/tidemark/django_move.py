@@ -76,6 +76,16 @@ def check_settings() -> None:
                    "The option does not apply to Tidemark, whose errors are raised")
 
 
+def _read_cache(store: Any, session_key: str) -> dict[str, Any] | None:
+    """Loads a session as the cache backend does, but raises the errors of Redis and of the connection."""
+    try:
+        return store._cache.get(store.cache_key_prefix + session_key)
+    except Exception as error:
+        if isinstance(error, OSError) or type(error).__module__.startswith(("redis.", "valkey.")):
+            raise
+        return None  # the session cannot be unpickled, so its user has to log in again
+
+
 def _is_final(marker: Entry | None) -> bool:
     return bool(marker and marker.value)
 
@@ -114,8 +124,9 @@ class SessionStore(plain.SessionStore):  # keep this name: Django uses it in the
             # The cache backend's `load` reports an outage as a missing session, which would log the user out. `exists`
             # raises an error in an outage, so it tells the two cases apart.
             if not self._exists_old(session_key):
-                break
-        return None
+                return None
+        # The session exists, but did not load. Reads may fail now and then, as when one of Redis's replicas is down.
+        return _read_cache(old, session_key) if type(old).load is cache.SessionStore.load else None
 
     def load(self) -> dict[str, Any]:
         self._stored = self._in_old_store = None
